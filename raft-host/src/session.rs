@@ -63,7 +63,7 @@ impl Session {
     /// Sends a command again whose outcome was unknown. It must be the same command.
     ///
     /// # Errors
-    /// As [`Group::propose`].
+    /// As [`Group::propose`], about this attempt only: an earlier one may have been applied.
     pub fn repeat(&self, number: u64, command: impl AsRef<[u8]>) -> Answer {
         check_may_wait()?;
         let (pending, callback) = Pending::new();

@@ -69,7 +69,7 @@ impl Membership {
 pub(crate) struct Founding {
     /// The other founders that have not answered.
     missing: BTreeSet<u64>,
-    next_question: Duration,
+    next_request: Duration,
     told: usize,
     /// Why this folder cannot be a founder's. The host can still be added as a new member.
     pub(super) refusal: Option<String>,
@@ -150,8 +150,8 @@ impl Group {
         } else if !group.founders.is_empty() {
             let others = group.founders.keys().filter(|host| **host != common.host);
             let missing = others.copied().collect();
-            let next_question = Duration::ZERO;
-            group.founding = Some(Founding { missing, next_question, told: 0, refusal: None });
+            let next_request = Duration::ZERO;
+            group.founding = Some(Founding { missing, next_request, told: 0, refusal: None });
             group.found_if_confirmed(common)?;
         }
         Ok(group)
@@ -196,10 +196,10 @@ impl Group {
     pub(super) fn tick_founding(&mut self, common: &mut Common) -> Result<(), Failure> {
         self.found_if_confirmed(common)?;
         let Some(founding) = &mut self.founding else { return Ok(()) };
-        if common.now < founding.next_question {
+        if common.now < founding.next_request {
             return Ok(());
         }
-        founding.next_question = common.now + common.options.election_timeout / 4;
+        founding.next_request = common.now + common.options.election_timeout / 4;
         for &host in &founding.missing {
             common.peers.send(host, &Frame::Found { group: self.id });
         }

@@ -287,7 +287,7 @@ impl Group {
         }
         if self.reads.is_waiting()
             && let Some(node) = &mut self.node
-            && node.read_index(self.reads.next_question()).is_ok()
+            && node.read_index(self.reads.next_request()).is_ok()
         {
             self.reads.on_asked(common.now);
         }
@@ -484,8 +484,8 @@ impl Group {
 
     /// A command of the host itself, for which nobody waits.
     pub(super) fn propose_own(&mut self, kind: CommandKind, command: Vec<u8>, common: &Common) {
-        let deadline = common.now + common.options.timeout;
-        let waiting = Waiting { call: 0, kind, command, deadline };
+        let deadline = common.now.saturating_add(common.options.timeout);
+        let waiting = Waiting::new(0, kind, command, deadline);
         // If too many wait, it is tried again later.
         let _ = self.proposals.push(waiting, common.options.max_waiting_bytes);
     }

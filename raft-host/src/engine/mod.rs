@@ -241,6 +241,9 @@ impl Engine {
         if options.election_timeout < Duration::from_millis(10) {
             return Err(Error::misuse("the election timeout is below 10 ms"));
         }
+        if options.election_timeout > Duration::from_millis(u32::MAX.into()) {
+            return Err(Error::misuse("the election timeout is above 49 days"));
+        }
         let records = match folder.group(HOST_GROUP) {
             Err(error) if error.kind == ErrorKind::UnknownGroup => {
                 folder.create_group(HOST_GROUP, ConfState::default())?

@@ -26,6 +26,25 @@ pub(crate) struct Waiting {
     pub(crate) kind: CommandKind,
     pub(crate) command: Vec<u8>,
     pub(crate) deadline: Duration,
+    /// Whether it is being repeated because a snapshot hides the outcome of an earlier attempt.
+    may_be_applied: bool,
+}
+
+impl Waiting {
+    pub(crate) const fn new(
+        call: u64,
+        kind: CommandKind,
+        command: Vec<u8>,
+        deadline: Duration,
+    ) -> Self {
+        Self { call, kind, command, deadline, may_be_applied: false }
+    }
+
+    /// The answer when this attempt has certainly failed. An earlier one may have succeeded.
+    fn refusal(&self, error: Error) -> (u64, Answer) {
+        let kind = if self.may_be_applied { ErrorKind::OutcomeUnknown } else { error.kind };
+        (self.call, Err(Error { kind, ..error }))
+    }
 }
 
 /// Commands that were proposed together.
@@ -171,7 +190,7 @@ impl Proposals {
         batch.forwarded.into_iter().chain(std::mem::take(&mut self.forwarded)).collect()
     }
 
-    /// Commands that were certainly not applied wait again, before the others.
+    /// Commands that can be proposed again wait, before the others.
     fn put_back(&mut self, calls: Vec<Waiting>) {
         for waiting in calls.into_iter().rev().filter(|waiting| waiting.call != 0) {
             self.queued_bytes += waiting.command.len() + CALL_BYTES;
@@ -226,8 +245,7 @@ impl Proposals {
             return;
         }
         let error = Error::new(ErrorKind::NotAccepted, reason);
-        let answer = |waiting: Waiting| (waiting.call, Err(error.clone()));
-        answers.extend(flight.calls.into_iter().map(answer));
+        answers.extend(flight.calls.iter().map(|waiting| waiting.refusal(error.clone())));
     }
 
     /// The callers of a part that is being applied, if they are here.
@@ -259,9 +277,10 @@ impl Proposals {
         let reason = "a snapshot has overtaken the command";
         let error = Error::new(ErrorKind::OutcomeUnknown, reason);
         for flight in overtaken.into_iter().rev() {
-            let (again, unknown): (Vec<_>, Vec<_>) =
+            let (mut again, unknown): (Vec<_>, Vec<_>) =
                 flight.calls.into_iter().partition(|waiting| can_be_repeated(waiting.kind));
             answers.extend(unknown.into_iter().map(|w| (w.call, Err(error.clone()))));
+            again.iter_mut().for_each(|waiting| waiting.may_be_applied = true);
             self.put_back(again);
         }
     }
@@ -277,7 +296,7 @@ impl Proposals {
             let is_late = waiting.deadline <= now;
             if is_late {
                 self.queued_bytes -= waiting.command.len() + CALL_BYTES;
-                answers.push((waiting.call, Err(explain(ErrorKind::NotAccepted))));
+                answers.push(waiting.refusal(explain(ErrorKind::NotAccepted)));
             }
             !is_late
         });
@@ -291,20 +310,17 @@ impl Proposals {
 
     /// Answers what waits here: no command is accepted at the moment.
     pub(crate) fn refuse_queue(&mut self, error: &Error, answers: &mut Vec<(u64, Answer)>) {
-        answers.extend(self.queue.drain(..).map(|waiting| (waiting.call, Err(error.clone()))));
+        answers.extend(self.queue.drain(..).map(|waiting| waiting.refusal(error.clone())));
         self.queued_bytes = 0;
     }
 
     /// Answers everything: this host cannot continue, or is closed.
     pub(crate) fn fail(&mut self, error: &Error, answers: &mut Vec<(u64, Answer)>) {
         let unknown = Error { kind: ErrorKind::OutcomeUnknown, ..error.clone() };
-        for waiting in self.queue.drain(..) {
-            answers.push((waiting.call, Err(error.clone())));
-        }
+        self.refuse_queue(error, answers);
         for (_, flight) in std::mem::take(&mut self.in_flight) {
             answers.extend(flight.calls.into_iter().map(|w| (w.call, Err(unknown.clone()))));
         }
-        self.queued_bytes = 0;
     }
 }
 
@@ -319,7 +335,7 @@ mod tests {
 
     fn waiting(call: u64) -> Waiting {
         let (kind, command) = (CommandKind::Plain, vec![call as u8]);
-        Waiting { call, kind, command, deadline: Duration::from_secs(call) }
+        Waiting::new(call, kind, command, Duration::from_secs(call))
     }
 
     fn with_calls(calls: std::ops::Range<u64>) -> Proposals {
@@ -349,6 +365,31 @@ mod tests {
         again.into_iter().for_each(|part| leader.on_forward(2, 5, part));
         assert_eq!(leader.forwarded.len(), 1);
         assert_eq!(follower.to_send_again(6, 1).count(), 0);
+    }
+
+    #[test]
+    fn a_session_command_that_a_snapshot_overtook_is_never_called_not_accepted() {
+        type End = fn(&mut Proposals, &mut Vec<(u64, Answer)>);
+        let ends: [End; 4] = [
+            |all, out| all.expire(Duration::MAX, out, |kind| Error::new(kind, "")),
+            |all, out| all.refuse_queue(&Error::new(ErrorKind::NotAccepted, ""), out),
+            |all, out| all.fail(&Error::stopped(""), out),
+            |all, out| {
+                all.next_to_forward(6, 1);
+                all.on_not_proposed(2, "the disk is full", out);
+            },
+        ];
+        for end in ends {
+            let (mut proposals, mut answers) = (Proposals::new(7), Vec::new());
+            proposals.push(Waiting { kind: CommandKind::InSession, ..waiting(1) }, 1000).unwrap();
+            proposals.next_to_forward(5, 1);
+            proposals.on_snapshot(5, &mut answers);
+            end(&mut proposals, &mut answers);
+            assert!(
+                matches!(answers[..], [(1, Err(Error { kind: ErrorKind::OutcomeUnknown, .. }))]),
+                "{answers:?}"
+            );
+        }
     }
 
     #[test]

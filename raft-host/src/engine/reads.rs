@@ -1,4 +1,4 @@
-//! Linearizable reads: all that came together share one question to the leader.
+//! Linearizable reads: all that came together share one read request to the leader.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -55,12 +55,12 @@ impl Reads {
         both.to_le_bytes().into()
     }
 
-    /// What to ask the leader on behalf of everything that waits.
-    pub(crate) fn next_question(&self) -> Context {
+    /// The context of the read request for all waiting queries.
+    pub(crate) fn next_request(&self) -> Context {
         self.context(self.next)
     }
 
-    /// The question was asked.
+    /// The read request was sent.
     pub(crate) fn on_asked(&mut self, now: Duration) {
         let (number, queries) = (self.next, std::mem::take(&mut self.queue));
         self.next += 1;

@@ -217,7 +217,7 @@ impl Group {
                 common.events.push(Event::Snapshot { group, index: index.0, what });
             }
             Err(error) => {
-                self.snapshots.retry_after = common.now + common.options.timeout;
+                self.snapshots.retry_after = common.now.saturating_add(common.options.timeout);
                 self.snapshots.entries = common.options.snapshot_entries;
                 common.warn(group, format!("no snapshot was made: {error}"));
             }

@@ -280,7 +280,7 @@ impl Engine {
         }
         let result = match what {
             Ask::Propose(kind, command) => {
-                let waiting = Waiting { call, kind, command, deadline };
+                let waiting = Waiting::new(call, kind, command, deadline);
                 group.proposals.push(waiting, self.common.options.max_waiting_bytes)
             }
             Ask::Read(query) => {

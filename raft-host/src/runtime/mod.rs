@@ -72,7 +72,7 @@ impl Link {
             callback(Err(Error::misuse(FORKED)));
             return;
         }
-        let deadline = self.now() + timeout;
+        let deadline = self.now().saturating_add(timeout);
         let request = |call| Request { group, call, deadline, what };
         if self.calls.start(deadline, callback, request) {
             self.wake();
@@ -129,7 +129,7 @@ impl Runtime {
         let link = Arc::new(Link {
             address: address.clone(),
             timeout: options.timeout,
-            hand_over_timeout: 2 * options.election_timeout,
+            hand_over_timeout: options.election_timeout.saturating_mul(2),
             calls: Calls::default(),
             started: Instant::now(),
             started_at: since_1970,

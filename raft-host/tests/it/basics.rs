@@ -22,6 +22,20 @@ fn every_member_answers_commands_and_reads() {
 }
 
 #[test]
+fn a_call_with_the_longest_timeout_is_answered() {
+    let cluster = Cluster::started(&[1]);
+    assert_eq!(cluster.group(1).with_timeout(Duration::MAX).propose("a"), Ok(b"0".to_vec()));
+}
+
+#[test]
+fn the_longest_election_timeout_is_refused() {
+    let cluster = Cluster::new(&[1]);
+    let mut options = cluster.options(1);
+    options.election_timeout = Duration::MAX;
+    assert_eq!(Host::open(&cluster.folder, &options).unwrap_err().kind, ErrorKind::Misuse);
+}
+
+#[test]
 fn a_group_goes_on_where_it_was_after_all_members_were_stopped() {
     let mut cluster = Cluster::started(&[1, 2, 3]);
     for round in 0..3 {
