@@ -56,6 +56,9 @@ struct Connection {
     last_sent: Duration,
 }
 
+/// The greatest number of events about a host while it is not connected.
+const MAX_REASONS: usize = 8;
+
 /// Another host.
 #[derive(Debug, Default)]
 struct Peer {
@@ -68,8 +71,10 @@ struct Peer {
     /// What is sent leaves here.
     connection: Option<u64>,
     last_heard: Option<Duration>,
-    /// What was told about it last: whether it can be reached.
-    told: Option<bool>,
+    /// Whether the last event said that it is connected.
+    is_reported_connected: bool,
+    /// Why it is not connected, as reported since it last was.
+    reported_reasons: Vec<String>,
 }
 
 /// The sender of a frame.
@@ -270,8 +275,12 @@ impl Peers {
         } else if connection.is_open {
             return None;
         }
-        if peer.connection.is_none() && peer.told != Some(false) {
-            peer.told = Some(false);
+        // Each reason once: a host that was down may come back with a wrong certificate.
+        let reported = &mut peer.reported_reasons;
+        let is_new = reported.len() < MAX_REASONS && !reported.iter().any(|old| old == reason);
+        if peer.connection.is_none() && is_new {
+            reported.push(reason.to_owned());
+            peer.is_reported_connected = false;
             let error = Some(format!("not connected: {reason}"));
             env.event(Event::Connection { host: connection.host, error });
         }
@@ -344,8 +353,9 @@ impl Peers {
         peer.connection = Some(sender.connection);
         peer.is_dialing = false;
         peer.attempts = 0;
-        if peer.told != Some(true) {
-            peer.told = Some(true);
+        if !peer.is_reported_connected {
+            peer.is_reported_connected = true;
+            peer.reported_reasons.clear();
             env.event(Event::Connection { host: sender.host, error: None });
         }
     }

@@ -36,6 +36,8 @@ fn sign(folder: &Path, authority: &Authority, host: u64, name: &str) -> Tls {
 fn start(cluster: &mut Cluster, authority: &Authority, host: u64, name: &str) {
     let mut options = cluster.options(host);
     options.tls = Some(sign(&cluster.folder, authority, host, name));
+    // Under an emulator, a handshake takes longer than the usual timeout of these tests.
+    options.election_timeout = Duration::from_secs(1);
     cluster.start_with(host, &options);
 }
 
@@ -59,6 +61,19 @@ fn hosts_with_certificates_for_their_names_form_a_group() {
         assert_eq!(answer, Ok(place.to_string().into_bytes()));
     }
     assert_eq!(cluster.group(2).read("").map(|list| list.len()), Ok(6 * (1 << 20) + 5));
+}
+
+#[test]
+fn a_wrong_certificate_is_reported_of_a_host_that_was_down_before() {
+    let mut cluster = cluster();
+    let authority = authority(&cluster.folder);
+    let reports = |cluster: &Cluster, text: &str| {
+        cluster.told().iter().any(|line| line.contains("host 1: host 3") && line.contains(text))
+    };
+    start(&mut cluster, &authority, 1, "localhost");
+    wait_for("the first report", || reports(&cluster, "not connected"));
+    start(&mut cluster, &authority, 3, "elsewhere.example");
+    wait_for("the refusal", || reports(&cluster, "elsewhere.example"));
 }
 
 #[test]
