@@ -102,6 +102,8 @@ class SnapshotContents(io.RawIOBase):
 
     def seek(self, offset: int, whence: int = io.SEEK_SET, /) -> int:
         """Go on at this offset, for example where a connection broke."""
+        if self.closed:
+            raise ValueError("seek of a closed file")
         start = {io.SEEK_SET: 0, io.SEEK_CUR: self._offset, io.SEEK_END: self._native.bytes}
         if whence not in start:
             raise ValueError(f"invalid whence: {whence}")
@@ -109,6 +111,12 @@ class SnapshotContents(io.RawIOBase):
             raise ValueError("negative seek position")
         self._offset = start[whence] + offset
         return self._offset
+
+    def close(self) -> None:
+        """Close the file. A snapshot that was replaced takes space on the disk until then."""
+        if not self.closed:
+            super().close()
+            del self._native
 
 
 def open_reader(native: _SnapshotReader) -> io.BufferedReader:

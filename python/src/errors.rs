@@ -191,7 +191,11 @@ fn folder(py: Python<'_>, path: Option<&Path>, error: &raftcore_log::Error) -> P
     let raised = exception(py, "FolderError", arguments);
     let cause = error.source.as_ref().and_then(|source| source.downcast_ref::<std::io::Error>());
     if let Some(cause) = cause {
-        let arguments = (cause.raw_os_error(), cause.to_string());
+        let code = cause.raw_os_error();
+        let arguments = (code, cause.to_string());
+        // On Windows the code is no errno. Python derives that from the last argument.
+        #[cfg(windows)]
+        let arguments = (code, arguments.1, py.None(), code);
         raised.set_cause(py, Some(PyOSError::new_err(arguments)));
     }
     raised

@@ -9,6 +9,7 @@ import pickle
 import shutil
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 from conftest import Group
@@ -154,7 +155,7 @@ def test_each_folder_that_cannot_be_used_has_its_own_reason(tmp_path):
     file.write_text("")
     error = reason(file)
     assert error.reason is REASONS.IO
-    assert isinstance(error.__cause__, NotADirectoryError)
+    assert isinstance(error.__cause__, FileNotFoundError if os.name == "nt" else NotADirectoryError)
 
     foreign = tmp_path / "foreign"
     foreign.mkdir()
@@ -187,7 +188,7 @@ def test_a_folder_that_cannot_be_written_is_refused(path):
     path.chmod(0o500)
     for name in path.iterdir():
         name.chmod(0o400)
-    is_root = os.geteuid() == 0
+    is_root = os.name == "posix" and os.geteuid() == 0
     if is_root:
         os.seteuid(65534)
     try:
@@ -385,10 +386,28 @@ def test_a_snapshot_is_written_and_read_as_a_file(storage, path):
         for wrong in ((-1, io.SEEK_SET), (0, 7)):
             with pytest.raises(ValueError):
                 reader.seek(*wrong)
+        if os.name == "nt":
+            reader.close()  # a removed file may keep its name there until it is closed
         with pytest.raises(raft.FolderError) as caught:
             again.open_snapshot(snapshot)
         assert caught.value.reason is REASONS.UNKNOWN_SNAPSHOT
         assert again.open_snapshot(again.snapshot()).read() == b"small"
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="it counts open files in /proc")
+def test_a_closed_reader_has_no_open_file(storage):
+    storage.append(entries(1, 10))
+    with storage.write_snapshot(5) as writer:
+        writer.write(b"state")
+
+    def open_snapshots():
+        files = Path("/proc/self/fd").iterdir()
+        return sum(file.resolve().suffix == ".snapshot" for file in list(files))
+
+    with storage.open_snapshot(writer.snapshot) as reader:
+        while_open = open_snapshots()
+    assert reader.closed
+    assert open_snapshots() < while_open
 
 
 def test_a_reference_to_a_snapshot_means_nothing_in_another_folder(storage, tmp_path):

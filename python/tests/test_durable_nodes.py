@@ -4,7 +4,6 @@ import asyncio
 import contextlib
 import re
 import shutil
-import signal
 import subprocess
 import sys
 import threading
@@ -111,7 +110,7 @@ def test_what_was_confirmed_is_there_after_a_kill(kind, tmp_path):
             [sys.executable, "-P", "-c", kind + main], stdout=subprocess.PIPE, text=True
         ) as process:
             lines = [process.stdout.readline() for _ in range(len(lines) + 50)]
-            process.send_signal(signal.SIGKILL)
+            process.kill()
             lines += process.stdout.readlines()
         assert lines[0], "the program has failed"
         with raft.DurableStorage(tmp_path) as storage:
@@ -378,7 +377,8 @@ class Streams:
 
 @pytest.mark.parametrize("is_stream", [True, False])
 def test_a_member_that_is_behind_gets_a_snapshot(is_stream, tmp_path):
-    lines = [b"line %d" % n for n in range(3_000)]
+    # Few and long: in its debug mode, asyncio records a traceback for each proposal.
+    lines = [b"line %200d" % n for n in range(300)]
 
     @run
     async def scenario():

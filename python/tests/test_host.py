@@ -1,6 +1,7 @@
 """The host: three of them in this process, on this machine."""
 
 import contextlib
+import errno
 import functools
 import logging
 import sqlite3
@@ -266,7 +267,7 @@ def test_a_state_machine_without_its_methods_is_refused_at_once(cluster):
 def test_what_is_wrong_with_the_options_is_said(cluster, tmp_path):
     cluster.start(1, members=[1])
     address = {1: cluster.addresses[1]}
-    with pytest.raises(raft.StoppedError, match="in use"):
+    with pytest.raises(raft.StoppedError, match=f"os error {errno.EADDRINUSE}"):
         raft.Host(tmp_path / "other", id=1, members=address)
     with pytest.raises(raft.StoppedError):
         raft.Host(tmp_path / "1", id=1, members={1: "127.0.0.1:0"})
