@@ -280,7 +280,7 @@ static void confirm(struct op *o)
 }
 
 static void round_(void)
-{ // one question to one follower for all reads that wait
+{ // one request to one follower for all reads that wait
     struct op *o, *all = reads;
     static uint64_t n;
     uint64_t back;

@@ -113,10 +113,10 @@ static void add_learner(uint64_t id, const char *url) {
 /* ANCHOR: read */
 /* Asks for an index at which a read is linearizable. The answer comes with the same context in a
  * Ready's read_states, or never: ask again after a while, with another context. */
-static void ask(uint64_t question) {
+static void ask(uint64_t request) {
     raftcore_error error = {.struct_size = sizeof error};
     raftcore_status status =
-        raftcore_node_read_index(node, &question, sizeof question, &error);
+        raftcore_node_read_index(node, &request, sizeof request, &error);
     if (status == RAFTCORE_ERR_DROPPED) return; /* no leader yet: ask again later */
     if (status != RAFTCORE_OK) fail(&error);
 }

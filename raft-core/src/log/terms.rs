@@ -13,7 +13,7 @@ use crate::log::Storage;
 pub(super) struct TermRuns {
     /// Where each earlier run begins, the first one at the base. Indexes and terms increase.
     earlier: Vec<Position>,
-    /// Where the last run begins. Most questions are about it.
+    /// Where the last run begins. Most lookups are in it.
     newest: Position,
     last: Index,
 }

@@ -74,7 +74,7 @@ pub(crate) trait Encode {
     }
 
     fn append_to(&self, out: &mut impl BufMut) {
-        let mut writer = Writer { numbers: [0; ROOM], len: 0, out };
+        let mut writer = Writer { numbers: [0; BUFFER_BYTES], len: 0, out };
         self.write_fields(&mut writer);
         writer.flush();
     }
@@ -280,11 +280,11 @@ impl Output for usize {
 }
 
 /// How many bytes of numbers are written to a buffer at once.
-const ROOM: usize = 64;
+const BUFFER_BYTES: usize = 64;
 
 /// Writes to a buffer, numbers by way of the stack.
 struct Writer<'a, B> {
-    numbers: [u8; ROOM],
+    numbers: [u8; BUFFER_BYTES],
     len: usize,
     out: &'a mut B,
 }
@@ -320,7 +320,7 @@ impl<B: BufMut> Output for Writer<'_, B> {
     #[inline(always)]
     fn pair(&mut self, key: u32, number: u64) {
         // The longest pair, and the rest of its last word.
-        if self.len > ROOM - 20 {
+        if self.len > BUFFER_BYTES - 20 {
             self.flush();
         }
         let (key, low, high) = (u64::from(key), number & 0x7f, number >> 7);
