@@ -217,6 +217,8 @@ struct Search {
     ghosts: Names<Rc<History>, Rc<History>>,
     steps: HashMap<(u32, Act), u32, Mixed>,
     made: Vec<Step>,
+    /// The results of `has_effect`, by the receiver's state and by message.
+    effects: Vec<Vec<Option<bool>>>,
     seen_by: HashMap<(u32, u32), u32, Mixed>,
     visited: HashMap<([u32; MAX_NODES], u32), Vec<Known>, Mixed>,
     reached: Vec<Reached>,
@@ -234,6 +236,7 @@ pub fn explore(scope: &Scope) -> Found {
         ghosts: Names::new(),
         steps: HashMap::default(),
         made: Vec::new(),
+        effects: Vec::new(),
         seen_by: HashMap::default(),
         visited: HashMap::default(),
         reached: Vec::new(),
@@ -371,7 +374,18 @@ impl Search {
         let history = self.check(state, at, name).map_err(|violation| (violation, by))?;
         let step = &self.made[name as usize];
         let places = step.places;
-        let mut after = State { history, ..state.clone() };
+        self.found.steps += 1;
+        // Most steps deliver a message again, without an effect: this state covers the next one.
+        let is_on_its_way = |message| state.network.binary_search(message).is_ok();
+        if self.scope.duplicates.is_none()
+            && (step.to, history) == (state.locals[at], state.history)
+            && step.sent.iter().all(is_on_its_way)
+        {
+            return Ok(places);
+        }
+        let mut network = Vec::with_capacity(state.network.len() + step.sent.len());
+        network.extend_from_slice(&state.network);
+        let mut after = State { history, network, ..*state };
         after.locals[at] = step.to;
         let left = &mut after.left;
         match by.act.input {
@@ -389,12 +403,11 @@ impl Search {
         let crashes = by.act.crash_at.is_some() || matches!(by.act.input, Input::Crash { .. });
         left.crashes -= u8::from(crashes);
         after.network.extend_from_slice(&step.sent);
-        self.clear(&mut after);
+        after.network.retain(|message| self.has_effect(*message, &after.locals));
         after.network.sort_unstable();
         if self.scope.duplicates.is_none() {
             after.network.dedup();
         }
-        self.found.steps += 1;
         if self.is_new(&after, self.reached.len() as u32) {
             next.push((after, self.reached.len() as u32));
             self.reached.push(Reached { from: number, by });
@@ -449,6 +462,9 @@ impl Search {
         if let Some(violation) = &step.violation {
             return Err(violation.clone());
         }
+        if step.looks.is_empty() {
+            return Ok(state.history);
+        }
         let history = match self.seen_by.get(&(state.history, name)) {
             Some(known) => *known,
             None => {
@@ -465,24 +481,23 @@ impl Search {
         Ok(history)
     }
 
-    /// Removes the messages that cannot have an effect any more.
-    fn clear(&mut self, state: &mut State) {
-        let network = std::mem::take(&mut state.network);
-        state.network = network
-            .into_iter()
-            .filter(|number| {
-                let message = self.messages.get(*number);
-                let at = message.to.get() as usize - 1;
-                let Some(local) = state.locals.get(at).copied() else { return false };
-                if !is_over(message, &self.locals.get(local).status) {
-                    return true;
-                }
-                let act = Act { input: Input::Take(*number), crash_at: None };
-                let step = self.step(local, act);
-                let step = &self.made[step as usize];
-                step.to != local || !step.sent.is_empty() || step.violation.is_some()
-            })
-            .collect();
+    /// Whether a message can still have an effect on one of these nodes.
+    fn has_effect(&mut self, number: u32, locals: &[u32; MAX_NODES]) -> bool {
+        let message = self.messages.get(number);
+        let Some(&local) = locals.get(message.to.get() as usize - 1) else { return false };
+        let (row, column) = (local as usize, number as usize);
+        if let Some(Some(known)) = self.effects.get(row).and_then(|row| row.get(column)) {
+            return *known;
+        }
+        let has_effect = !is_over(message, &self.locals.get(local).status) || {
+            let step = self.step(local, Act { input: Input::Take(number), crash_at: None });
+            let step = &self.made[step as usize];
+            step.to != local || !step.sent.is_empty() || step.violation.is_some()
+        };
+        self.effects.resize(self.locals.values.len(), Vec::new());
+        self.effects[row].resize(self.messages.values.len(), None);
+        self.effects[row][column] = Some(has_effect);
+        has_effect
     }
 
     /// Records what the search has reached, so that a search that covers too little is noticed.
