@@ -154,7 +154,7 @@ static void many_groups_share_a_sync(void)
     folder = open_folder("many");
     OK(raftcore_folder_open_group(folder, 2, &storage, &error));
     OK(raftcore_storage_record(storage, 7, &record, &error));
-    CHECK(record.len == 8 && record.data[0] == 2);
+    CHECK(record.len == 8 && memcmp(record.data, &(uint64_t){2}, 8) == 0);
     raftcore_buffer_free(&record);
 
     /* The last handle syncs what nobody has synced. */

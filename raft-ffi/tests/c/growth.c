@@ -78,7 +78,8 @@ static void a_size_that_was_never_set_is_an_error(void)
     CHECK_STATUS(raftcore_config_init(&config, 4, &error), RAFTCORE_ERR_STRUCT_SIZE);
     size_t first = offsetof(raftcore_config, async_storage_writes);
     CHECK_STATUS(raftcore_config_init(&config, first - 8, &error), RAFTCORE_ERR_STRUCT_SIZE);
-    CHECK_STATUS(raftcore_config_init(&config, first + 4, &error), RAFTCORE_ERR_STRUCT_SIZE);
+    size_t unaligned = first + sizeof(size_t) / 2;
+    CHECK_STATUS(raftcore_config_init(&config, unaligned, &error), RAFTCORE_ERR_STRUCT_SIZE);
     config.struct_size = 0;
     CHECK_STATUS(raftcore_node_create(&config, NULL, &other, &error), RAFTCORE_ERR_STRUCT_SIZE);
 

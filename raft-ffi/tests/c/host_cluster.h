@@ -26,6 +26,8 @@ static inline void start(struct cluster *cluster, int at, size_t members, int fo
         options.tls_authority = files[0];
         options.tls_certificate = files[1];
         options.tls_key = files[2];
+        /* Under an emulator, a handshake of a debug build takes about a second. */
+        options.election_timeout_ms = 3000;
     }
     options.listen = cluster->addresses[at].address;
     OK(raftcore_host_open(folder_of(folder + at), &options, &cluster->hosts[at], &error));

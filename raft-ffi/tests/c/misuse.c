@@ -192,11 +192,13 @@ static void what_is_reserved_must_be_zero(void)
 /* More bytes than there is memory for: an answer, not the end of the process. */
 static void what_no_memory_holds_is_refused(void)
 {
-    const size_t lengths[] = {SIZE_MAX, SIZE_MAX / 2, SIZE_MAX / 4 + 1};
+    const size_t lengths[] = {SIZE_MAX, SIZE_MAX / 2 + 1, SIZE_MAX / 2, SIZE_MAX / 4 + 1};
+    /* With 32 bits there can be memory for the last two. */
+    const size_t count = sizeof(size_t) > 4 ? 4 : 2;
     struct cluster cluster;
     cluster_start(&cluster, 1);
     raftcore_node *node = cluster.members[0].node;
-    for (size_t i = 0; i < 3; i++) {
+    for (size_t i = 0; i < count; i++) {
         raftcore_slice many[2] = {{(const uint8_t *)"x", lengths[i]}, {(const uint8_t *)"y", 1}};
         uint64_t packed = lengths[i];
         CHECK_STATUS(raftcore_node_propose(node, "x", lengths[i], NULL, &error),

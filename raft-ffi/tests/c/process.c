@@ -40,13 +40,14 @@ static void nothing_of_the_process_changes(void)
 {
     struct sigaction before[32], after;
     int files = open_files();
+    long threads_before = threads(); /* an emulator has one of its own */
     for (int number = 1; number < 32; number++) sigaction(number, NULL, &before[number]);
     live();
     for (int number = 1; number < 32; number++) {
         sigaction(number, NULL, &after);
         CHECK(after.sa_handler == before[number].sa_handler);
     }
-    CHECK_EQ(threads(), 1);
+    CHECK_EQ(threads(), threads_before);
     CHECK_EQ(open_files(), files);
 }
 

@@ -1,25 +1,9 @@
 // Folders: what is stored there comes back, and their handles free themselves.
-#include "check.hpp"
-
-#include <filesystem>
+#include "temporary.hpp"
 
 using raftcore::folder;
 using raftcore::membership;
 using raftcore::storage;
-
-/// A folder that is removed at the end.
-struct temporary {
-    std::filesystem::path path;
-
-    temporary() : path("/tmp/raftcore-cpp-XXXXXX")
-    {
-        std::string name = path.string();
-        CHECK(mkdtemp(name.data()) != nullptr);
-        path = name;
-    }
-    ~temporary() { std::filesystem::remove_all(path); }
-    std::string operator/(const char *name) const { return (path / name).string(); }
-};
 
 static raftcore::folder_options small_files()
 {

@@ -1,8 +1,7 @@
 // The host: a state machine as a class, its answers, sessions, snapshots, options and events.
-#include "check.hpp"
+#include "temporary.hpp"
 
 #include <atomic>
-#include <filesystem>
 #include <raftcore_host.hpp>
 #include <thread>
 
@@ -13,20 +12,6 @@ using raftcore::host;
 
 /// Long enough for any answer, under the sanitizers too.
 static constexpr auto PATIENCE = 60s;
-
-/// A folder that is removed at the end.
-struct temporary {
-    std::filesystem::path path;
-
-    temporary() : path("/tmp/raftcore-cpp-host-XXXXXX")
-    {
-        std::string name = path.string();
-        CHECK(mkdtemp(name.data()) != nullptr);
-        path = name;
-    }
-    ~temporary() { std::filesystem::remove_all(path); }
-    std::string operator/(const char *name) const { return (path / name).string(); }
-};
 
 /// Keeps every command, a line each.
 struct list : raftcore::state_machine {

@@ -1,7 +1,12 @@
 // Every call of a node, what it says when it is misused, and what a Ready shows.
 #include "check.hpp"
 
+#ifdef _WIN32
+#include <winsock2.h>
+#define poll WSAPoll
+#else
 #include <poll.h>
+#endif
 #include <stdexcept>
 #include <thread>
 
@@ -222,7 +227,7 @@ static void waiting_ends_when_there_is_something()
 {
     node leader = leader_of_one();
     CHECK(!leader.poll_ready(0ms).value() && !leader.poll_ready(1ms).value());
-    pollfd watched{leader.ready_fd().value(), POLLIN, 0};
+    pollfd watched{static_cast<decltype(pollfd::fd)>(leader.ready_fd().value()), POLLIN, 0};
     const int32_t *word = leader.ready_word().value();
     CHECK(poll(&watched, 1, 0) == 0 && *word == 0);
     std::thread other([&] { OK(leader.propose("from another thread")); });

@@ -3,8 +3,10 @@
 
 #include <algorithm>
 #include <array>
+#ifdef RAFTCORE_NO_EXCEPTIONS
 #include <sys/wait.h>
 #include <unistd.h>
+#endif
 #if __cplusplus >= 202002L
 #include <ranges>
 #include <span>

@@ -4,9 +4,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use crate::support::command_line;
+
 /// What it says and its exit code.
 fn run(arguments: &[&str]) -> (String, i32) {
-    let output = Command::new(env!("CARGO_BIN_EXE_raftcore-log")).args(arguments).output().unwrap();
+    let line = command_line(env!("CARGO_BIN_EXE_raftcore-log"));
+    let output = Command::new(&line[0]).args(&line[1..]).args(arguments).output().unwrap();
     let text = [output.stdout, output.stderr].concat();
     (String::from_utf8(text).unwrap(), output.status.code().unwrap())
 }

@@ -9,7 +9,7 @@ use std::process::Command;
 use raftcore::{ConfState, Index, Ready, Storage};
 use raftcore_log::{Error, ErrorKind, Folder, GroupStorage, Options, inspect};
 
-use crate::support::{Group, entry};
+use crate::support::{Group, command_line, entry};
 
 const FOLDER: &str = "RAFTCORE_LOG_SMALL_FILE_SYSTEM";
 
@@ -83,7 +83,7 @@ fn in_small_file_system(test: &str, act: fn(&Path)) {
     let script = format!("mount -t tmpfs -o size=400k none \"${FOLDER}\" && exec \"$0\" \"$@\"");
     let output = Command::new("unshare")
         .args(["--map-root-user", "--mount", "sh", "-c", &script])
-        .arg(env::current_exe().unwrap())
+        .args(command_line(env::args_os().next().unwrap()))
         .args(["--exact", "--nocapture", &format!("small_file_system::{test}")])
         .env(FOLDER, &folder)
         .output()

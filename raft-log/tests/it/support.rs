@@ -1,6 +1,7 @@
 //! A folder beside a model of what it must contain, and a program that uses both at random.
 
 use std::collections::BTreeMap;
+use std::ffi::OsString;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -8,6 +9,11 @@ use raftcore::{
     ConfState, Entry, HardState, Index, NodeId, Position, Ready, Snapshot, Storage, Term,
 };
 use raftcore_log::{Error, Folder, GroupStorage, Options, SimDisk};
+
+/// The words that start a program of this platform: under an emulator, that comes first.
+pub(crate) fn command_line(program: impl Into<OsString>) -> Vec<OsString> {
+    std::env::var_os("RAFTCORE_TEST_EMULATOR").into_iter().chain([program.into()]).collect()
+}
 
 /// What a group contains.
 #[derive(Clone, PartialEq, Default, Debug)]

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use raftcore::{ConfState, Index, Ready, Storage};
 use raftcore_log::{Disk, DiskFile, Folder, Options, PowerLoss, SimDisk};
 
-use crate::support::entry;
+use crate::support::{command_line, entry};
 
 const FOLDER: &str = "RAFTCORE_LOG_TEST_FOLDER";
 
@@ -71,7 +71,9 @@ fn parse(line: &str, folder: &str) -> Option<Call> {
     let file = || in_folder(path()?);
     let last_number = |text: &str| text.trim_end_matches(')').rsplit(", ").next()?.parse().ok();
     match name {
-        "openat" if arguments.contains("O_TRUNC") => Some(Call::Create(in_folder(text(0)?)?)),
+        "open" | "openat" if arguments.contains("O_TRUNC") => {
+            Some(Call::Create(in_folder(text(0)?)?))
+        }
         "pwrite64" => {
             let (name, bytes) = (file()?, strings.into_iter().next()?);
             Some(Call::Write { name, offset: last_number(arguments)?, bytes, is_synced: false })
@@ -82,8 +84,10 @@ fn parse(line: &str, folder: &str) -> Option<Call> {
             let (name, bytes) = (file()?, strings.into_iter().next()?);
             Some(Call::Write { name, offset: last_number(rest)?, bytes, is_synced })
         }
-        "rename" => Some(Call::Rename(in_folder(text(0)?)?, in_folder(text(1)?)?)),
-        "unlink" => Some(Call::Remove(in_folder(text(0)?)?)),
+        "rename" | "renameat" | "renameat2" => {
+            Some(Call::Rename(in_folder(text(0)?)?, in_folder(text(1)?)?))
+        }
+        "unlink" | "unlinkat" => Some(Call::Remove(in_folder(text(0)?)?)),
         "fsync" | "fdatasync" if path()? == folder => Some(Call::SyncFolder),
         "fsync" | "fdatasync" => Some(Call::Sync(file()?)),
         "write" => text(0)?.trim().strip_prefix("confirmed ")?.parse().ok().map(Call::Confirm),
@@ -115,8 +119,8 @@ fn record(folder: &Path) -> Vec<Call> {
         .args(["-f", "-y", "-xx", "-s", "100000000", "-o"])
         .arg(&trace)
         .arg("-e")
-        .arg("trace=openat,write,pwrite64,pwritev2,rename,unlink,fsync,fdatasync,ftruncate")
-        .arg(env::current_exe().unwrap())
+        .arg("trace=/^open,write,pwrite64,pwritev2,/^rename,/^unlink,fsync,fdatasync,ftruncate")
+        .args(command_line(env::args_os().next().unwrap()))
         .args(["--exact", "--nocapture", "system_calls::a_power_loss_after_every_call"])
         .env(FOLDER, folder)
         .output()
