@@ -24,8 +24,7 @@ BENCH_LINTS = ("cargo clippy --manifest-path benches/Cargo.toml --target-dir tar
 KILLS = "python3 examples/host/kills.py"
 # The job queues have fixed ports.
 ALONE = "unshare --map-root-user --net sh -c 'ip link set lo up && exec \"$@\"' -"
-EXAMPLES = [f"-p {crate} --example {path.stem}"
-            for crate, folder in (("raftcore", "raft-core"), ("raftcore-log", "raft-log"))
+EXAMPLES = [path.stem for folder in ("raft-core", "raft-log")
             for path in sorted((ROOT / folder / "examples").glob("*.rs"))]
 
 
@@ -50,6 +49,7 @@ def part(name: str, minutes: int, *commands: str, after: str = "", quick: bool =
     return Part(name, minutes, commands, tuple(after.split()), quick, cores)
 
 
+# With `--workspace`, dependencies have the same features in every part, and are compiled once.
 # The longest come first, so that none is left over at the end.
 PARTS = [
     part("build", 30, "make --silent lib queues kv-c kv-go", "tools/python-env", quick=True),
@@ -66,45 +66,45 @@ PARTS = [
     part("snippets", 20, "tools/snippets.py", after="build rust", quick=True),
     part("mutants", 5, "tests/mutants/run --check", quick=True),
 
-    part("go-sanitizers", 30, "bindings/go/run sanitizers", "tests/ported/run", after="build"),
-    part("sanitize", 30, "tests/sanitize/run"),
     part("sim-long", 30, f"{SIM_DEBUG} {HASHES} > target/sim-debug.txt",
          f"{SIM} {HASHES} > target/sim-release.txt",
          "test -s target/sim-debug.txt", "cmp target/sim-debug.txt target/sim-release.txt",
          f"for f in raft-sim/tests/schedules/*.txt; do {SIM} --replay $f || exit 1; done",
          f"{SIM} --seconds 300 --jobs 1 --summary"),
+    part("sanitize", 30, "tests/sanitize/run"),
     part("linearizability", 20, "tests/linearizability/run planted", "tests/linearizability/run",
          after="build", cores=0.5),
     part("kills", 20, f"{DEMO} --kills 5", after="build", cores=0.5),
     part("kv-go", 20, f"KV_BINARY=$PWD/{KV_GO} {BAD_INPUT}", after="build", cores=0.5),
     part("kv-python", 20, f"KV_BINARY='{KV_PYTHON}' {BAD_INPUT}", after="build", cores=0.5),
     part("page", 20, "tests/page/run", after="build", cores=0.5),
-    part("host", 20, "raft-host/tests/mistakes --check", "raft-log/tests/mistakes/run --check",
-         "HOST_SIM_EVENTS=100000000 cargo test --release --locked -p raftcore-host --test sim"),
-    part("host-faults", 20, "cargo build --locked --quiet -p raftcore-host --example queue",
+    part("host-faults", 20, "cargo build --locked --quiet --workspace --example queue",
          f"{ALONE} {KILLS} --rounds 10 target/debug/examples/queue",
          f"{ALONE} {KILLS} --rounds 5 target/queues/queue-c -- target/queues/queue-go "
          f"-- {PYTHON} examples/host/queue.py",
          "tests/linearizability/hosts/run", after="build", cores=0.5),
-    part("compat", 15, "tests/compat/run", after="build"),
     part("growth", 30, *(f"KV_BINARY={service} python3 tests/demo/growth.py"
                          for service in (f"$PWD/{KV_C}", f"$PWD/{KV_GO}", f"'{KV_PYTHON}'")),
          after="build", cores=0.5),
+    part("dist", 30, *(f"tests/dist/{what}" for what in ("c", "cmake", "go", "crates", "commands")),
+         after="build"),
+    part("go-sanitizers", 30, "bindings/go/run sanitizers", "tests/ported/run", after="build"),
+    part("fuzz", 20, "fuzz/run 12"),
     part("python-types", 20, "python/check types", after="build"),
+    part("host", 20, "raft-host/tests/mistakes --check", "raft-log/tests/mistakes/run --check",
+         "HOST_SIM_EVENTS=100000000 cargo test --release --locked --workspace --test sim"),
+    part("cpp-api", 30, "cargo build --locked --quiet -p raftcore-ffi", "raft-ffi/tests/cpp/run"),
+    part("bench", 20, BENCH_LINTS, "benches/test_bench.py",
+         "benches/bench.py --smoke --only raftcore,raftcore-c", "make --silent bench-check"),
+    part("explore", 20, f"{EXPLORE} --proposals 1", f"{EXPLORE} --proposals 0 --crashes 1"),
+    part("compat", 15, "tests/compat/run", after="build"),
+    part("interop", 30, "tests/interop/run"),
+    part("raft-rs", 20, "tests/differential/run"),
+    part("guarding", 30, "raft-ffi/tests/c/guarding/run"),
     part("c-memory", 30, "cargo build --locked --quiet -p raftcore-ffi",
          "ONLY_VALGRIND=1 raft-ffi/tests/c/run"),
-    part("guarding", 30, "raft-ffi/tests/c/guarding/run"),
-    part("cpp-api", 30, "cargo build --locked --quiet -p raftcore-ffi", "raft-ffi/tests/cpp/run"),
-    part("explore", 20, f"{EXPLORE} --proposals 1", f"{EXPLORE} --proposals 0 --crashes 1"),
-    part("raft-rs", 20, "tests/differential/run"),
-    part("interop", 30, "tests/interop/run"),
     part("abi", 20, "tests/abi/run",
          "cargo test --locked --quiet -p raftcore-ffi --test abi -- --ignored", after="build"),
     part("install", 10, "tests/install/run", after="build"),
-    part("dist", 30, *(f"tests/dist/{what}" for what in ("c", "cmake", "go", "crates", "commands")),
-         after="build"),
-    part("bench", 20, BENCH_LINTS, "benches/test_bench.py",
-         "benches/bench.py --smoke --only raftcore,raftcore-c", "make --silent bench-check"),
-    part("examples", 10, *(f"cargo run --locked --quiet {example}" for example in EXAMPLES)),
-    part("fuzz", 20, "fuzz/run 12"),
+    part("examples", 10, *(f"cargo run --locked --quiet --example {name}" for name in EXAMPLES)),
 ]
