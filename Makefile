@@ -2,7 +2,7 @@
 .DEFAULT_GOAL := help
 .PHONY: help demo queues kv-c kv-go lib install uninstall abi test test-all check conformance scenario sim \
 	soak soak-services explore fuzz sanitize mutants mutants-all coverage picture bench bench-check \
-	bench-baseline flames header reference docs install-deps clean dist test-platforms
+	bench-baseline flames header reference docs install-deps clean dist test-dist test-platforms
 
 KV_C := target/kv-c/kv-c
 KV_GO := target/kv-go/kv-go
@@ -66,8 +66,12 @@ test-platforms: ## build and test for Windows, macOS, musl, ARM and others: unde
 
 dist: ## everything that a release publishes, in dist: packages for every language
 	tools/setup platforms
-	tools/python-env
 	tools/dist/run
+
+test-dist: ## install and use what make dist has written, also under emulators
+	tests/dist/release
+	tests/dist/c dist
+	tools/platforms/run --packages
 
 check: ## format, lints and tidy: under a minute
 	cargo fmt --all --check
@@ -109,8 +113,8 @@ sanitize: ## the tests of core and C library under ASan, LSan, UBSan, TSan: PART
 mutants: ## plant known mistakes and show which test finds each: ONLY=12, SIM=1
 	tests/mutants/run $(ONLY) $(if $(SIM),--sim)
 
-mutants-all: ## every small change that cargo-mutants thinks of: ROOM=progress (an hour without)
-	tests/mutants/all $(ROOM)
+mutants-all: ## every small change that cargo-mutants thinks of: MODULE=progress (an hour without)
+	tests/mutants/all $(or $(MODULE),$(ROOM))
 
 coverage: ## which lines of raft-core the tests run; fails below 95 %: LINES=1 names the others
 	tools/setup coverage

@@ -41,6 +41,13 @@ jobs:
       - uses: actions/setup-python@e797f83bcb11b83ae66e0230d6156d7c80228e7c # v6.0.0
         with:
           python-version: "3.13"
+      - uses: actions/setup-go@44694675825211faa026b3c33043df3e48a5fa00 # v6.0.0
+        with:
+          go-version-file: bindings/go/go.mod
+          cache: false
+      - name: Let tests mount small file systems in a namespace of their own
+        if: runner.os == 'Linux'
+        run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: rustup toolchain install --profile minimal "$RUST" && rustup default "$RUST"
         env:
           RUST: ${{ matrix.rust }}
@@ -60,6 +67,17 @@ jobs:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
+      - uses: actions/setup-go@44694675825211faa026b3c33043df3e48a5fa00 # v6.0.0
+        with:
+          go-version-file: bindings/go/go.mod
+          cache: false
+      - name: Let tests mount small file systems in a namespace of their own
+        run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - name: Install micromamba, which brings Python for the emulators
+        run: |
+          "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/mamba" --override-channels \
+            --channel conda-forge micromamba
+          sudo ln -s "$RUNNER_TEMP/mamba/bin/micromamba" /usr/local/bin
       - run: rustup component add rust-src
       - run: tools/setup platforms
       - run: tools/platforms/run

@@ -19,7 +19,7 @@ class Platform:
     target: str
     """As Rust calls it."""
     tests: tuple[str, ...]
-    """What run does there: the names of its functions."""
+    """What is tested there: methods of `suites.Tests`."""
     emulator: str = ""
     """The command that runs its programs on Linux, x86-64."""
     conda: str = ""
@@ -34,9 +34,47 @@ class Platform:
         return "windows" in self.target
 
     @property
+    def is_macos(self) -> bool:
+        return "darwin" in self.target
+
+    @property
+    def runs_programs(self) -> bool:
+        return self.is_here or not self.is_macos
+
+    @property
+    def system(self) -> str:
+        """As CMake calls it."""
+        return "Windows" if self.is_windows else "Darwin" if self.is_macos else "Linux"
+
+    @property
+    def go(self) -> tuple[str, str]:
+        """GOOS and GOARCH."""
+        processor = self.target.split("-")[0]
+        return self.system.lower(), {"x86_64": "amd64", "aarch64": "arm64"}[processor]
+
+    @property
+    def cmake_options(self) -> list[str]:
+        if self.is_here:
+            return ["-GMinGW Makefiles"] if self.is_windows else []
+        options = [f"-DCMAKE_SYSTEM_NAME={self.system}"]
+        if self.is_macos:  # CMake derives this from the version of the machine that it runs on
+            options.append("-DCMAKE_SHARED_LIBRARY_RUNTIME_C_FLAG=-Wl,-rpath,")
+        if self.is_windows:  # no project here has resources to compile
+            options.append("-DCMAKE_RC_COMPILER=false")
+        return options
+
+    @property
     def built(self) -> Path:
         """The folder with what a debug build makes."""
         return TARGET / self.target / "debug"
+
+    @property
+    def profile(self) -> dict[str, str]:
+        """Variables for cargo. Under qemu the optimiser saves the Rust tests more than it costs."""
+        is_slow = self.emulator.startswith("qemu") and "rust" in self.tests
+        return {"CARGO_INCREMENTAL": "0", "CARGO_PROFILE_DEV_DEBUG": "none",
+                "CARGO_PROFILE_DEV_OPT_LEVEL": "1" if is_slow else "0",
+                "CARGO_PROFILE_DEV_LTO": "off" if is_slow else "false"}
 
     def cargo(self, command: str, *arguments: str) -> list[str]:
         if self.is_here:
@@ -74,20 +112,23 @@ class Platform:
 
 ALL = ("rust", "c", "cpp", "python")
 PLATFORMS = [
-    Platform("windows", "x86_64-pc-windows-gnu", ALL, "wine", "win-64", "win_amd64"),
+    Platform("windows", "x86_64-pc-windows-gnu", (*ALL, "install"), "wine", "win-64",
+             "win_amd64"),
     Platform("linux-arm64", "aarch64-unknown-linux-gnu", ALL, "qemu-aarch64", "linux-aarch64",
              "manylinux2014_aarch64"),
     Platform("musl", "x86_64-unknown-linux-musl", ("rust", "c", "cpp")),
-    Platform("musl-arm64", "aarch64-unknown-linux-musl", ("c",), "qemu-aarch64"),
+    Platform("musl-arm64", "aarch64-unknown-linux-musl", ("c", "cpp"), "qemu-aarch64"),
     # 32 bits, and big-endian.
-    Platform("linux-i386", "i686-unknown-linux-gnu", ("rust", "c"), "qemu-i386"),
+    Platform("linux-i386", "i686-unknown-linux-gnu", ("rust", "c")),
     Platform("linux-armv7", "armv7-unknown-linux-gnueabihf", ("c",), "qemu-arm"),
     Platform("linux-s390x", "s390x-unknown-linux-gnu", ("rust", "c"), "qemu-s390x"),
     # No emulator runs its programs.
-    Platform("macos-arm64", "aarch64-apple-darwin", ("link",)),
+    Platform("macos-arm64", "aarch64-apple-darwin", ("install",)),
     Platform("macos-x86-64", "x86_64-apple-darwin", ("check",)),
     Platform("wasm32", "wasm32-unknown-unknown", ("check_core",)),
 ]
+# `make dist` writes packages for these.
+PACKAGED = ["windows", "linux-arm64", "musl", "musl-arm64"]
 
 
 def this_machine() -> Platform:
@@ -95,7 +136,5 @@ def this_machine() -> Platform:
     host = next(line.split()[1] for line in about.splitlines() if line.startswith("host: "))
     # The tests use POSIX threads, which MinGW has.
     host = host.replace("-windows-msvc", "-windows-gnu")
-    for platform in PLATFORMS:
-        if platform.target == host:
-            return Platform(platform.name, host, ALL, is_here=True)
-    return Platform(sys.platform, host, ALL, is_here=True)
+    name = next((platform.name for platform in PLATFORMS if platform.target == host), sys.platform)
+    return Platform(name, host, (*ALL, "install"), is_here=True)

@@ -28,7 +28,7 @@ find_gcc() { # target
     command -v "$gcc"
 }
 
-# Zig has the C library and linker of every system: as `zig cc`, and for cargo as cargo-zigbuild.
+# Zig has the C library and linker of every system. cargo-zigbuild translates rustc's options.
 need_zig() {
     if ! [ -x "$tools/zig/bin/cargo-zigbuild" ]; then
         (
@@ -41,6 +41,27 @@ need_zig() {
         ) 9>"$tools/lock" || fail "no cross compiler: pip cannot install ziglang"
     fi
     export PATH=$tools/zig/bin:$PATH
+}
+
+# Writes a script that is Zig's compiler or archiver for a target, and prints its path: cargo, CMake
+# and Go take a program, not a command line.
+zig_command() { # target; cc, c++ or ar
+    local script=$tools/bin/$1-$2 options
+    case $1 in
+    *-apple-darwin) options="-target ${1%%-*}-macos" ;;
+    i686-*) options="-target x86-${1#*-*-}" ;;
+    armv7-*) options="-target arm-${1#*-*-}" ;;
+    *) options="-target ${1%%-*}-${1#*-*-}" ;;
+    esac
+    # Zig switches UBSan on by default; other compilers do not.
+    options+=" -fno-sanitize=undefined"
+    [ "$2" != ar ] || options=
+    mkdir -p "$tools/bin"
+    printf '#!/usr/bin/env bash\nPATH=%q:$PATH exec cargo-zigbuild zig %s -- %s "$@"\n' \
+        "$tools/zig/bin" "$2" "$options" >"$script.$$"
+    chmod +x "$script.$$"
+    mv "$script.$$" "$script"
+    echo "$script"
 }
 
 has_standard_library() { # target
@@ -72,4 +93,20 @@ need_rust() { # target
     # Only a nightly compiler has this option, or one that is told to have it.
     export RUSTC_BOOTSTRAP=1
     build_std=(-Zbuild-std=std,panic_unwind,test)
+}
+
+# Exports what cargo and maturin need for a target. Both then use what the other one has compiled.
+use_target() { # target
+    local target=${1%%.*} variable linker
+    need_rust "$target"
+    [[ $target != wasm32-* ]] || return 0
+    variable=CARGO_TARGET_$(tr 'a-z-' 'A-Z_' <<<"$target")
+    if ! linker=$(find_gcc "$1"); then
+        need_zig
+        linker=$(zig_command "$1" cc)
+        export "CC_${target//-/_}=$linker" "AR_${target//-/_}=$(zig_command "$1" ar)"
+        # Zig brings musl's start files, which a standard library from source lacks.
+        [[ $target != *-musl ]] || export "${variable}_RUSTFLAGS=-Clink-self-contained=no"
+    fi
+    export "${variable}_LINKER=$linker" "${variable}_RUNNER=$root/tools/platforms/emulate $target"
 }

@@ -1,0 +1,69 @@
+"""Runs commands with a log and a time limit."""
+
+import os
+import shlex
+import signal
+import subprocess
+import threading
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+from platforms import ROOT
+
+STOPPED = threading.Event()
+
+
+class Failed(Exception):
+    """Says why, or names the log that does."""
+
+
+@contextmanager
+def stopping_at_exit() -> Iterator[None]:
+    """Ends the commands of all threads afterwards: Ctrl-C reaches only the main thread."""
+    try:
+        yield
+    finally:
+        STOPPED.set()
+
+
+def run(command: Sequence[str | Path], log: Path, minutes: float = 10, folder: Path = ROOT,
+        variables: Mapping[str, str] | None = None) -> int:
+    """Runs a command in a folder, and returns its exit code. What it prints goes to the log."""
+    log.parent.mkdir(parents=True, exist_ok=True)
+    with log.open("wb") as output:
+        try:
+            process = subprocess.Popen(
+                command, cwd=folder, env={**os.environ, **(variables or {})},
+                stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT,
+                start_new_session=True)
+        except FileNotFoundError:
+            raise Failed(f"{command[0]} is missing") from None
+        try:
+            deadline = time.monotonic() + minutes * 60
+            while not STOPPED.is_set() and time.monotonic() < deadline:
+                with suppress(subprocess.TimeoutExpired):
+                    return process.wait(1)
+            raise Failed("stopped" if STOPPED.is_set() else f"longer than {minutes:g} min: {log}")
+        finally:
+            if process.returncode is None:
+                if os.name == "posix":
+                    os.killpg(process.pid, signal.SIGKILL)
+                process.kill()
+                process.wait()
+
+
+def check(command: Sequence[str | Path], log: Path, minutes: float = 10, folder: Path = ROOT,
+          variables: Mapping[str, str] | None = None) -> str:
+    """The same for a command that must succeed. Returns what it printed."""
+    if run(command, log, minutes, folder, variables) != 0:
+        raise Failed(log)
+    return log.read_text(errors="replace")
+
+
+def script(path: Path, command: Sequence[str | Path]) -> str:
+    """Writes a script that runs a command, for tools that take a program. Returns its path."""
+    path.write_text(f'#!/bin/sh\nexec {shlex.join(map(str, command))} "$@"\n')
+    path.chmod(0o755)
+    return str(path)

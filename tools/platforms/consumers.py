@@ -1,0 +1,116 @@
+"""Builds programs as a user does, with an installed library, and runs them where that is possible.
+
+Each method of `Consumers` raises `Failed`, or has passed.
+"""
+
+import os
+import shlex
+import shutil
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+
+from commands import Failed, check
+from platforms import ROOT, Platform
+
+QUICKSTART = ROOT / "examples/c/quickstart.c"
+GREETING = "member 3 applies: hello"
+GO_MODULE = "github.com/raftcore/raftcore/bindings/go"
+
+
+def empty_apple_libraries(folder: Path) -> str:
+    """Go's runtime names two libraries that Zig lacks. Returns the options that find empty ones."""
+    for name in ("libresolv", "CoreFoundation.framework/CoreFoundation"):
+        stub = folder / f"{name}.tbd"
+        stub.parent.mkdir(exist_ok=True)
+        stub.write_text("--- !tapi-tbd\ntbd-version: 4\ntargets: [ arm64-macos ]\n"
+                        f"install-name: '/{name}'\n...\n")
+    return f"-L{folder} -F{folder}"
+
+
+@dataclass(frozen=True)
+class Consumers:
+    platform: Platform
+    scratch: Path
+    """Outside the repository. The library is installed in `prefix` below it."""
+    logs: Path
+
+    @property
+    def prefix(self) -> Path:
+        return self.scratch / "prefix"
+
+    def folder(self, name: str) -> Path:
+        folder = self.scratch / name
+        folder.mkdir()
+        return folder
+
+    def call(self, folder: Path, *command: str | Path,
+             variables: Mapping[str, str] | None = None) -> str:
+        installed = {"PKG_CONFIG_LIBDIR": str(self.prefix / "lib/pkgconfig"),
+                     "CC": shlex.join(self.platform.compiler("cc"))}
+        return check(command, self.logs / f"{folder.name}.log", 20, folder,
+                     {**installed, **(variables or {})})
+
+    def expect(self, wanted: str, program: Path) -> None:
+        """Runs a program, unless nothing on this machine can."""
+        if not self.platform.runs_programs:
+            return
+        if self.platform.is_windows:
+            shutil.copy(self.prefix / "bin/raftcore.dll", program.parent)
+        said = self.call(program.parent, *self.platform.program(program),
+                         variables={"LD_LIBRARY_PATH": str(self.prefix / "lib")})
+        if wanted not in said:
+            raise Failed(f"expected {wanted!r}, got {said!r}")
+
+    def header_and_dll_alone(self) -> None:
+        folder = self.folder("alone")
+        for file in (QUICKSTART, self.prefix / "include/raftcore.h",
+                     self.prefix / "bin/raftcore.dll"):
+            shutil.copy(file, folder)
+        self.call(folder, *self.platform.compiler("cc"), "-I.", "quickstart.c", "raftcore.dll",
+                  "-o", "quickstart.exe")
+        self.expect(GREETING, folder / "quickstart.exe")
+
+    def pkg_config(self, package: str) -> None:
+        folder = self.folder(package)
+        flags = shlex.split(self.call(folder, "pkg-config", "--cflags", "--libs", package))
+        self.call(folder, *self.platform.compiler("cc"), QUICKSTART, *flags, "-o", "main.exe")
+        self.expect(GREETING, folder / "main.exe")
+
+    def pkg_config_shared(self) -> None:
+        self.pkg_config("raftcore")
+
+    def pkg_config_static(self) -> None:
+        self.pkg_config("raftcore-static")
+
+    def cmake(self) -> None:
+        folder = self.folder("cmake")
+        self.call(folder, "cmake", ROOT / "tests/install/consumer", *self.platform.cmake_options,
+                  f"-DCMAKE_PREFIX_PATH={self.prefix}")
+        self.call(folder, "cmake", "--build", ".")
+        for name in ("shared", "static"):
+            self.expect(": applied", folder / (f"{name}.exe" if self.platform.is_windows else name))
+
+    def go(self, proxy: Path | None = None) -> None:
+        """With the module of this clone and pkg-config, or with the released one of a proxy."""
+        folder = self.folder("go")
+        shutil.copy(ROOT / "tests/install/consumer/go/main.go", folder)
+        system, processor = self.platform.go
+        variables = {"GOOS": system, "GOARCH": processor, "CGO_ENABLED": "1", "GOSUMDB": "off",
+                     "GOFLAGS": "-modcacherw -trimpath -mod=mod"}
+        self.call(folder, "go", "mod", "init", "example.com/consumer")
+        if proxy:
+            cache, others = self.call(folder, "go", "env", "GOMODCACHE", "GOPROXY").split()
+            variables |= {"GOPROXY": f"{proxy.as_uri()},file://{cache}/cache/download,{others}",
+                          "GOMODCACHE": str(self.scratch / "modules"), "PKG_CONFIG": os.devnull}
+            tag = "musl" if "musl" in self.platform.target else ""
+        else:
+            self.call(folder, "go", "mod", "edit", "-replace", f"{GO_MODULE}={ROOT}/bindings/go")
+            # Go's cache does not notice that pkg-config names another folder than last time.
+            variables["CGO_CPPFLAGS"] = f"-I{self.prefix}/include"
+            tag = "raftcore_static"
+        if self.platform.is_macos and not self.platform.is_here:
+            variables["CGO_LDFLAGS"] = empty_apple_libraries(folder)
+        self.call(folder, "go", "build", f"-tags={tag}", "-ldflags=-s -w", "-o", "main.exe",
+                  variables=variables)
+        self.expect("StateLeader", folder / "main.exe")
