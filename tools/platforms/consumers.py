@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
-from commands import Failed, check
+from commands import Failed, check, script
 from platforms import ROOT, Platform
 
 QUICKSTART = ROOT / "examples/c/quickstart.c"
@@ -85,8 +85,12 @@ class Consumers:
 
     def cmake(self) -> None:
         folder = self.folder("cmake")
+        if self.platform.is_macos and not self.platform.is_here:
+            # CMake asks this command for the version of macOS before it allows run paths.
+            script(folder / "sw_vers", ["sh", "-c", "echo 11.0", "sh"])
         self.call(folder, "cmake", ROOT / "tests/install/consumer", *self.platform.cmake_options,
-                  f"-DCMAKE_PREFIX_PATH={self.prefix}")
+                  f"-DCMAKE_PREFIX_PATH={self.prefix}",
+                  variables={"PATH": f"{os.environ['PATH']}{os.pathsep}{folder}"})
         self.call(folder, "cmake", "--build", ".")
         for name in ("shared", "static"):
             self.expect(": applied", folder / (f"{name}.exe" if self.platform.is_windows else name))

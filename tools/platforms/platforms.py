@@ -57,8 +57,6 @@ class Platform:
         if self.is_here:
             return ["-GMinGW Makefiles"] if self.is_windows else []
         options = [f"-DCMAKE_SYSTEM_NAME={self.system}"]
-        if self.is_macos:  # CMake derives this from the version of the machine that it runs on
-            options.append("-DCMAKE_SHARED_LIBRARY_RUNTIME_C_FLAG=-Wl,-rpath,")
         if self.is_windows:  # no project here has resources to compile
             options.append("-DCMAKE_RC_COMPILER=false")
         return options
