@@ -1,5 +1,6 @@
 //! Proposing, reading, restarting; and what calls answer when something is wrong.
 
+use std::collections::BTreeSet;
 use std::io::Write;
 use std::net::TcpStream;
 use std::sync::mpsc::channel;
@@ -167,7 +168,7 @@ fn when_a_state_machine_hangs_callers_are_answered_and_another_host_leads() {
 }
 
 #[test]
-fn a_member_that_is_gone_is_told_once() {
+fn each_reason_why_a_member_is_gone_is_reported_once() {
     let mut cluster = Cluster::started(&[1, 2, 3]);
     cluster.group(1).propose("a").unwrap();
     cluster.stop(3);
@@ -175,11 +176,14 @@ fn a_member_that_is_gone_is_told_once() {
     // Time for several attempts to connect.
     std::thread::sleep(Duration::from_secs(2));
     let told = cluster.told().split_off(before);
-    let count = |host| {
-        let about = format!("host {host}: host 3: ");
-        told.iter().filter(|line| line.contains(&about)).count()
-    };
-    assert!(count(1) <= 1 && count(2) <= 1, "{told:#?}");
+    for host in [1, 2] {
+        let about = format!("host {host}: host 3: not connected: ");
+        let reasons: Vec<_> =
+            told.iter().filter_map(|line| Some(line.split_once(&about)?.1)).collect();
+        // The connection ended, one was cut while the host closed, and the next ones are refused.
+        assert!(reasons.len() <= 3, "{told:#?}");
+        assert_eq!(BTreeSet::from_iter(&reasons).len(), reasons.len(), "{told:#?}");
+    }
 }
 
 #[test]
