@@ -283,7 +283,7 @@ async def main(storage):
         await node.read_index()
         found = len(applied)
         print(found, flush=True)
-        while found < 30:
+        while found < 30 and len(applied) < 1000:
             await node.propose(b"x")
             print(len(applied), flush=True)
 
