@@ -177,7 +177,7 @@ fn each_reason_why_a_member_is_gone_is_reported_once() {
     std::thread::sleep(Duration::from_secs(2));
     let told = cluster.told().split_off(before);
     for host in [1, 2] {
-        let about = format!("host {host}: host 3: not connected: ");
+        let about = format!("host {host}: host 3: ");
         let reasons: Vec<_> =
             told.iter().filter_map(|line| Some(line.split_once(&about)?.1)).collect();
         // The connection ended, one was cut while the host closed, and the next ones are refused.
