@@ -28,30 +28,49 @@ def stopping_at_exit() -> Iterator[None]:
         STOPPED.set()
 
 
-def run(command: Sequence[str | Path], log: Path, minutes: float = 10, folder: Path = ROOT,
-        variables: Mapping[str, str] | None = None) -> int:
-    """Runs a command in a folder, and returns its exit code. What it prints goes to the log."""
+@contextmanager
+def running(command: Sequence[str | Path], log: Path, folder: Path = ROOT,
+            variables: Mapping[str, str] | None = None,
+            typed: str | None = None) -> Iterator[subprocess.Popen[bytes]]:
+    """A process that prints to a log, and is killed at the end. Its input stays open after
+    `typed`."""
     log.parent.mkdir(parents=True, exist_ok=True)
     with log.open("wb") as output:
         try:
             process = subprocess.Popen(
-                command, cwd=folder, env={**os.environ, **(variables or {})},
-                stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT,
-                start_new_session=True)
+                command, bufsize=0, cwd=folder, env={**os.environ, **(variables or {})},
+                stdin=subprocess.DEVNULL if typed is None else subprocess.PIPE, stdout=output,
+                stderr=subprocess.STDOUT, start_new_session=True)
         except FileNotFoundError:
             raise Failed(f"{command[0]} is missing") from None
+    with process:
         try:
-            deadline = time.monotonic() + minutes * 60
-            while not STOPPED.is_set() and time.monotonic() < deadline:
-                with suppress(subprocess.TimeoutExpired):
-                    return process.wait(1)
-            raise Failed("stopped" if STOPPED.is_set() else f"longer than {minutes:g} min: {log}")
+            if process.stdin and typed:
+                process.stdin.write(typed.encode())
+            yield process
         finally:
             if process.returncode is None:
                 if os.name == "posix":
                     os.killpg(process.pid, signal.SIGKILL)
                 process.kill()
-                process.wait()
+
+
+def wait_for_text(wanted: str, process: subprocess.Popen[bytes], log: Path) -> None:
+    deadline = time.monotonic() + 120
+    while wanted not in log.read_text(errors="replace"):
+        if process.poll() is not None or time.monotonic() > deadline or STOPPED.wait(0.2):
+            raise Failed(f"expected {wanted!r} in {log}")
+
+
+def run(command: Sequence[str | Path], log: Path, minutes: float = 10, folder: Path = ROOT,
+        variables: Mapping[str, str] | None = None) -> int:
+    """Runs a command in a folder, and returns its exit code. What it prints goes to the log."""
+    with running(command, log, folder, variables) as process:
+        deadline = time.monotonic() + minutes * 60
+        while not STOPPED.is_set() and time.monotonic() < deadline:
+            with suppress(subprocess.TimeoutExpired):
+                return process.wait(1)
+        raise Failed("stopped" if STOPPED.is_set() else f"longer than {minutes:g} min: {log}")
 
 
 def check(command: Sequence[str | Path], log: Path, minutes: float = 10, folder: Path = ROOT,

@@ -6,11 +6,14 @@ Each method of `Consumers` raises `Failed`, or has passed.
 import os
 import shlex
 import shutil
+import socket
 from collections.abc import Mapping
+from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
 
-from commands import Failed, check, script
+from commands import Failed, check, running, script, wait_for_text
+from interpreters import Interpreter
 from platforms import ROOT, Platform
 
 QUICKSTART = ROOT / "examples/c/quickstart.c"
@@ -26,6 +29,15 @@ def empty_apple_libraries(folder: Path) -> str:
         stub.write_text("--- !tapi-tbd\ntbd-version: 4\ntargets: [ arm64-macos ]\n"
                         f"install-name: '/{name}'\n...\n")
     return f"-L{folder} -F{folder}"
+
+
+def with_free_ports(program: str) -> str:
+    """The ports of the examples may be in use on this machine."""
+    with ExitStack() as listeners:
+        for port in (7101, 7102, 7103):
+            listener = listeners.enter_context(socket.create_server(("127.0.0.1", 0)))
+            program = program.replace(f":{port}", f":{listener.getsockname()[1]}")
+    return program
 
 
 @dataclass(frozen=True)
@@ -107,7 +119,7 @@ class Consumers:
             cache, others = self.call(folder, "go", "env", "GOMODCACHE", "GOPROXY").split()
             variables |= {"GOPROXY": f"{proxy.as_uri()},file://{cache}/cache/download,{others}",
                           "GOMODCACHE": str(self.scratch / "modules"), "PKG_CONFIG": os.devnull}
-            tag = "musl" if "musl" in self.platform.target else ""
+            tag = "musl" if self.platform.is_musl else ""
         else:
             self.call(folder, "go", "mod", "edit", "-replace", f"{GO_MODULE}={ROOT}/bindings/go")
             # Go's cache does not notice that pkg-config names another folder than last time.
@@ -118,3 +130,20 @@ class Consumers:
         self.call(folder, "go", "build", f"-tags={tag}", "-ldflags=-s -w", "-o", "main.exe",
                   variables=variables)
         self.expect("StateLeader", folder / "main.exe")
+
+    def wheel(self, wheels: Path, python: Interpreter) -> Path:
+        """Installs a wheel, and runs the guide's first program. Returns the package's folder."""
+        folder = self.folder(f"wheel-{python.abi}")
+        self.call(folder, *python.pip(folder), "--no-index", f"-f{wheels}", "raftcore",
+                  variables={"PATH": str(folder)})
+        program = (ROOT / "examples/host/first.py").read_text()
+        (folder / "first.py").write_text(with_free_ports(program))
+        # A free-threaded Python warns of a module that needs the global lock.
+        command = self.platform.program(python.path(), "-Werror::RuntimeWarning", "first.py")
+        with ExitStack() as members:
+            for member in "321":
+                log = self.logs / f"{folder.name}-{member}.log"
+                process = members.enter_context(
+                    running([*command, member], log, folder, typed="hello\n" * (member == "1")))
+            wait_for_text("1 ['hello']", process, log)
+        return folder

@@ -25,7 +25,7 @@ class Platform:
     conda: str = ""
     """What conda-forge calls it, if its Python runs under the emulator."""
     wheels: str = ""
-    """The same for pip."""
+    """What pip calls it, if it gets wheels."""
     is_here: bool = False
     """This machine is one: nothing is emulated."""
 
@@ -36,6 +36,14 @@ class Platform:
     @property
     def is_macos(self) -> bool:
         return "darwin" in self.target
+
+    @property
+    def is_musl(self) -> bool:
+        return "musl" in self.target
+
+    @property
+    def processor(self) -> str:
+        return self.target.split("-")[0]
 
     @property
     def runs_programs(self) -> bool:
@@ -49,8 +57,7 @@ class Platform:
     @property
     def go(self) -> tuple[str, str]:
         """GOOS and GOARCH."""
-        processor = self.target.split("-")[0]
-        return self.system.lower(), {"x86_64": "amd64", "aarch64": "arm64"}[processor]
+        return self.system.lower(), {"x86_64": "amd64", "aarch64": "arm64"}[self.processor]
 
     @property
     def cmake_options(self) -> list[str]:
@@ -114,8 +121,10 @@ PLATFORMS = [
              "win_amd64"),
     Platform("linux-arm64", "aarch64-unknown-linux-gnu", ALL, "qemu-aarch64", "linux-aarch64",
              "manylinux2014_aarch64"),
-    Platform("musl", "x86_64-unknown-linux-musl", ("rust", "c", "cpp")),
-    Platform("musl-arm64", "aarch64-unknown-linux-musl", ("c", "cpp"), "qemu-aarch64"),
+    Platform("musl", "x86_64-unknown-linux-musl", ("rust", "c", "cpp"),
+             wheels="musllinux_1_2_x86_64"),
+    Platform("musl-arm64", "aarch64-unknown-linux-musl", ("c", "cpp"), "qemu-aarch64",
+             wheels="musllinux_1_2_aarch64"),
     # 32 bits, and big-endian.
     Platform("linux-i386", "i686-unknown-linux-gnu", ("rust", "c")),
     Platform("linux-armv7", "armv7-unknown-linux-gnueabihf", ("c",), "qemu-arm"),

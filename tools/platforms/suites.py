@@ -8,12 +8,13 @@ import tempfile
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from commands import Failed, check, run, script
 from consumers import Consumers
-from platforms import HERE, ROOT, TARGET, TOOLS, Platform
+from interpreters import Interpreter
+from platforms import HERE, ROOT, TARGET, Platform
 
 LOGS = ROOT / "target/platforms/logs"
 DIST = ROOT / "dist"
@@ -58,6 +59,7 @@ class Tests:
     def __init__(self, platform: Platform) -> None:
         self.platform = platform
         self.logs = LOGS / platform.name
+        self.interpreter = Interpreter(platform, self.logs / "interpreter.log")
 
     def build(self, package: str, *arguments: str, command: str = "build") -> None:
         line = self.platform.cargo(command, "-p", package, *arguments)
@@ -142,12 +144,13 @@ class Tests:
         self.install_pytest(folder)
         if self.platform.emulator.startswith("qemu"):
             # Tests start sys.executable, which needs the emulator too.
-            python = script(folder / "python", self.platform.program(self.interpreter()))
+            python = script(folder / "python", self.platform.program(self.interpreter.path()))
             (folder / "sitecustomize.py").write_text(f"import sys\nsys.executable = {python!r}\n")
         tests = [self.platform.path(ROOT / f"python/tests/test_{name}.py") for name in names]
         log = self.logs / "python.log"
         command = self.platform.program(
-            self.interpreter(), "-m", "pytest", "--rootdir", self.platform.path(ROOT / "python"),
+            self.interpreter.path(), "-m", "pytest",
+            "--rootdir", self.platform.path(ROOT / "python"),
             "-c", self.platform.path(ROOT / "python/pyproject.toml"), "--tb=short", *tests)
         # The folder with the sources has a package without a native module.
         code = run(command, log, 40, variables={"PYTHONPATH": self.platform.path(folder),
@@ -167,29 +170,8 @@ class Tests:
         pinned = (ROOT / "python/requirements.txt").read_text()
         versions = re.findall(rf"^(?:{'|'.join(PYTEST)})==[^ ]+", pinned, re.MULTILINE)
         # Only Windows needs the last one.
-        check([*self.pip(folder), *versions, "colorama==0.4.6"], self.logs / "pytest.log")
-
-    def pip(self, folder: Path) -> list[str]:
-        """The command that installs packages of this platform into a folder."""
-        command = [sys.executable, "-m", "pip", "install", "--no-deps", "--target", str(folder)]
-        if not self.platform.is_here:
-            command += ["--only-binary=:all:", "--python-version", "3.13",
-                        "--platform", self.platform.wheels]
-        return command
-
-    def interpreter(self) -> Path:
-        if self.platform.is_here:
-            return Path(sys.executable)
-        folder = TOOLS / f"py-{self.platform.conda}"
-        python = folder / ("python.exe" if self.platform.is_windows else "bin/python3.13")
-        if not python.exists():
-            if not shutil.which("micromamba"):
-                raise Failed("micromamba, which brings Python, is missing")
-            command = ["micromamba", "create", "--yes", "--platform", self.platform.conda,
-                       "--prefix", str(folder), "--channel", "conda-forge", "python=3.13"]
-            log = self.logs / "interpreter.log"
-            check(command, log, 20)
-        return python
+        check([*self.interpreter.pip(folder), *versions, "colorama==0.4.6"],
+              self.logs / "pytest.log")
 
     def install(self) -> Result:
         """Builds and installs as a user does, without the optimiser, and uses what is installed."""
@@ -234,19 +216,19 @@ class Tests:
                 user.go(DIST / "go")
 
             def wheel() -> None:
-                folder = user.folder("wheel")
-                user.call(folder, *self.pip(folder), "--no-index", f"-f{DIST}/python", "raftcore")
-                if failed := self.pytest(folder, ["host"]).failed:
+                folder = user.wheel(DIST / "python", self.interpreter)
+                # The Python for musl lacks modules that pytest needs.
+                if self.platform.conda and (failed := self.pytest(folder, ["host"]).failed):
                     raise Failed(", ".join(failed))
 
-            tests = [user.pkg_config_static, go]
-            # Debian has musl's loader only for the processor of this machine.
-            if self.platform.name != "musl-arm64":
-                tests += [user.pkg_config_shared, user.cmake]
+            def free_threaded_wheel() -> None:
+                user.wheel(DIST / "python", replace(self.interpreter, is_free_threaded=True))
+
+            tests = [user.pkg_config_static, user.pkg_config_shared, user.cmake, go, wheel]
             if self.platform.is_windows:
                 tests.append(user.header_and_dll_alone)
-            if self.platform.conda:
-                tests.append(wheel)
+            if not self.platform.is_musl:
+                tests.append(free_threaded_wheel)
             return self.attempt(*tests)
 
     @contextmanager
@@ -278,5 +260,3 @@ class Tests:
     def check_core(self) -> Result:
         self.build("raftcore", command="check")
         return Result(note="core's types checked")
-
-

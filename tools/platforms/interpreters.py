@@ -1,0 +1,54 @@
+"""Python interpreters for other platforms, and how pip installs packages for them."""
+
+import shutil
+import sys
+from dataclasses import dataclass
+from pathlib import Path
+
+from commands import Failed, check
+from platforms import HERE, TOOLS, Platform
+
+
+@dataclass(frozen=True)
+class Interpreter:
+    platform: Platform
+    log: Path
+    is_free_threaded: bool = False
+
+    @property
+    def version(self) -> str:
+        if self.platform.is_musl:
+            return "3.11"
+        return "3.14" if self.is_free_threaded else "3.13"
+
+    @property
+    def abi(self) -> str:
+        """As the names of wheels have it."""
+        return "cp" + self.version.replace(".", "") + ("t" if self.is_free_threaded else "")
+
+    def pip(self, folder: Path) -> list[str]:
+        """The command that installs packages for it into a folder."""
+        command = [sys.executable, "-m", "pip", "install", "--no-deps", "--target", str(folder)]
+        if not self.platform.is_here:
+            command += ["--only-binary=:all:", "--python-version", self.version, "--abi", self.abi,
+                        "--platform", self.platform.wheels]
+        return command
+
+    def path(self) -> Path:
+        """Its program. The first call installs it."""
+        platform = self.platform
+        if platform.is_here:
+            return Path(sys.executable)
+        if platform.is_musl:
+            said = check([HERE / "musl", platform.processor, "python"], self.log, 20)
+            return Path(said.splitlines()[-1])
+        folder = TOOLS / f"{self.abi}-{platform.conda}"
+        python = folder / ("python.exe" if platform.is_windows else "bin/python3")
+        if not python.exists():
+            if not shutil.which("micromamba"):
+                raise Failed("micromamba, which brings Python, is missing")
+            package = "python-freethreading" if self.is_free_threaded else "python"
+            check(["micromamba", "create", "--yes", "--platform", platform.conda,
+                   "--prefix", folder, "--channel", "conda-forge", f"{package}={self.version}"],
+                  self.log, 20)
+        return python
