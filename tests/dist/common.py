@@ -13,6 +13,10 @@ from contextlib import contextmanager
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent.parent
+# A user's project takes the crates of others as this repository has compiled them. Ours come from
+# another folder each time, so cargo compiles them again.
+CARGO = {"CARGO_TARGET_DIR": str(ROOT / "target/dist-crates"),
+         "CARGO_BUILD_BUILD_DIR": str(ROOT / "target"), "CARGO_PROFILE_DEV_DEBUG": "none"}
 
 
 class Failed(Exception):
@@ -109,6 +113,24 @@ def try_job_queue(program: Path) -> None:
             running(program, "3", folder=folder):
         number = answer(first, "push coffee")
         expect(f"{number} coffee", answer(second, "list"))
+
+
+def copy_script(name: str, python: Path, folder: Path) -> Path:
+    """Copies a program of examples/host into a folder. This interpreter runs the copy."""
+    copy = folder / name
+    copy.write_text(f"#!{python}\n{(ROOT / 'examples/host' / name).read_text()}")
+    copy.chmod(0o755)
+    move_ports(copy)
+    return copy
+
+
+def try_first_python_program(python: Path) -> None:
+    with tempfile.TemporaryDirectory(prefix="raftcore-first-") as scratch:
+        folder = Path(scratch)
+        program = copy_script("first.py", python, folder)
+        with running(program, "1", folder=folder) as first, \
+                running(program, "2", folder=folder), running(program, "3", folder=folder):
+            expect("1 ['hello']", answer(first, "hello"))
 
 
 def move_ports(source: Path) -> None:
