@@ -4,6 +4,7 @@ CONTRIBUTING.md explains the parts; tools/test.py runs them.
 """
 
 from dataclasses import dataclass
+from enum import Enum, auto
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -28,6 +29,17 @@ EXAMPLES = [path.stem for folder in ("raft-core", "raft-log")
             for path in sorted((ROOT / folder / "examples").glob("*.rs"))]
 
 
+class Load(Enum):
+    """How a part uses the processor."""
+
+    BUSY = auto()
+    """It takes a core, and lets the other kinds go first."""
+    TIMED = auto()
+    """It takes a core for a fixed time: with less than a whole one it would test less."""
+    WAITING = auto()
+    """It mostly waits for running services. One such part runs beside those that take the cores."""
+
+
 @dataclass(frozen=True)
 class Part:
     """Commands that are run one after the other, until one fails."""
@@ -40,13 +52,12 @@ class Part:
     """Parts that build what this one uses. They run first, also when only this one is asked for."""
     is_quick: bool = False
     """Whether `make test` runs it. `make test-all` runs every part."""
-    cores: float = 1.0
-    """How many it keeps busy. Tests of running services mostly wait."""
+    load: Load = Load.BUSY
 
 
 def part(name: str, minutes: int, *commands: str, after: str = "", quick: bool = False,
-         cores: float = 1.0) -> Part:
-    return Part(name, minutes, commands, tuple(after.split()), quick, cores)
+         load: Load = Load.BUSY) -> Part:
+    return Part(name, minutes, commands, tuple(after.split()), quick, load)
 
 
 # With `--workspace`, dependencies have the same features in every part, and are compiled once.
@@ -54,13 +65,14 @@ def part(name: str, minutes: int, *commands: str, after: str = "", quick: bool =
 PARTS = [
     part("build", 30, "make --silent lib queues kv-c kv-go", "tools/python-env", quick=True),
     part("rust", 40, "cargo test --workspace --locked --no-fail-fast", quick=True),
-    part("python", 20, "python/check pytest", after="build", quick=True, cores=0.5),
-    part("service", 20, f"KV_BINARY=$PWD/{KV_C} {BAD_INPUT}", after="build", quick=True, cores=0.5),
+    part("python", 20, "python/check pytest", after="build", quick=True, load=Load.WAITING),
+    part("service", 20, f"KV_BINARY=$PWD/{KV_C} {BAD_INPUT}", after="build", quick=True,
+         load=Load.WAITING),
     part("go", 30, "bindings/go/run quick", after="build", quick=True),
     part("c-api", 30, "cargo build --locked --quiet -p raftcore-ffi",
          "NO_VALGRIND=1 raft-ffi/tests/c/run", quick=True),
-    part("sim", 20, f"{SIM} --seconds 60 --jobs 1 --summary", quick=True),
-    part("demo", 20, DEMO, after="build", quick=True, cores=0.5),
+    part("sim", 20, f"{SIM} --seconds 60 --jobs 1 --summary", quick=True, load=Load.TIMED),
+    part("demo", 20, DEMO, after="build", quick=True, load=Load.WAITING),
     part("check", 20, "make --silent check", quick=True),
     part("conformance", 20, "make --silent conformance", after="rust", quick=True),
     part("snippets", 20, "tools/snippets.py", after="build rust", quick=True),
@@ -70,26 +82,26 @@ PARTS = [
          f"{SIM} {HASHES} > target/sim-release.txt",
          "test -s target/sim-debug.txt", "cmp target/sim-debug.txt target/sim-release.txt",
          f"for f in raft-sim/tests/schedules/*.txt; do {SIM} --replay $f || exit 1; done",
-         f"{SIM} --seconds 300 --jobs 1 --summary"),
+         f"{SIM} --seconds 300 --jobs 1 --summary", load=Load.TIMED),
     part("sanitize", 30, "tests/sanitize/run"),
     part("linearizability", 20, "tests/linearizability/run planted", "tests/linearizability/run",
-         after="build", cores=0.5),
-    part("kills", 20, f"{DEMO} --kills 5", after="build", cores=0.5),
-    part("kv-go", 20, f"KV_BINARY=$PWD/{KV_GO} {BAD_INPUT}", after="build", cores=0.5),
-    part("kv-python", 20, f"KV_BINARY='{KV_PYTHON}' {BAD_INPUT}", after="build", cores=0.5),
-    part("page", 20, "tests/page/run", after="build", cores=0.5),
+         after="build", load=Load.WAITING),
+    part("kills", 20, f"{DEMO} --kills 5", after="build", load=Load.WAITING),
+    part("kv-go", 20, f"KV_BINARY=$PWD/{KV_GO} {BAD_INPUT}", after="build", load=Load.WAITING),
+    part("kv-python", 20, f"KV_BINARY='{KV_PYTHON}' {BAD_INPUT}", after="build", load=Load.WAITING),
+    part("page", 20, "tests/page/run", after="build", load=Load.WAITING),
     part("host-faults", 20, "cargo build --locked --quiet --workspace --example queue",
          f"{ALONE} {KILLS} --rounds 10 target/debug/examples/queue",
          f"{ALONE} {KILLS} --rounds 5 target/queues/queue-c -- target/queues/queue-go "
          f"-- {PYTHON} examples/host/queue.py",
-         "tests/linearizability/hosts/run", after="build", cores=0.5),
+         "tests/linearizability/hosts/run", after="build", load=Load.WAITING),
     part("growth", 30, *(f"KV_BINARY={service} python3 tests/demo/growth.py"
                          for service in (f"$PWD/{KV_C}", f"$PWD/{KV_GO}", f"'{KV_PYTHON}'")),
-         after="build", cores=0.5),
+         after="build", load=Load.WAITING),
     part("dist", 30, *(f"tests/dist/{what}" for what in ("c", "cmake", "go", "crates", "commands")),
          after="build"),
     part("go-sanitizers", 30, "bindings/go/run sanitizers", "tests/ported/run", after="build"),
-    part("fuzz", 20, "fuzz/run 12"),
+    part("fuzz", 20, "fuzz/run 12", load=Load.TIMED),
     part("python-types", 20, "python/check types", after="build"),
     part("host", 20, "raft-host/tests/mistakes --check", "raft-log/tests/mistakes/run --check",
          "HOST_SIM_EVENTS=100000000 cargo test --release --locked --workspace --test sim"),
@@ -97,10 +109,10 @@ PARTS = [
     part("bench", 20, BENCH_LINTS, "benches/test_bench.py",
          "benches/bench.py --smoke --only raftcore,raftcore-c", "make --silent bench-check"),
     part("explore", 20, f"{EXPLORE} --proposals 1", f"{EXPLORE} --proposals 0 --crashes 1"),
-    part("compat", 15, "tests/compat/run", after="build"),
+    part("compat", 15, "tests/compat/run", after="build", load=Load.WAITING),
     part("interop", 30, "tests/interop/run"),
-    part("raft-rs", 20, "tests/differential/run"),
-    part("guarding", 30, "raft-ffi/tests/c/guarding/run"),
+    part("raft-rs", 20, "tests/differential/run", load=Load.TIMED),
+    part("guarding", 30, "raft-ffi/tests/c/guarding/run", load=Load.WAITING),
     part("c-memory", 30, "cargo build --locked --quiet -p raftcore-ffi",
          "ONLY_VALGRIND=1 raft-ffi/tests/c/run"),
     part("abi", 20, "tests/abi/run",

@@ -23,7 +23,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from parts import PARTS, ROOT, Part
+from parts import PARTS, ROOT, Load, Part
 
 LOGS = ROOT / "target" / "test-logs"
 TAIL_LINES = 60
@@ -35,7 +35,7 @@ REASON = re.compile(r"FAILED|panicked|^error|Error:|^FAIL|(?<!\b0 )\bfailed\b")
 
 @dataclass
 class Running:
-    """A part that runs, in a session of its own, so that nothing it starts outlives it."""
+    """A part that runs, in a process group of its own, so that nothing it starts outlives it."""
 
     part: Part
     process: subprocess.Popen[bytes]
@@ -58,10 +58,12 @@ def start(part: Part) -> Running:
                        **QUICK_BUILDS)
     environment.pop("KEEP", None)
     script = "\n".join(f"cat <<'EOT'\n$ {command}\nEOT\n{command}" for command in part.commands)
+    # Not in a session of its own: Linux may share the processor equally among sessions.
+    nice = ["nice", "-n", "5"] if part.load is Load.BUSY else []
     with (LOGS / f"{part.name}.log").open("wb") as log:
         process = subprocess.Popen(
-            ["bash", "-ec", script], cwd=ROOT, env=environment, stdin=subprocess.DEVNULL,
-            stdout=log, stderr=subprocess.STDOUT, start_new_session=True)
+            [*nice, "bash", "-ec", script], cwd=ROOT, env=environment, stdin=subprocess.DEVNULL,
+            stdout=log, stderr=subprocess.STDOUT, process_group=0)
     return Running(part, process, time.monotonic())
 
 
@@ -101,9 +103,18 @@ def reasons(part: Part) -> list[str]:
     return [line for line in printed if REASON.search(line)][-4:]
 
 
+def has_room(part: Part, running: list[Running], jobs: int) -> bool:
+    """A part runs on each core, and a waiting one beside them. Two waiting ones share a core."""
+    loads = [part.load, *(one.part.load for one in running)]
+    waiting = loads.count(Load.WAITING)
+    return len(loads) - waiting + waiting // 2 <= jobs
+
+
 def run(parts: list[Part], jobs: int) -> Iterator[tuple[Part, bool]]:
     """Runs the parts, each after those that it needs. Yields how each went."""
-    waiting, running, failed = list(parts), list[Running](), set[str]()
+    # Parts that wait get a core only when no other part wants it.
+    waiting = sorted(parts, key=lambda part: part.load is Load.WAITING)
+    running, failed = list[Running](), set[str]()
     try:
         while waiting or running:
             for part in list(waiting):
@@ -113,9 +124,8 @@ def run(parts: list[Part], jobs: int) -> Iterator[tuple[Part, bool]]:
                     failed.add(part.name)
                     yield part, False
                 unfinished = {other.name for other in [*waiting, *(r.part for r in running)]}
-                busy = sum(one.part.cores for one in running)
                 is_ready = part in waiting and not unfinished & set(part.after)
-                if is_ready and busy + part.cores <= jobs:
+                if is_ready and has_room(part, running, jobs):
                     waiting.remove(part)
                     running.append(start(part))
             if running:

@@ -246,19 +246,29 @@ fn everything_that_the_core_can_do_can_be_done_from_c() {
     }
 }
 
-/// The library, built as this test was.
-fn library() -> PathBuf {
-    // target/<profile>/deps/abi-<hash>
-    let test = std::env::current_exe().unwrap();
-    let folder = test.ancestors().nth(2).unwrap().to_owned();
-    build(&folder, &[])
+/// This test is `target/<profile>/deps/abi-<hash>`.
+fn profile_folder() -> PathBuf {
+    std::env::current_exe().unwrap().ancestors().nth(2).unwrap().to_owned()
 }
 
-/// Builds the library into a folder, `debug` or `release`.
+/// The library, built as this test was.
+fn library() -> PathBuf {
+    build(&profile_folder(), &[])
+}
+
+/// Builds the library into a folder, `debug` or `release`, with the dependencies of this test.
 fn build(folder: &Path, options: &[&str]) -> PathBuf {
     let mut build = Command::new(env!("CARGO"));
     build.args(["build", "--quiet", "--package", "raftcore-ffi"]).args(options);
     build.arg("--target-dir").arg(folder.parent().unwrap());
+    build.env("CARGO_BUILD_BUILD_DIR", profile_folder().parent().unwrap());
+    // cargo sets these for a test. The build script of ring runs again when they change.
+    let of_this_test = ["CARGO_PKG_", "CARGO_MANIFEST_", "OUT_DIR"];
+    for (name, _) in std::env::vars_os() {
+        if of_this_test.iter().any(|start| name.to_string_lossy().starts_with(start)) {
+            build.env_remove(name);
+        }
+    }
     if folder.ends_with("release") {
         build.arg("--release");
     }
