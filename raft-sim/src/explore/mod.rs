@@ -3,7 +3,7 @@
 //! finds mistakes in large groups by luck; this one finds every mistake that its scope can show.
 //!
 //! A state consists of the nodes with their disks, the messages on their way, the history of the
-//! checks, and what is left of the scope. The search is breadth-first, so it finds the shortest
+//! checks, and what is left of the scope. The search is breadth-first, so it finds a short
 //! way. The nodes are the real core. A single node has far fewer states than the group, so the core
 //! runs once for each input of each of these, and the result is reused.
 //!
@@ -90,7 +90,7 @@ pub struct Found {
     pub states: usize,
     /// The steps between them.
     pub steps: u64,
-    /// The length of the longest of the shortest ways to a state.
+    /// The length of the longest way that the search took to a state.
     pub depth: usize,
     /// The states of single nodes.
     pub locals: usize,
@@ -102,7 +102,7 @@ pub struct Found {
     pub committed: u64,
     /// Whether a state has leaders of two terms.
     pub two_leaders: bool,
-    /// The violation, and the shortest way to it.
+    /// The violation, and the way to it.
     pub violation: Option<(Violation, Vec<String>)>,
 }
 
@@ -173,7 +173,7 @@ impl Known {
             && own.crashes >= left.crashes
             && own.duplicates >= left.duplicates
             && own.beats >= left.beats
-            && network.iter().all(|wanted| rest.any(|has| has == wanted))
+            && network.iter().all(|wanted| rest.find(|has| *has >= wanted) == Some(wanted))
     }
 }
 
@@ -202,6 +202,19 @@ impl Messages for Names<Vec<u8>, Message> {
     }
 }
 
+/// A map for each number. One large map would scatter what is used together.
+struct Rows<K, V>(Vec<HashMap<K, V, Mixed>>);
+
+impl<K, V> Rows<K, V> {
+    fn row(&mut self, number: u32) -> &mut HashMap<K, V, Mixed> {
+        let row = number as usize;
+        if self.0.len() <= row {
+            self.0.resize_with(row + 1, HashMap::default);
+        }
+        &mut self.0[row]
+    }
+}
+
 /// How a state was first reached.
 #[derive(Clone, Copy, Debug)]
 struct Reached {
@@ -215,12 +228,14 @@ struct Search {
     messages: Names<Vec<u8>, Message>,
     locals: Names<String, Local>,
     ghosts: Names<Rc<History>, Rc<History>>,
-    steps: HashMap<(u32, Act), u32, Mixed>,
+    /// By the state of the node.
+    steps: Rows<Act, u32>,
     made: Vec<Step>,
     /// The results of `has_effect`, by the receiver's state and by message.
     effects: Vec<Vec<Option<bool>>>,
-    seen_by: HashMap<(u32, u32), u32, Mixed>,
-    visited: HashMap<([u32; MAX_NODES], u32), Vec<Known>, Mixed>,
+    /// By history, as is the next one.
+    seen_by: Rows<u32, u32>,
+    visited: Rows<[u32; MAX_NODES], Vec<Known>>,
     reached: Vec<Reached>,
     found: Found,
 }
@@ -234,18 +249,18 @@ pub fn explore(scope: &Scope) -> Found {
         messages: Names::new(),
         locals: Names::new(),
         ghosts: Names::new(),
-        steps: HashMap::default(),
+        steps: Rows(Vec::new()),
         made: Vec::new(),
         effects: Vec::new(),
-        seen_by: HashMap::default(),
-        visited: HashMap::default(),
+        seen_by: Rows(Vec::new()),
+        visited: Rows(Vec::new()),
         reached: Vec::new(),
         found: Found::default(),
     };
     search.run();
     search.found.locals = search.locals.values.len();
     search.found.asked = search.made.len();
-    search.found.states = search.visited.values().map(Vec::len).sum();
+    search.found.states = search.visited.0.iter().flat_map(HashMap::values).map(Vec::len).sum();
     search.found
 }
 
@@ -260,6 +275,8 @@ impl Search {
         };
         while !layer.is_empty() {
             let mut next = Vec::new();
+            // Similar states use the same parts of the tables, which are then in the cache.
+            layer.sort_by_key(|(state, _)| (state.history, state.locals));
             for (state, number) in layer {
                 if !self.is_known(&state, number) {
                     continue;
@@ -417,9 +434,9 @@ impl Search {
 
     /// Adds a state, unless a known one covers it. States that it covers are removed.
     fn is_new(&mut self, state: &State, number: u32) -> bool {
-        let known = self.visited.entry((state.locals, state.history)).or_default();
+        let known = self.visited.row(state.history).entry(state.locals).or_default();
         let bits = state.network.iter().fold(0, |bits, message| bits | 1 << (message % 64));
-        if known.iter().any(|other| other.covers(&state.left, &state.network, bits)) {
+        if known.iter().rev().any(|other| other.covers(&state.left, &state.network, bits)) {
             return false;
         }
         let network = state.network.clone().into();
@@ -430,14 +447,14 @@ impl Search {
     }
 
     /// Whether the state is still known: another one may cover it since.
-    fn is_known(&self, state: &State, number: u32) -> bool {
-        let known = self.visited.get(&(state.locals, state.history));
+    fn is_known(&mut self, state: &State, number: u32) -> bool {
+        let known = self.visited.row(state.history).get(&state.locals);
         known.is_some_and(|known| known.iter().any(|other| other.number == number))
     }
 
     /// The result of an input at a node in this state.
     fn step(&mut self, local: u32, act: Act) -> u32 {
-        if let Some(known) = self.steps.get(&(local, act)) {
+        if let Some(known) = self.steps.row(local).get(&act) {
             return *known;
         }
         let done = self.locals.get(local).act(&self.scope, act, &self.messages);
@@ -452,7 +469,7 @@ impl Search {
         };
         let number = self.made.len() as u32;
         self.made.push(step);
-        self.steps.insert((local, act), number);
+        self.steps.row(local).insert(act, number);
         number
     }
 
@@ -465,14 +482,14 @@ impl Search {
         if step.looks.is_empty() {
             return Ok(state.history);
         }
-        let history = match self.seen_by.get(&(state.history, name)) {
+        let history = match self.seen_by.row(state.history).get(&name) {
             Some(known) => *known,
             None => {
                 let mut history = History::clone(self.ghosts.get(state.history));
                 history.see(slot, &step.looks)?;
                 let history = Rc::new(history);
                 let number = self.ghosts.name(history.clone(), || history);
-                self.seen_by.insert((state.history, name), number);
+                self.seen_by.row(state.history).insert(name, number);
                 number
             }
         };
