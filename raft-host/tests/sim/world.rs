@@ -82,8 +82,10 @@ pub(crate) struct SimHost {
 
 pub(crate) struct World {
     pub(crate) now: u64,
-    queue: BinaryHeap<Reverse<(u64, u64)>>,
-    pending: BTreeMap<u64, Event>,
+    queue: BinaryHeap<Reverse<(u64, u64, usize)>>,
+    /// The events of the queue, which names their slots.
+    slots: Vec<Option<Event>>,
+    free_slots: Vec<usize>,
     next_event: u64,
     events: u64,
     pub(crate) hosts: Vec<SimHost>,
@@ -125,7 +127,8 @@ impl World {
         let mut world = Self {
             now: 0,
             queue: BinaryHeap::new(),
-            pending: BTreeMap::new(),
+            slots: Vec::new(),
+            free_slots: Vec::new(),
             next_event: 0,
             events: 0,
             hosts: (0..HOSTS).map(|_| host(&mut random)).collect(),
@@ -165,8 +168,12 @@ impl World {
 
     pub(crate) fn add_at(&mut self, at: u64, event: Event) {
         self.next_event += 1;
-        self.queue.push(Reverse((at, self.next_event)));
-        self.pending.insert(self.next_event, event);
+        let slot = self.free_slots.pop().unwrap_or_else(|| {
+            self.slots.push(None);
+            self.slots.len() - 1
+        });
+        self.slots[slot] = Some(event);
+        self.queue.push(Reverse((at, self.next_event, slot)));
     }
 
     /// The clock of a host. It runs a little faster than that of the world, and never stands.
@@ -180,14 +187,15 @@ impl World {
     }
 
     pub(crate) fn run_until(&mut self, end: u64) {
-        while let Some(Reverse((at, number))) = self.queue.pop() {
+        while let Some(Reverse((at, number, slot))) = self.queue.pop() {
             if at > end {
-                self.queue.push(Reverse((at, number)));
+                self.queue.push(Reverse((at, number, slot)));
                 break;
             }
             self.now = at;
             self.events += 1;
-            if let Some(event) = self.pending.remove(&number) {
+            self.free_slots.push(slot);
+            if let Some(event) = self.slots[slot].take() {
                 self.check_pace(&event);
                 self.handle(event);
             }
