@@ -11,10 +11,10 @@ fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
 }
 
-const HEADERS: [raftcore_header::Header; 2] = [raftcore_header::CORE, raftcore_header::HOST];
+const HEADERS: [&str; 2] = ["raftcore.h", "raftcore_host.h"];
 
-fn read(header: raftcore_header::Header) -> String {
-    fs::read_to_string(root().join("include").join(header.file)).unwrap()
+fn read(header: &str) -> String {
+    fs::read_to_string(root().join("include").join(header)).unwrap()
 }
 
 /// Both headers, one after the other.
@@ -30,24 +30,11 @@ fn run(command: &mut Command) -> Output {
 }
 
 #[test]
-fn the_headers_are_current() {
-    for header in HEADERS {
-        let fresh = raftcore_header::generate(&root(), header).unwrap();
-        let committed = read(header);
-        let differing = fresh.lines().zip(committed.lines()).position(|(new, old)| new != old);
-        if fresh != committed {
-            let line = differing.map_or(0, |at| at + 1);
-            panic!("{} is stale (first at line {line}): run `make header`", header.file);
-        }
-    }
-}
-
-#[test]
 fn the_headers_fit_the_page_and_are_ascii() {
     for header in HEADERS {
         for (number, line) in read(header).lines().enumerate() {
             let fits = line.len() <= 100 && line.is_ascii();
-            assert!(fits, "{}:{}: {line}", header.file, number + 1);
+            assert!(fits, "{}:{}: {line}", header, number + 1);
         }
     }
 }
@@ -290,7 +277,7 @@ fn exported(library: &Path) -> BTreeSet<String> {
 fn without_the_host_the_library_has_the_first_header_only() {
     let folder = root().join("target/without-host/debug");
     let library = build(&folder, &["--no-default-features"]);
-    assert_eq!(exported(&library), declared_in(&read(raftcore_header::CORE)));
+    assert_eq!(exported(&library), declared_in(&read("raftcore.h")));
 }
 
 #[test]

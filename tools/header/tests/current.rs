@@ -1,0 +1,18 @@
+//! The committed headers are what the sources give.
+
+use std::fs;
+use std::path::Path;
+
+#[test]
+fn the_headers_are_current() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    for header in [raftcore_header::CORE, raftcore_header::HOST] {
+        let fresh = raftcore_header::generate(&root, header).unwrap();
+        let committed = fs::read_to_string(root.join("include").join(header.file)).unwrap();
+        let differing = fresh.lines().zip(committed.lines()).position(|(new, old)| new != old);
+        if fresh != committed {
+            let line = differing.map_or(0, |at| at + 1);
+            panic!("{} is stale (first at line {line}): run `make header`", header.file);
+        }
+    }
+}
