@@ -44,7 +44,8 @@ class Cargo(Build):
 
     def build(self, target, *features):
         run("cargo", "build", "--release", "--locked", "--quiet", "--manifest-path",
-            str(HERE / "Cargo.toml"), "-p", self.path.name, "--target-dir", str(target), *features)
+            str(HERE / "Cargo.toml"), "-p", self.path.name, "--target-dir", str(target), *features,
+            CARGO_BUILD_BUILD_DIR=str(OUT))
 
 
 class Gcc(Build):

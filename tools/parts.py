@@ -21,7 +21,8 @@ SIM_DEBUG = SIM.replace("--release ", "")
 HASHES = "--seeds 1..25 --length 10 --hashes"
 EXPLORE = "cargo run --release --locked --quiet -p raft-sim --bin explore --"
 BENCH_LINTS = ("cargo clippy --manifest-path benches/Cargo.toml --target-dir target/bench "
-               "-p bench-harness -p bench-raftcore -p bench-floor --locked --quiet -- -D warnings")
+               "-p bench-harness -p bench-raftcore -p bench-floor --release --locked "
+               "--quiet -- -D warnings")
 KILLS = "python3 examples/host/kills.py"
 # The job queues have fixed ports.
 ALONE = "unshare --map-root-user --net sh -c 'ip link set lo up && exec \"$@\"' -"
@@ -61,7 +62,7 @@ def part(name: str, minutes: int, *commands: str, after: str = "", quick: bool =
 
 
 # With `--workspace`, dependencies have the same features in every part, and are compiled once.
-# The longest come first, so that none is left over at the end.
+# The longest come first, so that none is left over at the end; the timed ones run side by side.
 PARTS = [
     part("build", 30, "make --silent lib queues kv-c kv-go", "tools/python-env", quick=True),
     part("rust", 40, "cargo test --workspace --locked --no-fail-fast", quick=True),
@@ -83,6 +84,8 @@ PARTS = [
          "test -s target/sim-debug.txt", "cmp target/sim-debug.txt target/sim-release.txt",
          f"for f in raft-sim/tests/schedules/*.txt; do {SIM} --replay $f || exit 1; done",
          f"{SIM} --seconds 300 --jobs 1 --summary", load=Load.TIMED),
+    part("fuzz", 20, "fuzz/run 12", load=Load.TIMED),
+    part("raft-rs", 20, "tests/differential/run", load=Load.TIMED),
     part("sanitize", 30, "tests/sanitize/run"),
     part("linearizability", 20, "tests/linearizability/run planted", "tests/linearizability/run",
          after="build", load=Load.WAITING),
@@ -101,17 +104,16 @@ PARTS = [
     part("dist", 30, *(f"tests/dist/{what}" for what in ("c", "cmake", "go", "crates", "commands")),
          after="build"),
     part("go-sanitizers", 30, "bindings/go/run sanitizers", "tests/ported/run", after="build"),
-    part("fuzz", 20, "fuzz/run 12", load=Load.TIMED),
     part("python-types", 20, "python/check types", after="build"),
     part("host", 20, "raft-host/tests/mistakes --check", "raft-log/tests/mistakes/run --check",
-         "HOST_SIM_EVENTS=100000000 cargo test --release --locked --workspace --test sim"),
+         "HOST_SIM_EVENTS=100000000 "
+         "cargo test --release --locked --workspace --exclude raft-sim --test sim"),
     part("cpp-api", 30, "cargo build --locked --quiet -p raftcore-ffi", "raft-ffi/tests/cpp/run"),
     part("bench", 20, BENCH_LINTS, "benches/test_bench.py",
          "benches/bench.py --smoke --only raftcore,raftcore-c", "make --silent bench-check"),
     part("explore", 20, f"{EXPLORE} --proposals 1", f"{EXPLORE} --proposals 0 --crashes 1"),
     part("compat", 15, "tests/compat/run", after="build", load=Load.WAITING),
     part("interop", 30, "tests/interop/run"),
-    part("raft-rs", 20, "tests/differential/run", load=Load.TIMED),
     part("guarding", 30, "raft-ffi/tests/c/guarding/run", load=Load.WAITING),
     part("c-memory", 30, "cargo build --locked --quiet -p raftcore-ffi",
          "ONLY_VALGRIND=1 raft-ffi/tests/c/run"),

@@ -104,9 +104,12 @@ def reasons(part: Part) -> list[str]:
 
 
 def has_room(part: Part, running: list[Running], jobs: int) -> bool:
-    """A part runs on each core, and a waiting one beside them. Two waiting ones share a core."""
+    """A part runs on each core, and a waiting one beside them unless one of them is timed. Two
+    waiting ones share a core."""
     loads = [part.load, *(one.part.load for one in running)]
     waiting = loads.count(Load.WAITING)
+    if part.load is Load.WAITING and Load.TIMED in loads:
+        return len(loads) - waiting / 2 <= jobs
     return len(loads) - waiting + waiting // 2 <= jobs
 
 

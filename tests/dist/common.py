@@ -17,6 +17,10 @@ ROOT = Path(__file__).resolve().parent.parent.parent
 # another folder each time, so cargo compiles them again.
 CARGO = {"CARGO_TARGET_DIR": str(ROOT / "target/dist-crates"),
          "CARGO_BUILD_BUILD_DIR": str(ROOT / "target"), "CARGO_PROFILE_DEV_DEBUG": "none"}
+# The same for pip, without the optimiser. cargo would take a copy of this workspace for the
+# original, but it keeps apart what it compiles through a wrapper.
+PIP = {**CARGO, "MATURIN_PEP517_ARGS": "--profile=dev", "RUSTC_WORKSPACE_WRAPPER": "env",
+       "CARGO_TARGET_DIR": str(ROOT / "target/sdist")}
 
 
 class Failed(Exception):
