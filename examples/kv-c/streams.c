@@ -2,9 +2,11 @@
 #include "streams.h"
 
 #include <event2/bufferevent.h>
+#include <inttypes.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/queue.h>
 #include <sys/socket.h>
 
@@ -86,6 +88,7 @@ struct stream_reader {
 	struct evhttp_request *request; /* NULL: none is under way */
 	struct evbuffer *received;      /* the last frame may be incomplete */
 	unsigned pause;                 /* ticks until the stream is opened again */
+	bool forbidden;                 /* the last response was 403 */
 };
 
 static void close_stream(struct stream_reader *s)
@@ -116,10 +119,24 @@ static size_t whole_frames(const struct stream_reader *s, bool *too_long)
 	return end;
 }
 
+/* Logged once. A node that sends on the peer's stream posts nothing to be refused. */
+static void note_forbidden(struct stream_reader *s, struct evhttp_request *answer)
+{
+	bool forbidden = evhttp_request_get_response_code(answer) == 403;
+	if (forbidden && !s->forbidden) {
+		char why[160] = "";
+		evbuffer_remove(evhttp_request_get_input_buffer(answer), why, sizeof why - 1);
+		why[strcspn(why, "\r\n")] = 0;
+		kv_log(s->kv, "peer %" PRIu64 " at %s: refuses a stream: %s", s->from, s->url, why);
+	}
+	s->forbidden = forbidden;
+}
+
 static void on_chunk(struct evhttp_request *answer, void *arg)
 {
 	struct stream_reader *s = arg;
 	bool too_long = false;
+	note_forbidden(s, answer);
 	if (evhttp_request_get_response_code(answer) != 200 || s->kv->stopping)
 		return;
 	evbuffer_add_buffer(s->received, evhttp_request_get_input_buffer(answer));
@@ -131,8 +148,7 @@ static void on_chunk(struct evhttp_request *answer, void *arg)
 		evbuffer_drain(s->received, len);
 }
 
-/* The stream broke or was refused. If it was refused, posted messages will be too, and their
- * response has the reason. */
+/* The stream broke or was refused. */
 static void on_end(struct evhttp_request *answer, void *arg)
 {
 	struct stream_reader *s = arg;

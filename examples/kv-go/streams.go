@@ -10,6 +10,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"log"
 	"net/http"
 	"sync"
 	"time"
@@ -96,8 +97,8 @@ func wholeFrames(in *bufio.Reader, most uint64) ([]byte, error) {
 }
 
 // readStream requests a stream and steps its messages until it breaks or is silent for too long. It
-// does not log why a request was refused: posted messages are refused for the same reason.
-func (p *peers) readStream(ctx context.Context, from *peer) {
+// returns the reason if the peer forbids the request.
+func (p *peers) readStream(ctx context.Context, from *peer) (refusal string) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	timeout := silentTicks * p.node.options.tick()
@@ -114,6 +115,9 @@ func (p *peers) readStream(ctx context.Context, from *peer) {
 	}
 	defer answer.Body.Close()
 	p.checkRemoved(answer, from.url)
+	if answer.StatusCode == http.StatusForbidden {
+		return firstLine(answer.Body)
+	}
 	if answer.StatusCode != http.StatusOK {
 		return
 	}
@@ -129,8 +133,14 @@ func (p *peers) readStream(ctx context.Context, from *peer) {
 
 // keepReading requests a stream again whenever it is broken.
 func (p *peers) keepReading(ctx context.Context, from *peer) {
+	isForbidden := false
 	for {
-		p.readStream(ctx, from)
+		refusal := p.readStream(ctx, from)
+		// Logged once. A node that sends on the peer's stream posts nothing to be refused.
+		if refusal != "" && !isForbidden {
+			log.Printf("peer %d at %s: refuses a stream: %s", from.id, from.url, refusal)
+		}
+		isForbidden = refusal != ""
 		select {
 		case <-ctx.Done():
 			return

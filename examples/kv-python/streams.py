@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import logging
 import struct
 from typing import TYPE_CHECKING
 
@@ -19,6 +20,8 @@ from requests import Refused
 
 if TYPE_CHECKING:
     from node import Node
+
+log = logging.getLogger("kv-python")
 
 SILENT_TICKS = 20  # each tick sends something; after so many without, the stream is broken
 PAUSE_TICKS = 5  # between two attempts
@@ -71,6 +74,7 @@ class StreamReader:
     def __init__(self, node: Node, from_: int, url: str) -> None:
         self.node, self.from_, self.url = node, from_, url
         self.tick = node.options.tick_ms / 1000
+        self.is_forbidden = False
         self.asking = node.start_task(self.run())
 
     def close(self) -> None:
@@ -78,7 +82,6 @@ class StreamReader:
 
     async def run(self) -> None:
         while True:
-            # The reason for a refusal is logged when a message is posted.
             with contextlib.suppress(aiohttp.ClientError, TimeoutError, OSError, Refused):
                 await self.ask()
             await asyncio.sleep(PAUSE_TICKS * self.tick)
@@ -106,6 +109,11 @@ class StreamReader:
             ) as answer,
         ):
             peers.check_removed(answer, self.url)
+            # Logged once. A node that sends on the peer's stream posts nothing to be refused.
+            if answer.status == 403 and not self.is_forbidden:
+                why = (await answer.content.read(160)).decode(errors="replace").partition("\n")[0]
+                log.info("peer %d at %s: refuses a stream: %s", self.from_, self.url, why)
+            self.is_forbidden = answer.status == 403
             if answer.status != 200:
                 return
             received = bytearray()

@@ -365,11 +365,12 @@ class Secrets(ClusterCase):
         answer = client.request("POST", "/raft", message, {**own, "Raft-Secret": "the-right-one"})
         self.assertNotEqual(answer.status, 403, answer.reason)
 
-    def test_a_member_without_it_does_not_get_in(self):
+    def test_a_member_without_it_logs_that_it_is_refused(self):
         self.follower.kill()
         term = self.leader.status()["term"]
         self.follower.start(["--cluster", self.cluster.members])
-        wait_until(lambda: "secret" in self.follower.log_tail(100), 20, "a refusal", self.cluster)
+        refusal = "refuses a stream: the cluster's secret is missing or wrong"
+        wait_until(lambda: refusal in self.follower.log_tail(100), 20, "a refusal", self.cluster)
         self.assertEqual(self.leader.status()["term"], term)
         self.follower.kill()
         self.cluster.start(self.follower)
