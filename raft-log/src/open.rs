@@ -418,7 +418,11 @@ impl<'a> Sectors<'a> {
             self.start <= place && (end - self.start) * SECTOR as u64 <= self.buffer.len() as u64;
         if !has_all {
             let until = end.max(place + (READ_BYTES / SECTOR) as u64).min(self.len);
-            self.buffer.resize((until - place) as usize * SECTOR, 0);
+            let bytes = (until - place) as usize * SECTOR;
+            if self.buffer.len() != bytes {
+                // `resize` is slow without the optimiser.
+                self.buffer = vec![0; bytes];
+            }
             self.start = place;
             let read = self.file.read(place * SECTOR as u64, &mut self.buffer);
             read.map_err(|error| Error::io(self.name, error))?;

@@ -65,7 +65,8 @@ struct Contents {
 impl Contents {
     fn put(bytes: &mut Vec<u8>, offset: usize, new: &[u8]) {
         if bytes.len() < offset + new.len() {
-            bytes.resize(offset + new.len(), 0);
+            // `resize` is slow without the optimiser.
+            bytes.append(&mut vec![0; offset + new.len() - bytes.len()]);
         }
         bytes[offset..offset + new.len()].copy_from_slice(new);
     }
