@@ -170,7 +170,7 @@ def test_members_come_go_and_lead(cluster):
     group.add_member(4, cluster.addresses[4])
     joined = cluster.start(4)
     assert joined.read(lambda jobs: jobs.jobs) == ["before"]
-    wait_until(lambda: all(member.is_voter for member in joined.status().members))
+    wait_until(lambda: [m.host for m in group.status().members if m.is_voter] == [1, 2, 3, 4])
     group.transfer_leadership(4)
     wait_until(lambda: joined.status().is_leader)
     joined.remove_member(3)
