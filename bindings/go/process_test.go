@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"testing"
 	"time"
@@ -153,6 +154,9 @@ func TestFullDiskLosesNothing(t *testing.T) {
 
 // surviveAFailedWrite proposes until a write fails, and goes on with the folder opened again.
 func surviveAFailedWrite(t *testing.T, path string) {
+	// strace counts the writes of each thread: on a second thread, a second write would fail.
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
 	l := newLoner(t, openStorage(t, path))
 	var confirmed int
 	for {
