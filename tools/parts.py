@@ -109,8 +109,7 @@ PARTS = [
     part("go-sanitizers", 30, "bindings/go/run sanitizers", "tests/ported/run", after="build"),
     part("python-types", 20, "python/check types", after="build"),
     part("host", 20, "raft-host/tests/mistakes --check", "raft-log/tests/mistakes/run --check",
-         "HOST_SIM_EVENTS=100000000 "
-         "cargo test --release --locked --workspace --exclude raft-sim --test sim"),
+         "HOST_SIM_EVENTS=100000000 cargo test --release --locked --workspace --test sim"),
     part("cpp-api", 30, "cargo build --locked --quiet -p raftcore-ffi", "raft-ffi/tests/cpp/run"),
     part("bench", 20, BENCH_LINTS, "benches/test_bench.py",
          "benches/bench.py --smoke --only raftcore,raftcore-c", "make --silent bench-check"),
