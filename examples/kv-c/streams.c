@@ -119,7 +119,7 @@ static size_t whole_frames(const struct stream_reader *s, bool *too_long)
 	return end;
 }
 
-/* Logged once. A node that sends on the peer's stream posts nothing to be refused. */
+/* Log it once. This node may never post a message, which would show the reason too. */
 static void note_forbidden(struct stream_reader *s, struct evhttp_request *answer)
 {
 	bool forbidden = evhttp_request_get_response_code(answer) == 403;

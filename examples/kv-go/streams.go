@@ -136,7 +136,7 @@ func (p *peers) keepReading(ctx context.Context, from *peer) {
 	isForbidden := false
 	for {
 		refusal := p.readStream(ctx, from)
-		// Logged once. A node that sends on the peer's stream posts nothing to be refused.
+		// Log it once. This node may never post a message, which would show the reason too.
 		if refusal != "" && !isForbidden {
 			log.Printf("peer %d at %s: refuses a stream: %s", from.id, from.url, refusal)
 		}

@@ -109,7 +109,7 @@ class StreamReader:
             ) as answer,
         ):
             peers.check_removed(answer, self.url)
-            # Logged once. A node that sends on the peer's stream posts nothing to be refused.
+            # Log it once. This node may never post a message, which would show the reason too.
             if answer.status == 403 and not self.is_forbidden:
                 why = (await answer.content.read(160)).decode(errors="replace").partition("\n")[0]
                 log.info("peer %d at %s: refuses a stream: %s", self.from_, self.url, why)

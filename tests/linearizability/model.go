@@ -60,21 +60,21 @@ var model = porcupine.Model{
 var errViolation = errors.New("not linearizable")
 
 const (
-	checkPatience   = 2 * time.Minute
-	picturePatience = 5 * time.Second
+	checkTimeout   = 2 * time.Minute
+	pictureTimeout = 5 * time.Second
 )
 
 // check returns what is wrong with a history, or nothing. The picture of a history that is not
 // linearizable is written to a file.
 func check(history []porcupine.Operation, picture string) error {
-	switch porcupine.CheckOperationsTimeout(model, history, checkPatience) {
+	switch porcupine.CheckOperationsTimeout(model, history, checkTimeout) {
 	case porcupine.Ok:
 		return checkIndexes(history)
 	case porcupine.Unknown:
-		return fmt.Errorf("not decided within %v whether it is linearizable", checkPatience)
+		return fmt.Errorf("not decided within %v whether it is linearizable", checkTimeout)
 	}
 	// This form continues after a violation, with keys that can take minutes.
-	_, info := porcupine.CheckOperationsVerbose(model, history, picturePatience)
+	_, info := porcupine.CheckOperationsVerbose(model, history, pictureTimeout)
 	if err := porcupine.VisualizePath(model, info, picture); err != nil {
 		return fmt.Errorf("%w, and there is no picture: %v", errViolation, err)
 	}

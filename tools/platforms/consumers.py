@@ -141,7 +141,7 @@ class Consumers:
         # A free-threaded Python warns of a module that needs the global lock.
         command = self.platform.program(python.path(), "-Werror::RuntimeWarning", "first.py")
         with ExitStack() as members:
-            for member in "321":
+            for member in ("3", "2", "1"):  # the last one proposes, and its log has the answer
                 log = self.logs / f"{folder.name}-{member}.log"
                 process = members.enter_context(
                     running([*command, member], log, folder, typed="hello\n" * (member == "1")))

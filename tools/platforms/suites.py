@@ -217,7 +217,7 @@ class Tests:
 
             def wheel() -> None:
                 folder = user.wheel(DIST / "python", self.interpreter)
-                # The Python for musl lacks modules that pytest needs.
+                # The Python for musl has only a part of the standard library.
                 if self.platform.conda and (failed := self.pytest(folder, ["host"]).failed):
                     raise Failed(", ".join(failed))
 
