@@ -22,6 +22,11 @@ pub(crate) fn map_memory(len: usize) -> io::Result<MmapMut> {
 /// Whoever has this file locked has the folder open.
 const LOCK: &str = "lock";
 
+/// A direct write costs more while any page of its file is in the page cache, as after a start or
+/// a backup. So a write that reaches a multiple of this offset drops these pages. Readers keep them
+/// in between.
+const DROP_CACHE_BYTES: u64 = 1 << 20;
+
 /// A folder of the file system.
 #[derive(Debug)]
 pub(crate) struct RealDisk {
@@ -192,6 +197,11 @@ impl DiskFile for RealFile {
 
     fn write_synced(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
         self.process.check()?;
+        if offset % DROP_CACHE_BYTES + bytes.len() as u64 >= DROP_CACHE_BYTES
+            && let Some(direct) = &self.direct
+        {
+            system::drop_cache(direct);
+        }
         if self.write_aligned(offset, bytes, true)? { Ok(()) } else { self.file.sync_data() }
     }
 
@@ -265,10 +275,12 @@ mod system {
     }
 
     #[cfg(target_os = "linux")]
-    pub(super) use linux::{open_direct, prefer_huge_pages, reserve, write_direct};
+    pub(super) use linux::{drop_cache, open_direct, prefer_huge_pages, reserve, write_direct};
 
     #[cfg(not(target_os = "linux"))]
-    pub(super) use super::plain::{open_direct, prefer_huge_pages, reserve, write_direct};
+    pub(super) use super::plain::{
+        drop_cache, open_direct, prefer_huge_pages, reserve, write_direct,
+    };
 
     #[cfg(target_os = "linux")]
     mod linux {
@@ -285,6 +297,11 @@ mod system {
         pub(in super::super) fn open_direct(path: &Path) -> Option<File> {
             let flags = OFlags::DIRECT.bits() as i32;
             OpenOptions::new().write(true).custom_flags(flags).open(path).ok()
+        }
+
+        /// Takes the file out of the page cache. Pages that are not on the disk yet stay.
+        pub(in super::super) fn drop_cache(file: &File) {
+            let _ = rustix::fs::fadvise(file, 0, None, rustix::fs::Advice::DontNeed);
         }
 
         /// Whether there are huge pages is up to the system's settings.
@@ -325,7 +342,9 @@ mod system {
     use std::os::windows::fs::{FileExt, OpenOptionsExt};
     use std::path::Path;
 
-    pub(super) use super::plain::{open_direct, prefer_huge_pages, reserve, write_direct};
+    pub(super) use super::plain::{
+        drop_cache, open_direct, prefer_huge_pages, reserve, write_direct,
+    };
 
     /// Opens a file that nobody else can open for writing until it is closed. Who copies the folder
     /// can read it.
@@ -388,6 +407,8 @@ mod plain {
     pub(super) fn open_direct(_: &Path) -> Option<File> {
         None
     }
+
+    pub(super) const fn drop_cache(_: &File) {}
 
     pub(super) const fn prefer_huge_pages(_: &MmapMut) {}
 
