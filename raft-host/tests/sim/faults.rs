@@ -1,9 +1,10 @@
 //! What goes wrong in the simulation, and what must be right after it has ended.
 
 use std::io;
+use std::sync::Arc;
 
 use raftcore_host::engine::{Ask, CommandKind, add_member};
-use raftcore_log::SimDisk;
+use raftcore_log::{Disk, ErrorKind, Folder, PowerLoss, SimDisk};
 
 use crate::world::{Event, FOUNDERS, HOSTS, MILLIS, SECONDS, World, new_databases};
 
@@ -64,19 +65,51 @@ impl World {
                     }
                 }
             }
-            // Once in a run a disk is lost, and replaced by an empty one.
-            18 if !self.has_lost_disk && self.now > 8 * SECONDS => {
-                self.has_lost_disk = true;
-                self.crash(host, None);
-                self.hosts[host].disk = SimDisk::new(self.random.next());
-                let databases = self.hosts[host].databases.is_some().then(new_databases);
-                self.hosts[host].databases = databases;
-                (self.hosts[host].power_fails_at, self.hosts[host].may_stop) = (None, false);
+            // A disk is lost, or damaged.
+            18 if self.may_lose_disk() => {
+                self.crash(host, Some(PowerLoss::WholeSectors));
+                if self.random.percent(50) {
+                    self.lose_disk(host);
+                } else {
+                    self.flip_bit(host);
+                    self.replace_disk_if_damaged(host);
+                }
             }
             _ => self.change_members(host),
         }
         let after = self.random.between(10 * MILLIS, 1500 * MILLIS);
         self.add(after, Event::Fault);
+    }
+
+    /// One disk is lost in a run at most, and none before the groups are founded.
+    pub(crate) const fn may_lose_disk(&self) -> bool {
+        !self.has_lost_disk && self.has_faults && self.now > 8 * SECONDS
+    }
+
+    /// A stopped host gets an empty disk.
+    fn lose_disk(&mut self, host: usize) {
+        self.has_lost_disk = true;
+        self.hosts[host].disk = SimDisk::new(self.random.next());
+        self.hosts[host].databases = self.hosts[host].databases.is_some().then(new_databases);
+    }
+
+    /// Changes one bit in the log of a stopped host.
+    fn flip_bit(&mut self, host: usize) {
+        let disk = &self.hosts[host].disk;
+        let mut names = disk.list().expect("it has power");
+        names.retain(|name| name.starts_with('0') && name.ends_with(".log"));
+        let Some(place) = (self.random.next() as usize).checked_rem(names.len()) else { return };
+        let bytes = disk.open(&names[place]).and_then(|file| file.bytes()).expect("it is listed");
+        disk.flip_bit(&names[place], self.random.next() % bytes, self.random.next() as u32);
+    }
+
+    /// An operator replaces a disk whose log reports damage. Any other log must have lost nothing.
+    pub(crate) fn replace_disk_if_damaged(&mut self, host: usize) {
+        let copy = Arc::new(self.hosts[host].disk.copy());
+        if let Err(error) = Folder::open_on(copy, &Self::options(host).log) {
+            assert_eq!(error.kind, ErrorKind::Damaged, "{error}");
+            self.lose_disk(host);
+        }
     }
 
     /// Somebody adds or removes a host, or wants another leader.

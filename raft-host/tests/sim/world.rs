@@ -327,7 +327,7 @@ impl World {
         self.random.between(50, 51 + most)
     }
 
-    fn options(host: usize) -> Options {
+    pub(crate) fn options(host: usize) -> Options {
         let members = (0..FOUNDERS).map(|place| (place as u64 + 1, place.to_string()));
         let mut options = Options::new(host as u64 + 1, members);
         options.election_timeout = ELECTION_TIMEOUT;
@@ -399,9 +399,12 @@ impl World {
     fn look_after(&mut self, host: usize) {
         let state = &self.hosts[host];
         if state.power_fails_at.is_some_and(|at| state.disk.operations() >= at) {
-            let torn = self.random.percent(0);
-            let loss = if torn { PowerLoss::TornSectors } else { PowerLoss::WholeSectors };
-            self.crash(host, Some(loss));
+            if self.may_lose_disk() && self.random.percent(50) {
+                self.crash(host, Some(PowerLoss::TornSectors));
+                self.replace_disk_if_damaged(host);
+            } else {
+                self.crash(host, Some(PowerLoss::WholeSectors));
+            }
             return;
         }
         let is_lost = |status: &&Status| {
