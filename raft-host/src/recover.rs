@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use raftcore::{Config, Node, Position, Storage};
-use raftcore_log::{Folder, GroupStorage, Options};
+use raftcore_log::{Folder, GroupStorage, Options, inspect};
 
-use crate::engine::{HOST_GROUP, Membership, mix};
+use crate::engine::{HOST_GROUP, Membership};
 use crate::error::Error;
+use crate::runtime::random;
 
 /// A group that goes on with one member.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -41,10 +42,10 @@ struct Survivor {
 /// [`Group::add_member`](crate::Group::add_member).
 ///
 /// # Errors
-/// Those of the folders. What was recovered before stays so, and the call can be repeated.
+/// A path that holds no log is refused before any group changes. After another error of a folder,
+/// what was recovered before stays so, and the call can be repeated.
 pub fn recover_lost_quorum(folders: &[&Path]) -> Result<Vec<Recovered>, Error> {
-    let open = |path: &&Path| Folder::open(path, &Options::default());
-    let opened = folders.iter().map(open).collect::<Result<Vec<Folder>, _>>()?;
+    let opened = folders.iter().copied().map(open_existing).collect::<Result<Vec<Folder>, _>>()?;
     let mut groups: BTreeMap<(u64, u64), Vec<Survivor>> = BTreeMap::new();
     for (place, folder) in opened.iter().enumerate() {
         for group in folder.groups().into_iter().filter(|group| *group != HOST_GROUP) {
@@ -73,6 +74,12 @@ pub fn recover_lost_quorum(folders: &[&Path]) -> Result<Vec<Recovered>, Error> {
         newest.go_on_alone()?;
     }
     Ok(recovered)
+}
+
+/// A mistyped path must not become an empty folder: its host would count as lost.
+fn open_existing(path: &Path) -> Result<Folder, Error> {
+    let opened = inspect(path, false).and_then(|_| Folder::open(path, &Options::default()));
+    opened.map_err(|error| Error::stopped(format!("{}: {error}", path.display())))
 }
 
 fn failed(error: &raftcore::Error) -> Error {
@@ -106,8 +113,8 @@ impl Survivor {
         let mut node = Self::node(&self.storage, self.membership)?;
         node.recover_lost_quorum().map_err(|error| failed(&error))?;
         let Some(ready) = node.ready().map_err(|error| failed(&error))? else { return Ok(()) };
-        let identity = mix(self.membership.identity ^ self.last.term.0 ^ self.last.index.0 << 32);
-        let membership = Membership { identity, ..self.membership };
+        // Another survivor, or a copy of this one, may have the same log and be recovered as well.
+        let membership = Membership { identity: random().max(1), ..self.membership };
         membership.write_with(&self.storage, &ready)?;
         Ok(self.storage.folder().sync()?)
     }

@@ -13,7 +13,7 @@ use crate::calls::Answer;
 use crate::codec::{Put, Take};
 use crate::error::{Error, ErrorKind};
 use crate::event::Event;
-use crate::state_machine::{ApplyError, At, StateMachine};
+use crate::state_machine::{ApplyError, At};
 
 const UNKNOWN_FORM: &str = "it has a form that this release does not know";
 
@@ -36,7 +36,7 @@ impl Group {
         }
         self.save_if_due(common)?;
         if let Some(machine) = &self.machine {
-            self.reads.serve(self.applied.index.0, &**machine, &mut common.answers);
+            call(|| self.reads.serve(self.applied.index.0, &**machine, &mut common.answers))?;
         }
         Ok(())
     }
@@ -137,7 +137,7 @@ impl Group {
             return Ok(());
         };
         let mut outcomes = Vec::with_capacity(commands.len());
-        call(&mut **machine, |machine| machine.apply_many(commands, &mut outcomes))?;
+        call(|| machine.apply_many(commands, &mut outcomes))?;
         let count = outcomes.len();
         for outcome in outcomes {
             results.push(checked(outcome)?.map_err(Error::rejected));
@@ -207,7 +207,7 @@ impl Group {
             Known::New => {
                 let at = self.next_at();
                 let Some(machine) = &mut self.machine else { return Err(String::new()) };
-                let outcome = checked(call(&mut **machine, |m| m.apply(command, at))?)?;
+                let outcome = checked(call(|| machine.apply(command, at))?)?;
                 self.state.sessions.note(header, index, &outcome);
                 outcome
             }
@@ -244,12 +244,9 @@ fn checked(outcome: Result<Vec<u8>, ApplyError>) -> Result<Outcome, Failure> {
     }
 }
 
-/// Calls the state machine. A panic in it stops this member, and not the whole host.
-pub(super) fn call<T>(
-    machine: &mut dyn StateMachine,
-    act: impl FnOnce(&mut dyn StateMachine) -> T,
-) -> Result<T, Failure> {
-    catch_unwind(AssertUnwindSafe(|| act(machine))).map_err(|panic| {
+/// Calls the state machine. A panic in it becomes an error, and does not end the thread.
+pub(super) fn call<T>(act: impl FnOnce() -> T) -> Result<T, Failure> {
+    catch_unwind(AssertUnwindSafe(act)).map_err(|panic| {
         let text = panic.downcast_ref::<String>().map(String::as_str);
         let text = text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or_default();
         format!("the state machine panicked: {text}")
@@ -277,7 +274,7 @@ pub(super) fn register(member: u64, folder: u128, address: &str) -> Vec<u8> {
 /// The body of a command in a session.
 #[must_use]
 pub fn session_command(session: u64, number: u64, acknowledged: u64, command: &[u8]) -> Vec<u8> {
-    let mut body = Vec::with_capacity(command.len() + 24);
+    let mut body = Vec::with_capacity(command.len() + SessionHeader::BYTES);
     SessionHeader { session, command: number, acknowledged }.put(&mut body);
     body.put_raw(command);
     body

@@ -4,6 +4,7 @@
 //! was, the number of its first call, and the commands. The host that proposed a part recognises
 //! it when it applies it, and answers its callers.
 
+use super::sessions::SessionHeader;
 use crate::codec::{Put, Take};
 
 /// The first byte of an entry.
@@ -32,6 +33,14 @@ pub enum CommandKind {
 }
 
 impl CommandKind {
+    /// The length that [`MAX_COMMAND_BYTES`] limits. The header of a session does not count.
+    pub(crate) const fn counted_len(self, command: &[u8]) -> usize {
+        match self {
+            Self::InSession => command.len().saturating_sub(SessionHeader::BYTES),
+            _ => command.len(),
+        }
+    }
+
     const fn from_number(number: u32) -> Option<Self> {
         Some(match number {
             0 => Self::Plain,
@@ -117,8 +126,8 @@ impl<'a> Part<'a> {
         let part = Self::take(&mut from)?;
         let mut commands = part;
         let mut count = 0;
-        for (_, command) in commands.by_ref() {
-            count += u32::from(command.len() <= MAX_COMMAND_BYTES);
+        for (kind, command) in commands.by_ref() {
+            count += u32::from(kind.counted_len(command) <= MAX_COMMAND_BYTES);
         }
         let is_whole = from.is_empty() && commands.commands.is_empty() && count == part.count;
         is_whole.then_some(part)

@@ -46,6 +46,8 @@ pub(crate) struct Group {
     pub(super) founders: BTreeMap<u64, u128>,
     /// `None` while a job has it.
     pub(super) machine: Option<Box<dyn StateMachine>>,
+    /// The call that opens the group, while it waits for the state to be restored.
+    pub(super) opening: Option<u64>,
     /// Since when committed entries wait because a job has it.
     waits_since: Option<Duration>,
     pub(super) state: State,
@@ -98,6 +100,7 @@ impl Group {
             identity: 0,
             founders: BTreeMap::new(),
             machine: Some(machine),
+            opening: None,
             waits_since: None,
             state: State::default(),
             applied: Position::default(),
@@ -336,7 +339,7 @@ impl Group {
         self.propose_after = common.now + common.tick;
     }
 
-    /// There is a new connection to a host.
+    /// Messages to a host leave by another connection than before.
     pub(super) fn on_connected(&mut self, host: u64, common: &mut Common) {
         if self.leader() == Some(host) {
             let (group, identity, term) = (self.id, self.identity, self.term());
@@ -504,8 +507,8 @@ impl Group {
         let error = Error::stopped(reason);
         self.proposals.fail(&error, &mut common.answers);
         self.reads.fail(&error, &mut common.answers);
-        let transfers = self.transfers.drain(..);
-        common.answers.extend(transfers.map(|(call, ..)| (call, Err(error.clone()))));
+        let calls = self.transfers.drain(..).map(|(call, ..)| call).chain(self.opening.take());
+        common.answers.extend(calls.map(|call| (call, Err(error.clone()))));
         common.events.push(Event::Stopped { group: self.id, reason: reason.to_owned() });
         let status = self.status(common);
         common.publish(status);

@@ -107,18 +107,20 @@ impl Job {
                 match source {
                     Source::Frozen(frozen) => {
                         let mut frozen = Some(frozen);
-                        let saved = save(&mut |out| frozen.take().map_or(Ok(()), |f| f(out)));
+                        let saved =
+                            call(|| save(&mut |out| frozen.take().map_or(Ok(()), |f| f(out))));
+                        let saved = saved.and_then(|saved| saved);
                         Finished::Saved { group, machine: None, saved }
                     }
-                    Source::Machine(mut machine) => {
-                        let saved = call(&mut *machine, |m| save(&mut |out| m.save(out)));
+                    Source::Machine(machine) => {
+                        let saved = call(|| save(&mut |out| machine.save(out)));
                         let saved = saved.and_then(|saved| saved);
                         Finished::Saved { group, machine: Some(machine), saved }
                     }
                 }
             }
             Work::Restore { group, mut reader, mut machine, mark } => {
-                let result = call(&mut *machine, |machine| {
+                let result = call(|| {
                     machine.restore(&mut reader)?;
                     machine.persist(&mark)
                 });

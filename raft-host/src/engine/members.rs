@@ -53,6 +53,11 @@ impl Group {
             return;
         }
         self.catching_up.next_register = common.now + common.options.election_timeout;
+        self.propose_registration(common);
+    }
+
+    /// Tells the group this host's address and folder. It does no harm to repeat that.
+    pub(super) fn propose_registration(&mut self, common: &Common) {
         let command = register(self.number, common.life.folder, &common.address);
         self.propose_own(CommandKind::Register, command, common);
     }
@@ -66,12 +71,13 @@ impl Group {
         if is_pending || !self.conf_state.voters_outgoing.is_empty() {
             return Ok(());
         }
-        let Some((kind, number)) = self.next_change(common) else { return Ok(()) };
-        if kind == ConfChangeKind::Remove && number == self.number {
-            // The next leader removes this one.
-            self.hand_over(common);
+        let Some((kind, number)) = self.next_change(common) else {
+            // The next leader removes this one. That comes last, as a successor must vote first.
+            if self.state.members.get(&self.number).is_some_and(|own| own.is_leaving) {
+                self.hand_over(common);
+            }
             return Ok(());
-        }
+        };
         let change = AnyConfChange::One(ConfChange { kind, node: number, ..ConfChange::default() });
         let Some(node) = &mut self.node else { return Ok(()) };
         let index = match node.propose_conf_change(&change) {
@@ -84,7 +90,7 @@ impl Group {
         Ok(())
     }
 
-    /// The next difference between what is wanted and what is.
+    /// The next difference between what is wanted and what is, other than this host's removal.
     fn next_change(&mut self, common: &Common) -> Option<(ConfChangeKind, u64)> {
         let progress = self.node.as_ref()?.status();
         let conf = &self.conf_state;
@@ -92,7 +98,7 @@ impl Group {
         for (&number, member) in &self.state.members {
             let is_learner = conf.learners.contains(&number);
             let is_present = is_learner || conf.voters.contains(&number);
-            if member.is_leaving && is_present {
+            if member.is_leaving && is_present && number != self.number {
                 return Some((ConfChangeKind::Remove, number));
             }
             if !member.is_leaving && !is_present {

@@ -187,11 +187,18 @@ pub struct Engine {
 }
 
 /// A number that depends on all bits of another one (splitmix64).
-pub(crate) const fn mix(x: u64) -> u64 {
+const fn mix(x: u64) -> u64 {
     let x = x.wrapping_add(0x9e37_79b9_7f4a_7c15);
     let x = (x ^ (x >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     let x = (x ^ (x >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
     x ^ (x >> 31)
+}
+
+pub(crate) fn check_host_id(id: u64) -> Result<(), Error> {
+    if id == 0 || id > u64::MAX >> 1 {
+        return Err(Error::misuse("a host's id is above zero and below 2^63"));
+    }
+    Ok(())
 }
 
 impl Common {
@@ -235,9 +242,7 @@ impl Engine {
     /// # Errors
     /// Those of the log, and options that make no sense.
     pub fn new(options: &Options, folder: Folder, address: &str, seed: u64) -> Result<Self, Error> {
-        if NodeId::new(options.id).is_none() || options.id > u64::MAX >> 1 {
-            return Err(Error::misuse("a host's id is above zero and below 2^63"));
-        }
+        check_host_id(options.id)?;
         if options.election_timeout < Duration::from_millis(10) {
             return Err(Error::misuse("the election timeout is below 10 ms"));
         }

@@ -5,7 +5,8 @@
 //! copy of a folder is recognised by everyone who has talked to a later start of it.
 //!
 //! Both sides may connect at the same time. Each sends on the connection that was opened last and
-//! receives on all of them; the one that is not needed is closed after a while.
+//! receives on all of them. After a while, the host with the higher id closes those that it does
+//! not send on.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -175,7 +176,8 @@ impl Peers {
         number
     }
 
-    /// Connects to hosts that are not connected, keeps connections alive and closes dead ones.
+    /// Connects to hosts that are not connected, and keeps connections alive. Returns the
+    /// connections that are dead or spare.
     pub(crate) fn tick(&mut self, now: Duration, env: &mut dyn Environment) -> Vec<u64> {
         let dial =
             |peer: &Peer| peer.connection.is_none() && !peer.is_dialing && peer.next_dial <= now;
@@ -184,23 +186,27 @@ impl Peers {
         for host in hosts {
             self.dial(host, false, now, env);
         }
-        let mut dead = Vec::new();
-        for (&number, connection) in &mut self.connections {
-            let is_spare = connection.is_dialed
-                && connection.is_open
-                && !connection.is_for_snapshot
-                && self.own > connection.host
-                && now > connection.opened + 4 * self.timeout
-                && self.hosts.get(&connection.host).and_then(|peer| peer.connection)
-                    != Some(number);
-            if now > connection.last_heard + 4 * self.timeout || is_spare {
-                dead.push(number);
-            } else if connection.is_open && now >= connection.last_sent + self.timeout / 2 {
+        for connection in self.connections.values_mut() {
+            if connection.is_open && now >= connection.last_sent + self.timeout / 2 {
                 connection.last_sent = now;
                 Frame::Ping.put(&mut connection.output);
             }
         }
-        dead
+        let unwanted = self.connections.iter().filter(|(number, connection)| {
+            now > connection.last_heard + 4 * self.timeout
+                || self.is_spare(**number, connection, now)
+        });
+        unwanted.map(|(&number, _)| number).collect()
+    }
+
+    /// Whether this host is to close a connection, because another one has worked for a while.
+    fn is_spare(&self, number: u64, connection: &Connection, now: Duration) -> bool {
+        let used = self.hosts.get(&connection.host).and_then(|peer| peer.connection);
+        let other = used.filter(|&used| used != number).and_then(|n| self.connections.get(&n));
+        connection.is_open
+            && !connection.is_for_snapshot
+            && self.own > connection.host
+            && other.is_some_and(|other| now > other.opened + 4 * self.timeout)
     }
 
     /// Connects to a host: for messages, or to send a snapshot. `None` if no address is known.
@@ -321,12 +327,13 @@ impl Peers {
                         return Ok(Some(received));
                     }
                 }
-                Frame::Welcome if connection.phase != Phase::Dialing => {
+                Frame::Welcome if is_welcomed && !connection.is_open => {
                     connection.is_open = true;
                     self.use_connection(sender, env);
                     return Ok(Some(Received::Opened(sender)));
                 }
-                Frame::Refused { kind, reason } => {
+                // Whoever has dialed this host must first say who it is.
+                Frame::Refused { kind, reason } if is_welcomed || connection.is_dialed => {
                     if kind == RefusalKind::OldCopy {
                         return Ok(Some(Received::OldCopy(reason)));
                     }

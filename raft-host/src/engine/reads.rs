@@ -85,8 +85,9 @@ impl Reads {
         self.rounds.retain_mut(|round| {
             let is_due = round.index.is_some_and(|index| index <= applied);
             if is_due {
-                let answer = |query: Query| (query.call, Ok(machine.read(&query.query)));
-                answers.extend(round.queries.drain(..).map(answer));
+                // If a read panics, the queries are still here to get the error.
+                let answer = |query: &Query| (query.call, Ok(machine.read(&query.query)));
+                answers.extend(round.queries.iter().map(answer));
             }
             !is_due
         });

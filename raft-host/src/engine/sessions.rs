@@ -51,6 +51,8 @@ pub(crate) struct SessionHeader {
 }
 
 impl SessionHeader {
+    pub(crate) const BYTES: usize = 24;
+
     pub(crate) fn put(&self, out: &mut Vec<u8>) {
         out.put_u64(self.session);
         out.put_u64(self.command);

@@ -41,6 +41,8 @@ pub(crate) struct Snapshots {
     /// A member needs one that is newer than the last.
     is_wanted: bool,
     retry_after: Duration,
+    /// One that cannot be read is not replaced before this moment: the last one just was.
+    replace_after: Duration,
     /// One that came from the leader and is stored: the state is to be restored from it.
     adopted: Option<Arc<Snapshot>>,
     /// Members that got a snapshot, and its last entry: what follows it stays in the log until they
@@ -93,7 +95,7 @@ impl Group {
         let snapshot = self.storage.snapshot().map_err(|error| error.to_string())?;
         self.snapshots.last = snapshot.index();
         let Some(machine) = &mut self.machine else { return Ok(()) };
-        let stored = call(&mut **machine, |machine| machine.persisted())?;
+        let stored = call(|| machine.persisted())?;
         if let Some(mark) = stored.map_err(|error| error.to_string())? {
             let (member, position, state) =
                 read_mark(&mark).ok_or("the state machine returned another mark")?;
@@ -157,7 +159,7 @@ impl Group {
         }
         self.persist()?;
         let Some(machine) = &mut self.machine else { return Ok(()) };
-        let frozen = call(&mut **machine, |machine| machine.freeze())?;
+        let frozen = call(|| machine.freeze())?;
         let source = match frozen {
             Some(frozen) => Source::Frozen(frozen),
             None => match self.machine.take() {
@@ -185,7 +187,7 @@ impl Group {
     pub(super) fn persist(&mut self) -> Result<(), Failure> {
         let mark = mark((self.folder, self.number), self.applied, &self.state);
         let Some(machine) = &mut self.machine else { return Ok(()) };
-        let persisted = call(&mut **machine, |machine| machine.persist(&mark))?;
+        let persisted = call(|| machine.persist(&mark))?;
         if persisted.map_err(|error| format!("the state machine failed: {error}"))? {
             // A restart begins with the members after this entry.
             let stored = self.storage.set_conf_state(self.applied.index, self.conf_state.clone());
@@ -247,13 +249,27 @@ impl Group {
         &mut self,
         machine: Box<dyn StateMachine>,
         result: Result<bool, Failure>,
+        common: &mut Common,
     ) -> Result<(), Failure> {
         self.machine = Some(machine);
         if result? {
             let stored = self.storage.set_conf_state(self.applied.index, self.conf_state.clone());
             stored.map_err(|error| error.to_string())?;
         }
+        common.answers.extend(self.opening.take().map(|call| (call, Ok(Vec::new()))));
         Ok(())
+    }
+
+    /// The stored snapshot cannot be sent. The state is still here, so a new one replaces it.
+    pub(super) fn on_unreadable_snapshot(&mut self, reason: &str, common: &mut Common) {
+        if self.snapshots.is_saving || common.now < self.snapshots.replace_after {
+            return;
+        }
+        self.snapshots.replace_after = common.now.saturating_add(common.options.timeout);
+        self.snapshots.is_wanted = true;
+        common.warn(self.id, format!("the snapshot cannot be read, and is made again: {reason}"));
+        // A snapshot must have a later entry than the one that it replaces.
+        self.propose_registration(common);
     }
 
     /// The node wants a snapshot sent: the message only refers to it.
@@ -273,7 +289,12 @@ impl Group {
                 let (group, identity) = (self.id, self.identity);
                 common.outgoing.push(Outgoing::new(host, group, identity, message, reader));
             }
-            Err(_) => common.failed_snapshots.push((self.id, message.to)),
+            Err(error) => {
+                if index == self.snapshots.last {
+                    self.on_unreadable_snapshot(&error.to_string(), common);
+                }
+                common.failed_snapshots.push((self.id, message.to));
+            }
         }
     }
 }

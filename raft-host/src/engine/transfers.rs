@@ -177,6 +177,11 @@ impl Transfers {
         next
     }
 
+    /// The group whose snapshot leaves by this connection.
+    pub(crate) fn group_of(&self, connection: u64) -> Option<u64> {
+        self.outgoing.get(&connection).map(|outgoing| outgoing.group)
+    }
+
     pub(crate) fn on_part_read(
         &mut self,
         connection: u64,
@@ -242,7 +247,10 @@ impl Transfers {
                 return Ok(None);
             }
             Ok(Written::All(snapshot)) => Ok(snapshot),
-            Err(reason) => Err((connection, reason)),
+            Err(reason) => {
+                common.warn(group, format!("a received snapshot was not stored: {reason}"));
+                Err((connection, reason))
+            }
         };
         common.peers.send_on(connection, &Frame::SnapshotDone { is_stored: snapshot.is_ok() });
         let Some(mut incoming) = self.incoming.remove(&group) else { return Ok(None) };

@@ -256,8 +256,11 @@ impl Engine {
         }
         match what {
             Ask::Open(machine) => {
-                let answer = self.open_group(id, machine);
-                self.common.answers.push((call, answer.map(|()| Vec::new())));
+                match self.open_group(id, machine) {
+                    Ok(group) if group.machine.is_none() => group.opening = Some(call),
+                    Ok(_) => self.common.answers.push((call, Ok(Vec::new()))),
+                    Err(error) => self.common.answers.push((call, Err(error))),
+                }
                 return;
             }
             Ask::Close => {
@@ -301,7 +304,7 @@ impl Engine {
         &mut self,
         id: u64,
         machine: Box<dyn crate::state_machine::StateMachine>,
-    ) -> Result<(), Error> {
+    ) -> Result<&mut Group, Error> {
         if id == super::HOST_GROUP {
             return Err(Error::misuse("group 0 belongs to the host"));
         }
@@ -311,8 +314,7 @@ impl Engine {
         let group = Group::open(id, machine, &mut self.common).map_err(Error::stopped)?;
         let status = group.status(&self.common);
         self.common.publish(status);
-        self.groups.insert(id, group);
-        Ok(())
+        Ok(self.groups.entry(id).or_insert(group))
     }
 
     fn take_inputs(&mut self, env: &mut dyn Environment) {
@@ -352,8 +354,11 @@ impl Engine {
             self.report_snapshot(group, member, SnapshotStatus::Failed);
         }
         if let Some(host) = self.common.peers.on_closed(connection, reason, self.common.now, env) {
-            self.each_group(|group, _| {
+            self.each_group(|group, common| {
                 group.on_disconnected(host);
+                if common.peers.is_connected(host) {
+                    group.on_connected(host, common);
+                }
                 Ok(())
             });
         }
@@ -471,7 +476,12 @@ impl Engine {
                 return;
             }
             Finished::Restored { group, machine, result } => {
-                self.with_group(group, |group, _| group.on_restored(machine, result));
+                let is_opening = self.groups.get(&group).is_some_and(|it| it.opening.is_some());
+                let stays_closed = is_opening && result.is_err();
+                self.with_group(group, |group, common| group.on_restored(machine, result, common));
+                if stays_closed {
+                    self.groups.remove(&group);
+                }
                 return;
             }
             Finished::Fetched { group, result } => {
@@ -479,6 +489,12 @@ impl Engine {
                 return;
             }
             Finished::PartRead { connection, reader, offset, part } => {
+                if let (Err(reason), Some(group)) = (&part, self.transfers.group_of(connection)) {
+                    self.with_group(group, |group, common| {
+                        group.on_unreadable_snapshot(reason, common);
+                        Ok(())
+                    });
+                }
                 let common = &mut self.common;
                 (connection, self.transfers.on_part_read(connection, reader, offset, part, common))
             }

@@ -23,6 +23,7 @@ use crate::options::Options;
 use crate::status::Status;
 use sockets::Sockets;
 pub use tls::Tls;
+pub(crate) use workers::random;
 
 /// So long a host that is closed waits for its threads: a disk that hangs must not hold it.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -144,7 +145,7 @@ impl Runtime {
             has_ended: Mutex::new(false),
         });
         let reached_at = options.address.as_ref().unwrap_or(&address);
-        let engine = Engine::new(options, folder, reached_at, workers::random())?;
+        let engine = Engine::new(options, folder, reached_at, random())?;
         let (states, states_thread) =
             workers::start_jobs(&link, "raftcore-states").map_err(text)?;
         let (files, files_thread) = workers::start_jobs(&link, "raftcore-files").map_err(text)?;

@@ -37,6 +37,8 @@ struct Socket {
     is_connected: bool,
     /// Whether there may be something to read: the system tells it once.
     is_readable: bool,
+    /// Whether the other side has closed it: then it is read up to its end.
+    is_ending: bool,
 }
 
 /// Sockets, clock and callers.
@@ -140,7 +142,8 @@ impl Sockets {
                 WAKER => {}
                 Token(number) => {
                     if let Some(socket) = self.sockets.get_mut(&(number as u64)) {
-                        socket.is_readable |= event.is_readable() || event.is_read_closed();
+                        socket.is_ending |= event.is_read_closed();
+                        socket.is_readable |= event.is_readable() || socket.is_ending;
                         if event.is_writable()
                             && let Err(error) = socket.stream.flush()
                         {
@@ -177,7 +180,7 @@ impl Sockets {
     }
 
     fn accept(&mut self, engine: &mut Engine) {
-        // Any error ends this: the system tells of the next connection, or the next tick tries.
+        // Any error ends this: the other host dials again, and the system tells of that.
         while let Ok((stream, _)) = self.listener.accept() {
             if self.sockets.len() >= MAX_CONNECTIONS {
                 continue;
@@ -202,7 +205,8 @@ impl Sockets {
         let interest = Interest::READABLE | Interest::WRITABLE;
         let token = Token(connection as usize);
         self.poll.registry().register(&mut stream.socket, token, interest)?;
-        self.sockets.insert(connection, Socket { stream, is_connected, is_readable: false });
+        let socket = Socket { stream, is_connected, is_readable: false, is_ending: false };
+        self.sockets.insert(connection, socket);
         Ok(())
     }
 
@@ -240,6 +244,7 @@ impl Sockets {
                         // Less than there was room for: that was all. Windows tells of more only
                         // after a read that found nothing.
                         socket.is_readable = cfg!(windows)
+                            || socket.is_ending
                             || socket.stream.tls.is_some()
                             || len == self.buffer.len();
                     }

@@ -136,13 +136,13 @@ pub(super) fn check(connection: &Connection, addresses: &[&str]) -> Result<(), S
     let shown = connection.peer_certificates().and_then(|chain| chain.first());
     let shown = shown.ok_or("no certificate was shown")?;
     let certificate = webpki::EndEntityCert::try_from(shown).map_err(|e| e.to_string())?;
-    let is_for = |address: &&str| {
-        let name = name_in(address);
-        name.is_ok_and(|name| certificate.verify_is_valid_for_subject_name(&name).is_ok())
-    };
-    if addresses.iter().any(is_for) {
-        return Ok(());
+    let mut names = String::new();
+    for name in addresses.iter().filter_map(|address| name_in(address).ok()) {
+        match certificate.verify_is_valid_for_subject_name(&name) {
+            Ok(()) => return Ok(()),
+            Err(webpki::Error::CertNotValidForName(found)) => names = found.presented.join(", "),
+            Err(error) => names = error.to_string(),
+        }
     }
-    let names: Vec<&str> = certificate.valid_dns_names().collect();
-    Err(format!("expected a certificate for {addresses:?}, and got one for {names:?}"))
+    Err(format!("expected a certificate for {addresses:?}, and got one for [{names}]"))
 }

@@ -4,6 +4,7 @@
 use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::net::ToSocketAddrs;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::mpsc::{Sender, channel};
 use std::sync::{Arc, PoisonError};
 use std::thread::{self, JoinHandle};
@@ -20,7 +21,7 @@ const WATCH_INTERVAL: Duration = Duration::from_millis(500);
 const GRACE: Duration = Duration::from_secs(1);
 
 /// A random number from the operating system.
-pub(super) fn random() -> u64 {
+pub(crate) fn random() -> u64 {
     RandomState::new().hash_one(std::process::id())
 }
 
@@ -70,7 +71,10 @@ pub(super) fn start_watch(
             let has_ended = *lock(&link.has_ended);
             let events = std::mem::take(&mut *lock(&link.events));
             if let Some(on_event) = &on_event {
-                events.iter().for_each(|event| on_event(event));
+                for event in &events {
+                    // The panic hook reports it, and this thread goes on.
+                    let _ = catch_unwind(AssertUnwindSafe(|| on_event(event)));
+                }
             }
             if has_ended {
                 return;

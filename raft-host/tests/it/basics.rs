@@ -1,8 +1,8 @@
 //! Proposing, reading, restarting; and what calls answer when something is wrong.
 
 use std::collections::BTreeSet;
-use std::io::Write;
-use std::net::TcpStream;
+use std::io::{Read, Write};
+use std::net::{Shutdown, TcpStream};
 use std::sync::mpsc::channel;
 use std::time::{Duration, Instant};
 
@@ -231,4 +231,19 @@ fn nonsense_on_a_connection_harms_nobody() {
     }
     assert_eq!(cluster.group(2).propose("b"), Ok(b"1".to_vec()));
     assert_eq!(cluster.group(3).read(""), Ok(b"a b".to_vec()));
+}
+
+#[test]
+fn the_end_of_a_connection_is_noticed_when_it_arrives_with_the_last_bytes() {
+    let mut cluster = Cluster::new(&[1]);
+    // The host must not close the connection only because it is silent.
+    cluster.change = |options| options.election_timeout = TIMEOUT;
+    cluster.start(1);
+    for _ in 0..50 {
+        let mut stream = TcpStream::connect(&cluster.addresses[&1]).unwrap();
+        stream.write_all(b"x").unwrap();
+        stream.shutdown(Shutdown::Write).unwrap();
+        stream.set_read_timeout(Some(TIMEOUT)).unwrap();
+        assert_eq!(stream.read(&mut [0]).unwrap(), 0);
+    }
 }

@@ -1,10 +1,13 @@
 //! Hosts as their programs use them: real threads, sockets and disks.
 
 mod basics;
+mod connections;
 mod disks;
 mod folders;
+mod machines;
 mod members;
 mod proxy;
+mod recovery;
 mod sessions;
 mod snapshots;
 mod support;

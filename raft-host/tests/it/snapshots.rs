@@ -113,3 +113,33 @@ fn a_member_needs_one_snapshot_however_long_it_takes() {
     assert!(cluster.group(2).read("").unwrap() == expected);
     assert_eq!(has("sent to host 2"), 1, "{:#?}", cluster.told());
 }
+
+#[test]
+fn a_damaged_snapshot_is_reported_and_replaced() {
+    let mut cluster = with_small_snapshots(&[1]);
+    cluster.add_address(2);
+    cluster.group(1).add_member(2, &cluster.addresses[&2]).unwrap();
+    cluster.wait_for_event("learners [2]");
+    let mut count = 0;
+    wait_for("a compacted log", || {
+        let is_compacted = cluster.told().iter().filter(|line| line.contains("made")).count() > 2;
+        cluster.group(1).propose(format!("c{count}")).unwrap();
+        count += 1;
+        is_compacted
+    });
+    // Only the damage can cause another snapshot after this start.
+    cluster.stop(1);
+    cluster.change = |_| {};
+    cluster.start(1);
+    assert_eq!(cluster.group(1).read(""), Ok(numbers(count)));
+    for file in std::fs::read_dir(cluster.path(1)).unwrap().map(|file| file.unwrap().path()) {
+        if file.extension().is_some_and(|extension| extension == "snapshot") {
+            let mut bytes = std::fs::read(&file).unwrap();
+            bytes[100] ^= 1;
+            std::fs::write(file, bytes).unwrap();
+        }
+    }
+    cluster.start(2);
+    cluster.wait_for_event("host 1: group 1: the snapshot cannot be read");
+    assert_eq!(cluster.group(2).read(""), Ok(numbers(count)));
+}

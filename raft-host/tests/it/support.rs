@@ -145,6 +145,10 @@ impl Cluster {
         self.events.lock().unwrap().clone()
     }
 
+    pub(crate) fn wait_for_event(&self, text: &str) {
+        wait_for(text, || self.told().iter().any(|line| line.contains(text)));
+    }
+
     pub(crate) fn group(&self, host: u64) -> &Group {
         &self.hosts[&host].1
     }
@@ -172,6 +176,12 @@ impl Drop for Cluster {
         self.hosts.clear();
         let _ = std::fs::remove_dir_all(&self.folder);
     }
+}
+
+/// Whether a host votes, as the host `at` sees it.
+pub(crate) fn votes(cluster: &Cluster, at: u64, host: u64) -> bool {
+    let status = cluster.group(at).status();
+    status.members.iter().any(|member| member.host == host && member.is_voter)
 }
 
 /// An address that no other test has. The system gives out ports from 32768 on, also to what

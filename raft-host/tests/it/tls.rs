@@ -93,3 +93,15 @@ fn a_certificate_for_another_name_is_refused_until_it_is_replaced() {
     sign(&cluster.folder, &authority, 3, "localhost");
     assert_eq!(cluster.group(1).propose("a"), Ok(b"0".to_vec()));
 }
+
+#[test]
+fn a_refusal_names_the_ip_address_in_a_certificate() {
+    let mut cluster = Cluster::new(&[1, 2]);
+    let authority = authority(&cluster.folder);
+    start(&mut cluster, &authority, 1, "127.0.0.1");
+    start(&mut cluster, &authority, 2, "127.0.0.9");
+    let names_both = |line: &String| {
+        ["this is not host 2", "127.0.0.1", "127.0.0.9"].iter().all(|text| line.contains(text))
+    };
+    wait_for("the refusal", || cluster.told().iter().any(names_both));
+}

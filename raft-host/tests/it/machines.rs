@@ -1,0 +1,96 @@
+//! State machines and event callbacks that fail outside of `apply`.
+
+use std::io::{self, Read, Write};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use raftcore_host::{ApplyError, At, ErrorKind, Frozen, Host, StateMachine};
+
+use crate::support::{Cluster, List, wait_for};
+
+/// Applies commands, and can do nothing else.
+struct Broken;
+
+impl StateMachine for Broken {
+    fn apply(&mut self, _: &[u8], _: At) -> Result<Vec<u8>, ApplyError> {
+        Ok(Vec::new())
+    }
+    fn read(&self, _: &[u8]) -> Vec<u8> {
+        panic!("cannot read")
+    }
+    fn save(&self, _: &mut dyn Write) -> io::Result<()> {
+        Err(io::Error::other("cannot save"))
+    }
+    fn restore(&mut self, _: &mut dyn Read) -> io::Result<()> {
+        Err(io::Error::other("cannot restore"))
+    }
+    fn freeze(&self) -> Option<Frozen> {
+        Some(Box::new(|_| panic!("cannot write")))
+    }
+}
+
+fn with_small_snapshots() -> Cluster {
+    let mut cluster = Cluster::new(&[1]);
+    cluster.change = |options| options.snapshot_entries = 10;
+    cluster.start(1);
+    cluster
+}
+
+fn make_snapshot(cluster: &Cluster) {
+    for _ in 0..10 {
+        cluster.group(1).propose("a").unwrap();
+    }
+    cluster.wait_for_event("group 1: snapshot at");
+    // It is durable with the next command.
+    cluster.group(1).propose("a").unwrap();
+}
+
+#[test]
+fn a_panic_in_a_read_stops_only_its_group() {
+    let cluster = Cluster::started(&[1]);
+    let broken = cluster.hosts[&1].0.group(2, Box::new(Broken)).unwrap();
+    let error = broken.read("").unwrap_err();
+    assert_eq!(error.kind, ErrorKind::CannotContinue);
+    assert!(error.reason.contains("cannot read"), "{error}");
+    assert_eq!(cluster.group(1).propose("a"), Ok(b"0".to_vec()));
+}
+
+#[test]
+fn snapshots_go_on_after_a_panic_in_a_frozen_state() {
+    let cluster = with_small_snapshots();
+    let broken = cluster.hosts[&1].0.group(2, Box::new(Broken)).unwrap();
+    for _ in 0..10 {
+        broken.propose("a").unwrap();
+    }
+    cluster.wait_for_event("no snapshot was made: the state machine panicked: cannot write");
+    make_snapshot(&cluster);
+}
+
+#[test]
+fn a_group_opens_only_when_its_state_is_restored() {
+    let mut cluster = with_small_snapshots();
+    make_snapshot(&cluster);
+    cluster.stop(1);
+    let host = Host::open(cluster.path(1), &cluster.options(1)).unwrap();
+    let error = host.group(1, Box::new(Broken)).unwrap_err();
+    assert_eq!(error.kind, ErrorKind::CannotContinue);
+    assert!(error.reason.contains("cannot restore"), "{error}");
+    let group = host.group(1, Box::new(List::default())).unwrap();
+    assert_eq!(group.propose("b"), Ok(b"11".to_vec()));
+}
+
+#[test]
+fn events_go_on_after_a_panic_in_their_callback() {
+    static HAS_PANICKED: AtomicBool = AtomicBool::new(false);
+    let mut cluster = Cluster::new(&[1]);
+    let mut options = cluster.options(1);
+    let record = options.on_event.take().unwrap();
+    options.on_event = Some(Arc::new(move |event| {
+        assert!(HAS_PANICKED.swap(true, Ordering::Relaxed), "on purpose");
+        record(event);
+    }));
+    cluster.start_with(1, &options);
+    wait_for("the panic", || HAS_PANICKED.load(Ordering::Relaxed));
+    cluster.group(1).propose("fail").unwrap_err();
+    cluster.wait_for_event("group 1 has stopped here");
+}
