@@ -2,21 +2,18 @@
 //! them, and when that thread hangs, another one answers those whose time is over.
 
 use std::cell::Cell;
-use std::future::Future;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::pin::Pin;
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
-use std::task::{Context, Poll, Waker};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use crate::engine::Request;
 use crate::error::{Error, ErrorKind};
 
 /// The answer to a call.
-pub type Answer = Result<Vec<u8>, Error>;
+pub type Answer<T = Vec<u8>> = Result<T, Error>;
 
 /// Receives an answer, on a thread of the host: it must not wait.
-pub type Callback = Box<dyn FnOnce(Answer) + Send>;
+pub type Callback<T = Vec<u8>> = Box<dyn FnOnce(Answer<T>) + Send>;
 
 thread_local! {
     static IS_HOST_THREAD: Cell<bool> = const { Cell::new(false) };
@@ -180,84 +177,11 @@ impl Calls {
     }
 }
 
-/// An answer that is still to come: wait for it, or await it.
-pub struct Pending {
-    shared: Arc<Shared>,
-}
-
-struct Shared {
-    state: Mutex<State>,
-    answered: Condvar,
-}
-
-#[derive(Default)]
-struct State {
-    answer: Option<Answer>,
-    waker: Option<Waker>,
-}
-
-impl Pending {
-    /// An answer, and the callback that gives it.
-    pub(crate) fn new() -> (Self, Callback) {
-        let shared = Arc::new(Shared { state: Mutex::default(), answered: Condvar::new() });
-        let pending = Self { shared: shared.clone() };
-        let callback = move |answer| {
-            let mut state = lock(&shared.state);
-            state.answer = Some(answer);
-            let waker = state.waker.take();
-            drop(state);
-            shared.answered.notify_all();
-            if let Some(waker) = waker {
-                waker.wake();
-            }
-        };
-        (pending, Box::new(callback))
-    }
-
-    /// Waits for the answer, which comes within the time-out of the call.
-    ///
-    /// # Errors
-    /// That of the call; [`ErrorKind::Misuse`] inside a state machine or a callback.
-    pub fn wait(self) -> Answer {
-        let mut state = lock(&self.shared.state);
-        if state.answer.is_none() {
-            check_may_wait()?;
-        }
-        loop {
-            if let Some(answer) = state.answer.take() {
-                return answer;
-            }
-            state = self.shared.answered.wait(state).unwrap_or_else(PoisonError::into_inner);
-        }
-    }
-}
-
-impl Future for Pending {
-    type Output = Answer;
-
-    fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Answer> {
-        let mut state = lock(&self.shared.state);
-        match state.answer.take() {
-            Some(answer) => Poll::Ready(answer),
-            None => {
-                state.waker = Some(context.waker().clone());
-                Poll::Pending
-            }
-        }
-    }
-}
-
-impl std::fmt::Debug for Pending {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let is_answered = lock(&self.shared.state).answer.is_some();
-        f.debug_struct("Pending").field("is_answered", &is_answered).finish_non_exhaustive()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::engine::Ask;
+    use crate::pending::Pending;
 
     #[test]
     fn what_a_host_has_seen_before_it_ends_has_an_unknown_outcome() {

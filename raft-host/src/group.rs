@@ -3,9 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::calls::{Answer, Callback, Pending, check_may_wait};
-use crate::engine::{Ask, CommandKind, MAX_COMMAND_BYTES};
+use crate::calls::{Answer, Callback, check_may_wait};
+use crate::engine::{Ask, CommandKind, MAX_COMMAND_BYTES, check_host_id};
 use crate::error::Error;
+use crate::pending::Pending;
 use crate::runtime::Link;
 use crate::session::Session;
 use crate::status::Status;
@@ -50,9 +51,7 @@ impl Group {
 
     /// As [`propose`](Self::propose), without waiting.
     pub fn propose_async(&self, command: impl Into<Vec<u8>>) -> Pending {
-        let (pending, callback) = Pending::new();
-        self.propose_with(command, callback);
-        pending
+        Pending::of(|callback| self.propose_with(command, callback))
     }
 
     /// As [`propose`](Self::propose). The answer goes to a callback, on a thread of the host.
@@ -61,8 +60,8 @@ impl Group {
     }
 
     pub(crate) fn send_command(&self, kind: CommandKind, command: Vec<u8>, callback: Callback) {
-        if command.len() > MAX_COMMAND_BYTES {
-            let len = command.len();
+        let len = kind.counted_len(&command);
+        if len > MAX_COMMAND_BYTES {
             let reason = format!("a command of {len} bytes; {MAX_COMMAND_BYTES} is the limit");
             callback(Err(Error::misuse(reason)));
             return;
@@ -81,9 +80,7 @@ impl Group {
 
     /// As [`read`](Self::read), without waiting.
     pub fn read_async(&self, query: impl Into<Vec<u8>>) -> Pending {
-        let (pending, callback) = Pending::new();
-        self.read_with(query, callback);
-        pending
+        Pending::of(|callback| self.read_with(query, callback))
     }
 
     /// As [`read`](Self::read). The answer goes to a callback, on a thread of the host.
@@ -96,7 +93,20 @@ impl Group {
     /// # Errors
     /// As [`propose`](Self::propose).
     pub fn session(&self) -> Result<Session, Error> {
-        Session::open(self)
+        check_may_wait()?;
+        self.session_async().wait()
+    }
+
+    /// As [`session`](Self::session), without waiting.
+    pub fn session_async(&self) -> Pending<Session> {
+        Pending::of(|callback| self.session_with(callback))
+    }
+
+    /// As [`session`](Self::session), with a callback for the answer.
+    pub fn session_with(&self, callback: Callback<Session>) {
+        let group = self.clone();
+        let callback = converting(callback, |id| Session::new(group, number(id)));
+        self.send_command(CommandKind::OpenSession, Vec::new(), callback);
     }
 
     /// Adds a host to the group. It receives the state and votes as soon as it has caught up, which
@@ -107,10 +117,22 @@ impl Group {
     /// As [`propose`](Self::propose).
     pub fn add_member(&self, host: u64, address: &str) -> Result<u64, Error> {
         check_may_wait()?;
-        let (pending, callback) = Pending::new();
+        self.add_member_async(host, address).wait()
+    }
+
+    /// As [`add_member`](Self::add_member), without waiting.
+    pub fn add_member_async(&self, host: u64, address: &str) -> Pending<u64> {
+        Pending::of(|callback| self.add_member_with(host, address, callback))
+    }
+
+    /// As [`add_member`](Self::add_member), with a callback for the answer.
+    pub fn add_member_with(&self, host: u64, address: &str, callback: Callback<u64>) {
+        if let Err(error) = check_host_id(host) {
+            callback(Err(error));
+            return;
+        }
         let command = crate::engine::add_member(host, address);
-        self.send_command(CommandKind::AddMember, command, callback);
-        pending.wait().map(number)
+        self.send_command(CommandKind::AddMember, command, converting(callback, number));
     }
 
     /// Removes a host from the group, also one that is gone for good.
@@ -119,10 +141,18 @@ impl Group {
     /// As [`propose`](Self::propose); rejected when it is no member or the only one.
     pub fn remove_member(&self, host: u64) -> Result<(), Error> {
         check_may_wait()?;
-        let (pending, callback) = Pending::new();
+        self.remove_member_async(host).wait()
+    }
+
+    /// As [`remove_member`](Self::remove_member), without waiting.
+    pub fn remove_member_async(&self, host: u64) -> Pending<()> {
+        Pending::of(|callback| self.remove_member_with(host, callback))
+    }
+
+    /// As [`remove_member`](Self::remove_member), with a callback for the answer.
+    pub fn remove_member_with(&self, host: u64, callback: Callback<()>) {
         let command = host.to_le_bytes().to_vec();
-        self.send_command(CommandKind::RemoveMember, command, callback);
-        pending.wait().map(drop)
+        self.send_command(CommandKind::RemoveMember, command, converting(callback, drop));
     }
 
     /// Lets a host lead the group, and returns when it does.
@@ -132,9 +162,17 @@ impl Group {
     /// taken over in time.
     pub fn transfer_leadership(&self, host: u64) -> Result<(), Error> {
         check_may_wait()?;
-        let (pending, callback) = Pending::new();
-        self.link.start(self.id, self.timeout, Ask::Transfer(host), callback);
-        pending.wait().map(drop)
+        self.transfer_leadership_async(host).wait()
+    }
+
+    /// As [`transfer_leadership`](Self::transfer_leadership), without waiting.
+    pub fn transfer_leadership_async(&self, host: u64) -> Pending<()> {
+        Pending::of(|callback| self.transfer_leadership_with(host, callback))
+    }
+
+    /// As [`transfer_leadership`](Self::transfer_leadership), with a callback for the answer.
+    pub fn transfer_leadership_with(&self, host: u64, callback: Callback<()>) {
+        self.link.start(self.id, self.timeout, Ask::Transfer(host), converting(callback, drop));
     }
 
     /// The state of the group as this host sees it, a tick old at most. It never waits.
@@ -144,7 +182,15 @@ impl Group {
     }
 }
 
+/// A callback for the bytes of an answer, from one for what they mean.
+fn converting<T: 'static>(
+    callback: Callback<T>,
+    convert: impl FnOnce(Vec<u8>) -> T + Send + 'static,
+) -> Callback {
+    Box::new(move |answer| callback(answer.map(convert)))
+}
+
 /// The number in an answer of the host itself.
-pub(crate) fn number(answer: Vec<u8>) -> u64 {
+fn number(answer: Vec<u8>) -> u64 {
     answer.try_into().map_or(0, u64::from_le_bytes)
 }

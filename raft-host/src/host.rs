@@ -6,12 +6,13 @@ use std::time::Duration;
 
 use raftcore_log::Folder;
 
-use crate::calls::{Pending, check_may_wait, lock};
+use crate::calls::{check_may_wait, lock};
 use crate::engine::Ask;
 use crate::error::Error;
 use crate::group::Group;
 use crate::metrics::Metrics;
 use crate::options::Options;
+use crate::pending::Pending;
 use crate::runtime::{Link, Runtime};
 use crate::state_machine::StateMachine;
 
@@ -66,7 +67,7 @@ impl Host {
         lock(&self.runtime.link().metrics).clone()
     }
 
-    /// Hands leadership over to other members, for an election timeout at most, and closes the
+    /// Hands leadership over to other members, for two election timeouts at most, and closes the
     /// host. Calls that wait are answered with errors.
     pub fn close(self) {
         let link: &Arc<Link> = self.runtime.link();

@@ -1,12 +1,17 @@
 //! The handle of a session.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-use crate::calls::{Answer, Callback, Pending, check_may_wait, lock};
+use crate::calls::{Answer, Callback, check_may_wait, lock};
 use crate::engine::{CommandKind, session_command};
 use crate::error::{Error, ErrorKind};
-use crate::group::{Group, number};
+use crate::group::Group;
+use crate::pending::Pending;
+
+/// A failed command can be repeated until its session has sent so many new ones. The group keeps
+/// all their results meanwhile, so that must end.
+const REPEAT_WITHIN: u64 = 100_000;
 
 /// Commands that are applied once, however often they are sent.
 ///
@@ -21,21 +26,40 @@ pub struct Session {
     sent: Arc<Mutex<Sent>>,
 }
 
-#[derive(Debug)]
+/// The commands of a session, as far as their results are still needed.
+#[derive(Debug, Default)]
 struct Sent {
-    next: u64,
-    /// Commands whose answer is not known.
-    open: BTreeSet<u64>,
+    last: u64,
+    /// Commands whose answer is not known. One that has failed has the number of the command with
+    /// which the session gives it up.
+    open: BTreeMap<u64, Option<u64>>,
+}
+
+impl Sent {
+    /// Notes that a command is on its way. Returns the first one whose result the group must keep.
+    fn on_sent(&mut self, number: u64) -> u64 {
+        self.open.insert(number, None);
+        while let Some(first) = self.open.first_entry() {
+            if first.get().is_none_or(|end| self.last < end) {
+                return *first.key();
+            }
+            first.remove();
+        }
+        number
+    }
+
+    fn on_answer(&mut self, number: u64, answer: &Answer) {
+        if matches!(answer, Ok(_) | Err(Error { kind: ErrorKind::Rejected, .. })) {
+            self.open.remove(&number);
+        } else if let Some(end) = self.open.get_mut(&number) {
+            *end = Some(self.last + REPEAT_WITHIN);
+        }
+    }
 }
 
 impl Session {
-    pub(crate) fn open(group: &Group) -> Result<Self, Error> {
-        check_may_wait()?;
-        let (pending, callback) = Pending::new();
-        group.send_command(CommandKind::OpenSession, Vec::new(), callback);
-        let id = number(pending.wait()?);
-        let sent = Arc::new(Mutex::new(Sent { next: 1, open: BTreeSet::new() }));
-        Ok(Self { group: group.clone(), id, sent })
+    pub(crate) fn new(group: Group, id: u64) -> Self {
+        Self { group, id, sent: Arc::default() }
     }
 
     /// Replicates a command. Returns its number in the session, for [`repeat`](Self::repeat), and
@@ -44,53 +68,77 @@ impl Session {
         if let Err(error) = check_may_wait() {
             return (0, Err(error));
         }
-        let (pending, callback) = Pending::new();
-        let number = self.propose_with(command, callback);
+        let (number, pending) = self.propose_async(command);
         (number, pending.wait())
+    }
+
+    /// As [`propose`](Self::propose), without waiting.
+    pub fn propose_async(&self, command: impl AsRef<[u8]>) -> (u64, Pending) {
+        let (pending, callback) = Pending::new();
+        (self.propose_with(command, callback), pending)
     }
 
     /// As [`propose`](Self::propose). The answer goes to a callback, on a thread of the host.
     pub fn propose_with(&self, command: impl AsRef<[u8]>, callback: Callback) -> u64 {
         let mut sent = lock(&self.sent);
-        let number = sent.next;
-        sent.next += 1;
-        sent.open.insert(number);
+        sent.last += 1;
+        let number = sent.last;
+        let acknowledged = sent.on_sent(number);
         drop(sent);
-        self.send(number, command.as_ref(), callback);
+        self.send(number, acknowledged, command.as_ref(), callback);
         number
     }
 
-    /// Sends a command again whose outcome was unknown. It must be the same command.
+    /// Sends a command again whose outcome was unknown. It must be the same command. After 100,000
+    /// new commands of the session it is too late: the outcome stays unknown.
     ///
     /// # Errors
     /// As [`Group::propose`], about this attempt only: an earlier one may have been applied.
     pub fn repeat(&self, number: u64, command: impl AsRef<[u8]>) -> Answer {
         check_may_wait()?;
-        let (pending, callback) = Pending::new();
-        self.repeat_with(number, command, callback);
-        pending.wait()
+        self.repeat_async(number, command).wait()
+    }
+
+    /// As [`repeat`](Self::repeat), without waiting.
+    pub fn repeat_async(&self, number: u64, command: impl AsRef<[u8]>) -> Pending {
+        Pending::of(|callback| self.repeat_with(number, command, callback))
     }
 
     /// As [`repeat`](Self::repeat). The answer goes to a callback, on a thread of the host.
     pub fn repeat_with(&self, number: u64, command: impl AsRef<[u8]>, callback: Callback) {
-        self.send(number, command.as_ref(), callback);
+        let mut sent = lock(&self.sent);
+        let acknowledged = (1..=sent.last).contains(&number).then(|| sent.on_sent(number));
+        drop(sent);
+        match acknowledged {
+            Some(acknowledged) => self.send(number, acknowledged, command.as_ref(), callback),
+            None => callback(Err(Error::misuse(format!("this session has no command {number}")))),
+        }
     }
 
-    fn send(&self, number: u64, command: &[u8], callback: Callback) {
-        let mut sent = lock(&self.sent);
-        sent.open.insert(number);
-        // All answers before the first open command are known here: the group may forget them.
-        let acknowledged = sent.open.first().copied().unwrap_or(number);
-        drop(sent);
+    fn send(&self, number: u64, acknowledged: u64, command: &[u8], callback: Callback) {
         let command = session_command(self.id, number, acknowledged, command);
         let sent = Arc::clone(&self.sent);
         let callback = move |answer: Answer| {
-            let is_known = matches!(&answer, Ok(_) | Err(Error { kind: ErrorKind::Rejected, .. }));
-            if is_known {
-                lock(&sent).open.remove(&number);
-            }
+            lock(&sent).on_answer(number, &answer);
             callback(answer);
         };
         self.group.send_command(CommandKind::InSession, command, Box::new(callback));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failed_command_is_given_up_and_one_on_its_way_is_not() {
+        let mut sent = Sent { last: 2, ..Sent::default() };
+        assert_eq!([sent.on_sent(1), sent.on_sent(2)], [1, 1]);
+        sent.on_answer(1, &Err(Error::new(ErrorKind::OutcomeUnknown, "")));
+        for (later, needed) in [(REPEAT_WITHIN - 1, 1), (REPEAT_WITHIN, 2), (9 * REPEAT_WITHIN, 2)]
+        {
+            sent.last = 2 + later;
+            assert_eq!(sent.on_sent(sent.last), needed);
+        }
     }
 }

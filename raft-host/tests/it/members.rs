@@ -4,14 +4,9 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use raftcore_host::{ErrorKind, Event, recover_lost_quorum};
+use raftcore_host::{ErrorKind, Event};
 
-use crate::support::{Cluster, wait_for};
-
-fn votes(cluster: &Cluster, at: u64, host: u64) -> bool {
-    let status = cluster.group(at).status();
-    status.members.iter().any(|member| member.host == host && member.is_voter)
-}
+use crate::support::{Cluster, votes, wait_for};
 
 #[test]
 fn a_new_member_catches_up_and_votes() {
@@ -145,27 +140,29 @@ fn a_group_whose_members_have_all_moved_finds_itself_again() {
 }
 
 #[test]
-fn a_group_that_lost_its_quorum_goes_on_with_the_newest_survivor() {
-    let mut cluster = Cluster::started(&[1, 2, 3, 4, 5]);
-    cluster.group(1).propose("a").unwrap();
-    cluster.stop(2);
-    cluster.group(1).propose("b").unwrap();
-    assert_eq!(cluster.group(3).read(""), Ok(b"a b".to_vec()));
-    [1, 3, 4, 5].into_iter().for_each(|host| cluster.stop(host));
-    // Of 1, 4 and 5 nothing is left. Host 2 lacks the last command.
-    let folders = [cluster.path(2), cluster.path(3)];
-    let folders = [&*folders[0], &*folders[1]];
-    let recovered = recover_lost_quorum(&folders).unwrap();
-    assert_eq!((recovered.len(), &recovered[0].folder), (1, &cluster.path(3)));
-    assert_eq!(recover_lost_quorum(&folders), Ok(Vec::new()), "nothing is left to do");
-
-    cluster.start(3);
+fn the_only_voter_leaves_when_its_successor_votes() {
+    let mut cluster = Cluster::started(&[1]);
+    cluster.add_address(2);
+    cluster.group(1).add_member(2, &cluster.addresses[&2]).unwrap();
+    cluster.group(1).remove_member(1).unwrap();
     cluster.start(2);
-    assert_eq!(cluster.group(3).propose("c"), Ok(b"2".to_vec()));
-    cluster.group(3).add_member(2, &cluster.addresses[&2]).unwrap();
-    wait_for("host 2 to vote", || votes(&cluster, 3, 2));
-    assert_eq!(cluster.group(2).read(""), Ok(b"a b c".to_vec()));
-    let hosts: Vec<u64> =
-        cluster.group(3).status().members.iter().map(|member| member.host).collect();
-    assert_eq!(hosts, [3, 2]);
+    wait_for("host 2 to be alone", || votes(&cluster, 2, 2) && !votes(&cluster, 2, 1));
+    assert_eq!(cluster.group(2).propose("a"), Ok(b"0".to_vec()));
+}
+
+#[test]
+fn a_callback_can_change_members_and_open_a_session() {
+    let mut cluster = Cluster::started(&[1]);
+    cluster.add_address(5);
+    let (group, address) = (cluster.group(1).clone(), cluster.addresses[&5].clone());
+    let (sender, calls) = std::sync::mpsc::channel();
+    let start = move |_| {
+        let (added, removed) = (group.add_member_async(5, &address), group.remove_member_async(5));
+        let (led, session) = (group.transfer_leadership_async(1), group.session_async());
+        sender.send((added, removed, led, session)).unwrap();
+    };
+    cluster.group(1).propose_with("a", Box::new(start));
+    let (added, removed, led, session) = calls.recv().unwrap();
+    assert_eq!((added.wait(), removed.wait(), led.wait()), (Ok(2), Ok(()), Ok(())));
+    assert_eq!(session.wait().unwrap().propose_async("b").1.wait(), Ok(b"1".to_vec()));
 }

@@ -1,6 +1,7 @@
 //! A command in a session is applied once, however often it is sent.
 
 use raftcore_host::ErrorKind;
+use raftcore_host::engine::MAX_COMMAND_BYTES;
 
 use crate::support::Cluster;
 
@@ -20,4 +21,27 @@ fn a_repeated_command_is_applied_once_on_all_members() {
     [1, 2, 3].into_iter().for_each(|host| cluster.stop(host));
     [1, 2, 3].into_iter().for_each(|host| cluster.start(host));
     assert_eq!(cluster.group(3).read(""), Ok(b"a b".to_vec()));
+}
+
+#[test]
+fn only_a_command_that_was_sent_can_be_repeated() {
+    let cluster = Cluster::started(&[1]);
+    let session = cluster.group(1).session().unwrap();
+    for number in [0, 1] {
+        assert_eq!(session.repeat(number, "a").unwrap_err().kind, ErrorKind::Misuse);
+    }
+    assert_eq!(session.propose("b"), (1, Ok(b"0".to_vec())));
+    assert_eq!(cluster.group(1).read(""), Ok(b"b".to_vec()));
+}
+
+#[test]
+fn a_command_in_a_session_has_the_same_limit_as_others() {
+    let mut cluster = Cluster::new(&[1, 2]);
+    cluster.change = |options| options.election_timeout *= 4;
+    (1..=2).for_each(|host| cluster.start(host));
+    let follower = 3 - cluster.leader();
+    let session = cluster.group(follower).session().unwrap();
+    assert_eq!(session.propose(vec![b'a'; MAX_COMMAND_BYTES]).1, Ok(b"0".to_vec()));
+    let (_, answer) = session.propose(vec![b'a'; MAX_COMMAND_BYTES + 1]);
+    assert_eq!(answer.unwrap_err().kind, ErrorKind::Misuse);
 }

@@ -1,0 +1,89 @@
+//! The future of an answer.
+
+use std::pin::Pin;
+use std::sync::{Arc, Condvar, Mutex, PoisonError};
+use std::task::{Context, Poll, Waker};
+
+use crate::calls::{Answer, Callback, check_may_wait, lock};
+
+/// An answer that is still to come: wait for it, or await it.
+pub struct Pending<T = Vec<u8>> {
+    shared: Arc<Shared<T>>,
+}
+
+struct Shared<T> {
+    state: Mutex<State<T>>,
+    answered: Condvar,
+}
+
+struct State<T> {
+    answer: Option<Answer<T>>,
+    waker: Option<Waker>,
+}
+
+impl<T: Send + 'static> Pending<T> {
+    /// An answer, and the callback that gives it.
+    pub(crate) fn new() -> (Self, Callback<T>) {
+        let state = Mutex::new(State { answer: None, waker: None });
+        let shared = Arc::new(Shared { state, answered: Condvar::new() });
+        let pending = Self { shared: shared.clone() };
+        let callback = move |answer| {
+            let mut state = lock(&shared.state);
+            state.answer = Some(answer);
+            let waker = state.waker.take();
+            drop(state);
+            shared.answered.notify_all();
+            if let Some(waker) = waker {
+                waker.wake();
+            }
+        };
+        (pending, Box::new(callback))
+    }
+
+    /// The answer to the call that `start` makes with a callback.
+    pub(crate) fn of(start: impl FnOnce(Callback<T>)) -> Self {
+        let (pending, callback) = Self::new();
+        start(callback);
+        pending
+    }
+
+    /// Waits for the answer, which comes within the time-out of the call.
+    ///
+    /// # Errors
+    /// That of the call; [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) inside a state machine or
+    /// a callback.
+    pub fn wait(self) -> Answer<T> {
+        let mut state = lock(&self.shared.state);
+        if state.answer.is_none() {
+            check_may_wait()?;
+        }
+        loop {
+            if let Some(answer) = state.answer.take() {
+                return answer;
+            }
+            state = self.shared.answered.wait(state).unwrap_or_else(PoisonError::into_inner);
+        }
+    }
+}
+
+impl<T> Future for Pending<T> {
+    type Output = Answer<T>;
+
+    fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Answer<T>> {
+        let mut state = lock(&self.shared.state);
+        match state.answer.take() {
+            Some(answer) => Poll::Ready(answer),
+            None => {
+                state.waker = Some(context.waker().clone());
+                Poll::Pending
+            }
+        }
+    }
+}
+
+impl<T> std::fmt::Debug for Pending<T> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let is_answered = lock(&self.shared.state).answer.is_some();
+        f.debug_struct("Pending").field("is_answered", &is_answered).finish_non_exhaustive()
+    }
+}
