@@ -513,6 +513,20 @@ raftcore_status raftcore_group_open_session(raftcore_group *group,
                                             raftcore_session **out,
                                             raftcore_error *error);
 
+/// As raftcore_answer_fn, with a new session; NULL after an error. The program owns the session and
+/// frees it with raftcore_session_destroy.
+typedef void (*raftcore_session_fn)(void *user_data,
+                                    const raftcore_answer *answer,
+                                    raftcore_session *session);
+
+/// As raftcore_group_open_session, without waiting: the answer goes to callback. When this fails,
+/// the callback is not called.
+raftcore_status raftcore_group_open_session_async(raftcore_group *group,
+                                                  uint32_t timeout_ms,
+                                                  raftcore_session_fn callback,
+                                                  void *user_data,
+                                                  raftcore_error *error);
+
 /// Frees a session. NULL is allowed; the pointer must not be used afterwards.
 void raftcore_session_destroy(raftcore_session *session);
 
@@ -536,8 +550,9 @@ raftcore_status raftcore_session_propose_async(raftcore_session *session,
                                                void *user_data,
                                                raftcore_error *error);
 
-/// Sends a command again whose outcome was unknown. It must be the same command. The caller owns
-/// the buffer and frees it with raftcore_buffer_free.
+/// Sends a command again whose outcome was unknown. It must be the same command. After 100,000 new
+/// commands of the session it is too late: the outcome stays unknown. The caller owns the buffer
+/// and frees it with raftcore_buffer_free.
 raftcore_status raftcore_session_repeat(raftcore_session *session,
                                         uint64_t number,
                                         const void *command,
@@ -570,6 +585,19 @@ raftcore_status raftcore_group_add_member(raftcore_group *group,
                                           uint64_t *out,
                                           raftcore_error *error);
 
+/// As raftcore_answer_fn, with the number of a new member; 0 after an error.
+typedef void (*raftcore_member_fn)(void *user_data, const raftcore_answer *answer, uint64_t number);
+
+/// As raftcore_group_add_member, without waiting: the answer goes to callback. When this fails, the
+/// callback is not called.
+raftcore_status raftcore_group_add_member_async(raftcore_group *group,
+                                                uint64_t host,
+                                                const char *address,
+                                                uint32_t timeout_ms,
+                                                raftcore_member_fn callback,
+                                                void *user_data,
+                                                raftcore_error *error);
+
 /// Removes a host from a group, also one that is gone for good. RAFTCORE_ERR_REJECTED when it is no
 /// member or the only one. It waits for timeout_ms at most; 0 stands for the host's. Otherwise it
 /// fails as raftcore_group_propose does.
@@ -578,12 +606,30 @@ raftcore_status raftcore_group_remove_member(raftcore_group *group,
                                              uint32_t timeout_ms,
                                              raftcore_error *error);
 
+/// As raftcore_group_remove_member, without waiting: the answer goes to callback. When this fails,
+/// the callback is not called.
+raftcore_status raftcore_group_remove_member_async(raftcore_group *group,
+                                                   uint64_t host,
+                                                   uint32_t timeout_ms,
+                                                   raftcore_answer_fn callback,
+                                                   void *user_data,
+                                                   raftcore_error *error);
+
 /// Lets a host lead the group, and returns when it does. RAFTCORE_ERR_NOT_ACCEPTED when it does not
 /// vote, or has not taken over in time. It waits for timeout_ms at most; 0 stands for the host's.
 raftcore_status raftcore_group_transfer_leadership(raftcore_group *group,
                                                    uint64_t host,
                                                    uint32_t timeout_ms,
                                                    raftcore_error *error);
+
+/// As raftcore_group_transfer_leadership, without waiting: the answer goes to callback. When this
+/// fails, the callback is not called.
+raftcore_status raftcore_group_transfer_leadership_async(raftcore_group *group,
+                                                         uint64_t host,
+                                                         uint32_t timeout_ms,
+                                                         raftcore_answer_fn callback,
+                                                         void *user_data,
+                                                         raftcore_error *error);
 
 /* ------------------------------------------------------------------------------------------------
  * Looking at a group.

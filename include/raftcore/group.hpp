@@ -54,6 +54,32 @@ inline std::pair<std::future<answer>, answer_function> promise()
     return {std::move(future), [promised](answer got) { promised->set_value(std::move(got)); }};
 }
 
+/// Gives C's answer, and its value if it has one, to the promise behind a pointer, and frees that.
+template <class T, class... V>
+void fulfil(void *it, const raftcore_answer *got, V... value) noexcept
+{
+    using promised = std::promise<result<T>>;
+    const std::unique_ptr<promised> box(static_cast<promised *>(it));
+    if (got->status == RAFTCORE_OK)
+        box->set_value(result<T>{T(value)...});
+    else
+        box->set_value(error(got->status, got->message));
+}
+
+/// The future of a function of C whose callback takes V, if anything, after the answer.
+template <auto F, class T, class... V, class... A> std::future<result<T>> later(A... arguments)
+{
+    auto box = std::make_unique<std::promise<result<T>>>();
+    auto future = box->get_future();
+    void (*callback)(void *, const raftcore_answer *, V...) = fulfil<T, V...>;
+    const result<> started = act<F>(arguments..., callback, static_cast<void *>(box.get()));
+    if (started)
+        static_cast<void>(box.release());
+    else
+        box->set_value(started.error());
+    return future;
+}
+
 /// Calls a function of C that waits for an answer: F(arguments..., buffer, error).
 template <auto F, class... A> answer wait(std::string *rejection, A... arguments)
 {
@@ -168,6 +194,11 @@ public:
         return detail::make<raftcore_group_open_session, session>(raw(),
                                                                   detail::milliseconds(time));
     }
+    std::future<result<session>> open_session_async(timeout time = {})
+    {
+        return detail::later<raftcore_group_open_session_async, session, session::pointer>(
+            raw(), detail::milliseconds(time));
+    }
 
     /// Adds a host; returns its member number.
     result<uint64_t> add_member(uint64_t host, const std::string &address, timeout time = {})
@@ -175,14 +206,30 @@ public:
         return detail::get<raftcore_group_add_member>(uint64_t(), raw(), host, address.c_str(),
                                                       detail::milliseconds(time));
     }
+    std::future<result<uint64_t>> add_member_async(uint64_t host, const std::string &address,
+                                                   timeout time = {})
+    {
+        return detail::later<raftcore_group_add_member_async, uint64_t, uint64_t>(
+            raw(), host, address.c_str(), detail::milliseconds(time));
+    }
     result<> remove_member(uint64_t host, timeout time = {})
     {
         return detail::act<raftcore_group_remove_member>(raw(), host, detail::milliseconds(time));
+    }
+    std::future<result<>> remove_member_async(uint64_t host, timeout time = {})
+    {
+        return detail::later<raftcore_group_remove_member_async, void>(raw(), host,
+                                                                       detail::milliseconds(time));
     }
     result<> transfer_leadership(uint64_t host, timeout time = {})
     {
         return detail::act<raftcore_group_transfer_leadership>(raw(), host,
                                                                detail::milliseconds(time));
+    }
+    std::future<result<>> transfer_leadership_async(uint64_t host, timeout time = {})
+    {
+        return detail::later<raftcore_group_transfer_leadership_async, void>(
+            raw(), host, detail::milliseconds(time));
     }
     result<group_state> state() const
     {

@@ -24,17 +24,21 @@
     <elf-symbol name='raftcore_folder_status' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_folder_sync' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_group_add_member' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
+    <elf-symbol name='raftcore_group_add_member_async' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_group_destroy' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_group_open' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_group_open_session' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
+    <elf-symbol name='raftcore_group_open_session_async' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_group_propose' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_group_propose_async' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_group_read' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_group_read_async' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_group_remove_member' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
+    <elf-symbol name='raftcore_group_remove_member_async' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_group_state_destroy' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_group_status' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_group_transfer_leadership' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
+    <elf-symbol name='raftcore_group_transfer_leadership_async' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_hard_state_decode' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_hard_state_describe' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_hard_state_encode' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
@@ -1146,218 +1150,222 @@
     <typedef-decl name='raftcore_log_fn' type-id='type-id-151' id='type-id-45'/>
     <typedef-decl name='raftcore_log_level' type-id='type-id-41' id='type-id-152'/>
     <typedef-decl name='raftcore_member' type-id='type-id-56' id='type-id-153'/>
+    <typedef-decl name='raftcore_member_fn' type-id='type-id-154' id='type-id-155'/>
     <typedef-decl name='raftcore_members' type-id='type-id-58' id='type-id-49'/>
-    <typedef-decl name='raftcore_message' type-id='type-id-60' id='type-id-154'/>
+    <typedef-decl name='raftcore_message' type-id='type-id-60' id='type-id-156'/>
     <typedef-decl name='raftcore_message_kind' type-id='type-id-41' id='type-id-61'/>
     <typedef-decl name='raftcore_messages' type-id='type-id-64' id='type-id-84'/>
-    <typedef-decl name='raftcore_metrics' type-id='type-id-66' id='type-id-155'/>
-    <typedef-decl name='raftcore_node' type-id='type-id-156' id='type-id-157'/>
-    <typedef-decl name='raftcore_node_state' type-id='type-id-68' id='type-id-158'/>
+    <typedef-decl name='raftcore_metrics' type-id='type-id-66' id='type-id-157'/>
+    <typedef-decl name='raftcore_node' type-id='type-id-158' id='type-id-159'/>
+    <typedef-decl name='raftcore_node_state' type-id='type-id-68' id='type-id-160'/>
     <typedef-decl name='raftcore_outcome' type-id='type-id-41' id='type-id-76'/>
-    <typedef-decl name='raftcore_output' type-id='type-id-159' id='type-id-160'/>
-    <typedef-decl name='raftcore_peer' type-id='type-id-70' id='type-id-161'/>
-    <typedef-decl name='raftcore_persist_fn' type-id='type-id-162' id='type-id-100'/>
-    <typedef-decl name='raftcore_progress' type-id='type-id-71' id='type-id-163'/>
+    <typedef-decl name='raftcore_output' type-id='type-id-161' id='type-id-162'/>
+    <typedef-decl name='raftcore_peer' type-id='type-id-70' id='type-id-163'/>
+    <typedef-decl name='raftcore_persist_fn' type-id='type-id-164' id='type-id-100'/>
+    <typedef-decl name='raftcore_progress' type-id='type-id-71' id='type-id-165'/>
     <typedef-decl name='raftcore_progress_state' type-id='type-id-41' id='type-id-72'/>
     <typedef-decl name='raftcore_progresses' type-id='type-id-73' id='type-id-35'/>
-    <typedef-decl name='raftcore_proposed' type-id='type-id-75' id='type-id-164'/>
-    <typedef-decl name='raftcore_read_fn' type-id='type-id-165' id='type-id-95'/>
+    <typedef-decl name='raftcore_proposed' type-id='type-id-75' id='type-id-166'/>
+    <typedef-decl name='raftcore_read_fn' type-id='type-id-167' id='type-id-95'/>
     <typedef-decl name='raftcore_read_only' type-id='type-id-41' id='type-id-31'/>
-    <typedef-decl name='raftcore_read_state' type-id='type-id-78' id='type-id-166'/>
+    <typedef-decl name='raftcore_read_state' type-id='type-id-78' id='type-id-168'/>
     <typedef-decl name='raftcore_read_states' type-id='type-id-79' id='type-id-85'/>
-    <typedef-decl name='raftcore_ready' type-id='type-id-81' id='type-id-167'/>
-    <typedef-decl name='raftcore_record' type-id='type-id-86' id='type-id-168'/>
-    <typedef-decl name='raftcore_recovered' type-id='type-id-87' id='type-id-169'/>
-    <typedef-decl name='raftcore_recoveries' type-id='type-id-88' id='type-id-170'/>
+    <typedef-decl name='raftcore_ready' type-id='type-id-81' id='type-id-169'/>
+    <typedef-decl name='raftcore_record' type-id='type-id-86' id='type-id-170'/>
+    <typedef-decl name='raftcore_recovered' type-id='type-id-87' id='type-id-171'/>
+    <typedef-decl name='raftcore_recoveries' type-id='type-id-88' id='type-id-172'/>
     <typedef-decl name='raftcore_replace_reason' type-id='type-id-41' id='type-id-77'/>
-    <typedef-decl name='raftcore_restore_fn' type-id='type-id-171' id='type-id-97'/>
+    <typedef-decl name='raftcore_restore_fn' type-id='type-id-173' id='type-id-97'/>
     <typedef-decl name='raftcore_role' type-id='type-id-41' id='type-id-69'/>
-    <typedef-decl name='raftcore_save_fn' type-id='type-id-172' id='type-id-96'/>
-    <typedef-decl name='raftcore_session' type-id='type-id-173' id='type-id-174'/>
+    <typedef-decl name='raftcore_save_fn' type-id='type-id-174' id='type-id-96'/>
+    <typedef-decl name='raftcore_session' type-id='type-id-175' id='type-id-176'/>
+    <typedef-decl name='raftcore_session_fn' type-id='type-id-177' id='type-id-178'/>
     <typedef-decl name='raftcore_slice' type-id='type-id-90' id='type-id-14'/>
-    <typedef-decl name='raftcore_snapshot' type-id='type-id-91' id='type-id-175'/>
-    <typedef-decl name='raftcore_snapshot_fn' type-id='type-id-176' id='type-id-106'/>
-    <typedef-decl name='raftcore_snapshot_reader' type-id='type-id-177' id='type-id-178'/>
-    <typedef-decl name='raftcore_snapshot_status' type-id='type-id-41' id='type-id-179'/>
-    <typedef-decl name='raftcore_snapshot_writer' type-id='type-id-180' id='type-id-181'/>
-    <typedef-decl name='raftcore_soft_state' type-id='type-id-92' id='type-id-182'/>
-    <typedef-decl name='raftcore_state_machine' type-id='type-id-93' id='type-id-183'/>
+    <typedef-decl name='raftcore_snapshot' type-id='type-id-91' id='type-id-179'/>
+    <typedef-decl name='raftcore_snapshot_fn' type-id='type-id-180' id='type-id-106'/>
+    <typedef-decl name='raftcore_snapshot_reader' type-id='type-id-181' id='type-id-182'/>
+    <typedef-decl name='raftcore_snapshot_status' type-id='type-id-41' id='type-id-183'/>
+    <typedef-decl name='raftcore_snapshot_writer' type-id='type-id-184' id='type-id-185'/>
+    <typedef-decl name='raftcore_soft_state' type-id='type-id-92' id='type-id-186'/>
+    <typedef-decl name='raftcore_state_machine' type-id='type-id-93' id='type-id-187'/>
     <typedef-decl name='raftcore_status' type-id='type-id-41' id='type-id-12'/>
-    <typedef-decl name='raftcore_storage' type-id='type-id-184' id='type-id-185'/>
-    <typedef-decl name='raftcore_storage_callbacks' type-id='type-id-101' id='type-id-186'/>
-    <typedef-decl name='raftcore_term_fn' type-id='type-id-187' id='type-id-104'/>
+    <typedef-decl name='raftcore_storage' type-id='type-id-188' id='type-id-189'/>
+    <typedef-decl name='raftcore_storage_callbacks' type-id='type-id-101' id='type-id-190'/>
+    <typedef-decl name='raftcore_term_fn' type-id='type-id-191' id='type-id-104'/>
     <typedef-decl name='raftcore_transition' type-id='type-id-41' id='type-id-25'/>
     <typedef-decl name='size_t' type-id='type-id-3' id='type-id-11'/>
     <typedef-decl name='uint32_t' type-id='type-id-110' id='type-id-13'/>
     <typedef-decl name='uint64_t' type-id='type-id-111' id='type-id-8'/>
-    <typedef-decl name='uint8_t' type-id='type-id-113' id='type-id-188'/>
+    <typedef-decl name='uint8_t' type-id='type-id-113' id='type-id-192'/>
     <array-type-def dimensions='1' type-id='type-id-8' size-in-bits='2048' id='type-id-67'>
-      <subrange length='32' type-id='type-id-3' id='type-id-189'/>
+      <subrange length='32' type-id='type-id-3' id='type-id-193'/>
     </array-type-def>
     <type-decl name='unsigned char' size-in-bits='8' id='type-id-112'/>
     <type-decl name='unsigned int' size-in-bits='32' id='type-id-109'/>
     <type-decl name='unsigned long int' size-in-bits='64' id='type-id-3'/>
-    <qualified-type-def type-id='type-id-1' const='yes' id='type-id-190'/>
-    <pointer-type-def type-id='type-id-190' size-in-bits='64' id='type-id-9'/>
-    <qualified-type-def type-id='type-id-9' const='yes' id='type-id-191'/>
-    <pointer-type-def type-id='type-id-191' size-in-bits='64' id='type-id-192'/>
-    <qualified-type-def type-id='type-id-41' const='yes' id='type-id-193'/>
-    <pointer-type-def type-id='type-id-193' size-in-bits='64' id='type-id-194'/>
-    <pointer-type-def type-id='type-id-194' size-in-bits='64' id='type-id-195'/>
-    <qualified-type-def type-id='type-id-114' const='yes' id='type-id-196'/>
-    <pointer-type-def type-id='type-id-196' size-in-bits='64' id='type-id-52'/>
-    <qualified-type-def type-id='type-id-115' const='yes' id='type-id-197'/>
+    <qualified-type-def type-id='type-id-1' const='yes' id='type-id-194'/>
+    <pointer-type-def type-id='type-id-194' size-in-bits='64' id='type-id-9'/>
+    <qualified-type-def type-id='type-id-9' const='yes' id='type-id-195'/>
+    <pointer-type-def type-id='type-id-195' size-in-bits='64' id='type-id-196'/>
+    <qualified-type-def type-id='type-id-41' const='yes' id='type-id-197'/>
     <pointer-type-def type-id='type-id-197' size-in-bits='64' id='type-id-198'/>
-    <qualified-type-def type-id='type-id-122' const='yes' id='type-id-199'/>
-    <pointer-type-def type-id='type-id-199' size-in-bits='64' id='type-id-22'/>
-    <qualified-type-def type-id='type-id-123' const='yes' id='type-id-200'/>
-    <pointer-type-def type-id='type-id-200' size-in-bits='64' id='type-id-201'/>
-    <qualified-type-def type-id='type-id-124' const='yes' id='type-id-202'/>
-    <pointer-type-def type-id='type-id-202' size-in-bits='64' id='type-id-203'/>
-    <qualified-type-def type-id='type-id-125' const='yes' id='type-id-204'/>
-    <pointer-type-def type-id='type-id-204' size-in-bits='64' id='type-id-26'/>
-    <qualified-type-def type-id='type-id-126' const='yes' id='type-id-205'/>
-    <pointer-type-def type-id='type-id-205' size-in-bits='64' id='type-id-34'/>
-    <qualified-type-def type-id='type-id-127' const='yes' id='type-id-206'/>
+    <pointer-type-def type-id='type-id-198' size-in-bits='64' id='type-id-199'/>
+    <qualified-type-def type-id='type-id-114' const='yes' id='type-id-200'/>
+    <pointer-type-def type-id='type-id-200' size-in-bits='64' id='type-id-52'/>
+    <qualified-type-def type-id='type-id-115' const='yes' id='type-id-201'/>
+    <pointer-type-def type-id='type-id-201' size-in-bits='64' id='type-id-202'/>
+    <qualified-type-def type-id='type-id-122' const='yes' id='type-id-203'/>
+    <pointer-type-def type-id='type-id-203' size-in-bits='64' id='type-id-22'/>
+    <qualified-type-def type-id='type-id-123' const='yes' id='type-id-204'/>
+    <pointer-type-def type-id='type-id-204' size-in-bits='64' id='type-id-205'/>
+    <qualified-type-def type-id='type-id-124' const='yes' id='type-id-206'/>
     <pointer-type-def type-id='type-id-206' size-in-bits='64' id='type-id-207'/>
-    <qualified-type-def type-id='type-id-62' const='yes' id='type-id-208'/>
-    <pointer-type-def type-id='type-id-208' size-in-bits='64' id='type-id-209'/>
-    <qualified-type-def type-id='type-id-130' const='yes' id='type-id-210'/>
-    <pointer-type-def type-id='type-id-210' size-in-bits='64' id='type-id-37'/>
-    <qualified-type-def type-id='type-id-132' const='yes' id='type-id-211'/>
-    <pointer-type-def type-id='type-id-211' size-in-bits='64' id='type-id-212'/>
-    <qualified-type-def type-id='type-id-136' const='yes' id='type-id-213'/>
-    <pointer-type-def type-id='type-id-213' size-in-bits='64' id='type-id-214'/>
-    <qualified-type-def type-id='type-id-137' const='yes' id='type-id-215'/>
+    <qualified-type-def type-id='type-id-125' const='yes' id='type-id-208'/>
+    <pointer-type-def type-id='type-id-208' size-in-bits='64' id='type-id-26'/>
+    <qualified-type-def type-id='type-id-126' const='yes' id='type-id-209'/>
+    <pointer-type-def type-id='type-id-209' size-in-bits='64' id='type-id-34'/>
+    <qualified-type-def type-id='type-id-127' const='yes' id='type-id-210'/>
+    <pointer-type-def type-id='type-id-210' size-in-bits='64' id='type-id-211'/>
+    <qualified-type-def type-id='type-id-62' const='yes' id='type-id-212'/>
+    <pointer-type-def type-id='type-id-212' size-in-bits='64' id='type-id-213'/>
+    <qualified-type-def type-id='type-id-130' const='yes' id='type-id-214'/>
+    <pointer-type-def type-id='type-id-214' size-in-bits='64' id='type-id-37'/>
+    <qualified-type-def type-id='type-id-132' const='yes' id='type-id-215'/>
     <pointer-type-def type-id='type-id-215' size-in-bits='64' id='type-id-216'/>
-    <qualified-type-def type-id='type-id-141' const='yes' id='type-id-217'/>
+    <qualified-type-def type-id='type-id-136' const='yes' id='type-id-217'/>
     <pointer-type-def type-id='type-id-217' size-in-bits='64' id='type-id-218'/>
-    <qualified-type-def type-id='type-id-143' const='yes' id='type-id-219'/>
-    <pointer-type-def type-id='type-id-219' size-in-bits='64' id='type-id-83'/>
-    <qualified-type-def type-id='type-id-145' const='yes' id='type-id-220'/>
-    <pointer-type-def type-id='type-id-220' size-in-bits='64' id='type-id-221'/>
-    <qualified-type-def type-id='type-id-146' const='yes' id='type-id-222'/>
-    <pointer-type-def type-id='type-id-222' size-in-bits='64' id='type-id-223'/>
-    <qualified-type-def type-id='type-id-153' const='yes' id='type-id-224'/>
-    <pointer-type-def type-id='type-id-224' size-in-bits='64' id='type-id-59'/>
-    <qualified-type-def type-id='type-id-154' const='yes' id='type-id-225'/>
-    <pointer-type-def type-id='type-id-225' size-in-bits='64' id='type-id-65'/>
-    <qualified-type-def type-id='type-id-84' const='yes' id='type-id-226'/>
+    <qualified-type-def type-id='type-id-137' const='yes' id='type-id-219'/>
+    <pointer-type-def type-id='type-id-219' size-in-bits='64' id='type-id-220'/>
+    <qualified-type-def type-id='type-id-141' const='yes' id='type-id-221'/>
+    <pointer-type-def type-id='type-id-221' size-in-bits='64' id='type-id-222'/>
+    <qualified-type-def type-id='type-id-143' const='yes' id='type-id-223'/>
+    <pointer-type-def type-id='type-id-223' size-in-bits='64' id='type-id-83'/>
+    <qualified-type-def type-id='type-id-145' const='yes' id='type-id-224'/>
+    <pointer-type-def type-id='type-id-224' size-in-bits='64' id='type-id-225'/>
+    <qualified-type-def type-id='type-id-146' const='yes' id='type-id-226'/>
     <pointer-type-def type-id='type-id-226' size-in-bits='64' id='type-id-227'/>
-    <qualified-type-def type-id='type-id-157' const='yes' id='type-id-228'/>
-    <pointer-type-def type-id='type-id-228' size-in-bits='64' id='type-id-229'/>
-    <qualified-type-def type-id='type-id-158' const='yes' id='type-id-230'/>
-    <pointer-type-def type-id='type-id-230' size-in-bits='64' id='type-id-33'/>
-    <qualified-type-def type-id='type-id-161' const='yes' id='type-id-231'/>
-    <pointer-type-def type-id='type-id-231' size-in-bits='64' id='type-id-232'/>
-    <qualified-type-def type-id='type-id-163' const='yes' id='type-id-233'/>
-    <pointer-type-def type-id='type-id-233' size-in-bits='64' id='type-id-74'/>
-    <qualified-type-def type-id='type-id-166' const='yes' id='type-id-234'/>
-    <pointer-type-def type-id='type-id-234' size-in-bits='64' id='type-id-80'/>
-    <qualified-type-def type-id='type-id-167' const='yes' id='type-id-235'/>
+    <qualified-type-def type-id='type-id-153' const='yes' id='type-id-228'/>
+    <pointer-type-def type-id='type-id-228' size-in-bits='64' id='type-id-59'/>
+    <qualified-type-def type-id='type-id-156' const='yes' id='type-id-229'/>
+    <pointer-type-def type-id='type-id-229' size-in-bits='64' id='type-id-65'/>
+    <qualified-type-def type-id='type-id-84' const='yes' id='type-id-230'/>
+    <pointer-type-def type-id='type-id-230' size-in-bits='64' id='type-id-231'/>
+    <qualified-type-def type-id='type-id-159' const='yes' id='type-id-232'/>
+    <pointer-type-def type-id='type-id-232' size-in-bits='64' id='type-id-233'/>
+    <qualified-type-def type-id='type-id-160' const='yes' id='type-id-234'/>
+    <pointer-type-def type-id='type-id-234' size-in-bits='64' id='type-id-33'/>
+    <qualified-type-def type-id='type-id-163' const='yes' id='type-id-235'/>
     <pointer-type-def type-id='type-id-235' size-in-bits='64' id='type-id-236'/>
-    <pointer-type-def type-id='type-id-236' size-in-bits='64' id='type-id-237'/>
+    <qualified-type-def type-id='type-id-165' const='yes' id='type-id-237'/>
+    <pointer-type-def type-id='type-id-237' size-in-bits='64' id='type-id-74'/>
     <qualified-type-def type-id='type-id-168' const='yes' id='type-id-238'/>
-    <pointer-type-def type-id='type-id-238' size-in-bits='64' id='type-id-239'/>
-    <qualified-type-def type-id='type-id-169' const='yes' id='type-id-240'/>
-    <pointer-type-def type-id='type-id-240' size-in-bits='64' id='type-id-89'/>
-    <qualified-type-def type-id='type-id-14' const='yes' id='type-id-241'/>
-    <pointer-type-def type-id='type-id-241' size-in-bits='64' id='type-id-242'/>
-    <qualified-type-def type-id='type-id-175' const='yes' id='type-id-243'/>
-    <pointer-type-def type-id='type-id-243' size-in-bits='64' id='type-id-63'/>
-    <qualified-type-def type-id='type-id-182' const='yes' id='type-id-244'/>
-    <pointer-type-def type-id='type-id-244' size-in-bits='64' id='type-id-82'/>
-    <qualified-type-def type-id='type-id-183' const='yes' id='type-id-245'/>
+    <pointer-type-def type-id='type-id-238' size-in-bits='64' id='type-id-80'/>
+    <qualified-type-def type-id='type-id-169' const='yes' id='type-id-239'/>
+    <pointer-type-def type-id='type-id-239' size-in-bits='64' id='type-id-240'/>
+    <pointer-type-def type-id='type-id-240' size-in-bits='64' id='type-id-241'/>
+    <qualified-type-def type-id='type-id-170' const='yes' id='type-id-242'/>
+    <pointer-type-def type-id='type-id-242' size-in-bits='64' id='type-id-243'/>
+    <qualified-type-def type-id='type-id-171' const='yes' id='type-id-244'/>
+    <pointer-type-def type-id='type-id-244' size-in-bits='64' id='type-id-89'/>
+    <qualified-type-def type-id='type-id-14' const='yes' id='type-id-245'/>
     <pointer-type-def type-id='type-id-245' size-in-bits='64' id='type-id-246'/>
-    <qualified-type-def type-id='type-id-185' const='yes' id='type-id-247'/>
-    <pointer-type-def type-id='type-id-247' size-in-bits='64' id='type-id-248'/>
-    <qualified-type-def type-id='type-id-186' const='yes' id='type-id-249'/>
+    <qualified-type-def type-id='type-id-179' const='yes' id='type-id-247'/>
+    <pointer-type-def type-id='type-id-247' size-in-bits='64' id='type-id-63'/>
+    <qualified-type-def type-id='type-id-186' const='yes' id='type-id-248'/>
+    <pointer-type-def type-id='type-id-248' size-in-bits='64' id='type-id-82'/>
+    <qualified-type-def type-id='type-id-187' const='yes' id='type-id-249'/>
     <pointer-type-def type-id='type-id-249' size-in-bits='64' id='type-id-250'/>
-    <qualified-type-def type-id='type-id-8' const='yes' id='type-id-251'/>
-    <pointer-type-def type-id='type-id-251' size-in-bits='64' id='type-id-55'/>
-    <qualified-type-def type-id='type-id-188' const='yes' id='type-id-252'/>
-    <pointer-type-def type-id='type-id-252' size-in-bits='64' id='type-id-18'/>
-    <pointer-type-def type-id='type-id-41' size-in-bits='64' id='type-id-253'/>
-    <pointer-type-def type-id='type-id-118' size-in-bits='64' id='type-id-254'/>
-    <pointer-type-def type-id='type-id-121' size-in-bits='64' id='type-id-255'/>
-    <pointer-type-def type-id='type-id-124' size-in-bits='64' id='type-id-256'/>
-    <pointer-type-def type-id='type-id-256' size-in-bits='64' id='type-id-257'/>
-    <pointer-type-def type-id='type-id-126' size-in-bits='64' id='type-id-258'/>
-    <pointer-type-def type-id='type-id-258' size-in-bits='64' id='type-id-259'/>
-    <pointer-type-def type-id='type-id-127' size-in-bits='64' id='type-id-260'/>
-    <pointer-type-def type-id='type-id-128' size-in-bits='64' id='type-id-261'/>
-    <pointer-type-def type-id='type-id-261' size-in-bits='64' id='type-id-262'/>
-    <pointer-type-def type-id='type-id-62' size-in-bits='64' id='type-id-263'/>
-    <pointer-type-def type-id='type-id-263' size-in-bits='64' id='type-id-264'/>
-    <pointer-type-def type-id='type-id-39' size-in-bits='64' id='type-id-265'/>
-    <pointer-type-def type-id='type-id-131' size-in-bits='64' id='type-id-266'/>
-    <pointer-type-def type-id='type-id-136' size-in-bits='64' id='type-id-267'/>
+    <qualified-type-def type-id='type-id-189' const='yes' id='type-id-251'/>
+    <pointer-type-def type-id='type-id-251' size-in-bits='64' id='type-id-252'/>
+    <qualified-type-def type-id='type-id-190' const='yes' id='type-id-253'/>
+    <pointer-type-def type-id='type-id-253' size-in-bits='64' id='type-id-254'/>
+    <qualified-type-def type-id='type-id-8' const='yes' id='type-id-255'/>
+    <pointer-type-def type-id='type-id-255' size-in-bits='64' id='type-id-55'/>
+    <qualified-type-def type-id='type-id-192' const='yes' id='type-id-256'/>
+    <pointer-type-def type-id='type-id-256' size-in-bits='64' id='type-id-18'/>
+    <pointer-type-def type-id='type-id-41' size-in-bits='64' id='type-id-257'/>
+    <pointer-type-def type-id='type-id-118' size-in-bits='64' id='type-id-258'/>
+    <pointer-type-def type-id='type-id-121' size-in-bits='64' id='type-id-259'/>
+    <pointer-type-def type-id='type-id-124' size-in-bits='64' id='type-id-260'/>
+    <pointer-type-def type-id='type-id-260' size-in-bits='64' id='type-id-261'/>
+    <pointer-type-def type-id='type-id-126' size-in-bits='64' id='type-id-262'/>
+    <pointer-type-def type-id='type-id-262' size-in-bits='64' id='type-id-263'/>
+    <pointer-type-def type-id='type-id-127' size-in-bits='64' id='type-id-264'/>
+    <pointer-type-def type-id='type-id-128' size-in-bits='64' id='type-id-265'/>
+    <pointer-type-def type-id='type-id-265' size-in-bits='64' id='type-id-266'/>
+    <pointer-type-def type-id='type-id-62' size-in-bits='64' id='type-id-267'/>
     <pointer-type-def type-id='type-id-267' size-in-bits='64' id='type-id-268'/>
-    <pointer-type-def type-id='type-id-138' size-in-bits='64' id='type-id-269'/>
-    <pointer-type-def type-id='type-id-141' size-in-bits='64' id='type-id-270'/>
-    <pointer-type-def type-id='type-id-270' size-in-bits='64' id='type-id-271'/>
-    <pointer-type-def type-id='type-id-142' size-in-bits='64' id='type-id-272'/>
-    <pointer-type-def type-id='type-id-272' size-in-bits='64' id='type-id-273'/>
-    <pointer-type-def type-id='type-id-143' size-in-bits='64' id='type-id-274'/>
-    <pointer-type-def type-id='type-id-145' size-in-bits='64' id='type-id-275'/>
-    <pointer-type-def type-id='type-id-275' size-in-bits='64' id='type-id-276'/>
-    <pointer-type-def type-id='type-id-15' size-in-bits='64' id='type-id-277'/>
-    <pointer-type-def type-id='type-id-277' size-in-bits='64' id='type-id-278'/>
-    <pointer-type-def type-id='type-id-150' size-in-bits='64' id='type-id-279'/>
-    <pointer-type-def type-id='type-id-154' size-in-bits='64' id='type-id-280'/>
-    <pointer-type-def type-id='type-id-280' size-in-bits='64' id='type-id-281'/>
-    <pointer-type-def type-id='type-id-61' size-in-bits='64' id='type-id-282'/>
-    <pointer-type-def type-id='type-id-155' size-in-bits='64' id='type-id-283'/>
-    <pointer-type-def type-id='type-id-157' size-in-bits='64' id='type-id-284'/>
-    <qualified-type-def type-id='type-id-284' const='yes' id='type-id-285'/>
-    <pointer-type-def type-id='type-id-285' size-in-bits='64' id='type-id-286'/>
-    <pointer-type-def type-id='type-id-284' size-in-bits='64' id='type-id-287'/>
-    <pointer-type-def type-id='type-id-158' size-in-bits='64' id='type-id-288'/>
-    <pointer-type-def type-id='type-id-160' size-in-bits='64' id='type-id-289'/>
-    <pointer-type-def type-id='type-id-164' size-in-bits='64' id='type-id-290'/>
-    <pointer-type-def type-id='type-id-170' size-in-bits='64' id='type-id-291'/>
-    <pointer-type-def type-id='type-id-291' size-in-bits='64' id='type-id-292'/>
-    <pointer-type-def type-id='type-id-174' size-in-bits='64' id='type-id-293'/>
-    <pointer-type-def type-id='type-id-293' size-in-bits='64' id='type-id-294'/>
-    <pointer-type-def type-id='type-id-175' size-in-bits='64' id='type-id-295'/>
+    <pointer-type-def type-id='type-id-39' size-in-bits='64' id='type-id-269'/>
+    <pointer-type-def type-id='type-id-131' size-in-bits='64' id='type-id-270'/>
+    <pointer-type-def type-id='type-id-136' size-in-bits='64' id='type-id-271'/>
+    <pointer-type-def type-id='type-id-271' size-in-bits='64' id='type-id-272'/>
+    <pointer-type-def type-id='type-id-138' size-in-bits='64' id='type-id-273'/>
+    <pointer-type-def type-id='type-id-141' size-in-bits='64' id='type-id-274'/>
+    <pointer-type-def type-id='type-id-274' size-in-bits='64' id='type-id-275'/>
+    <pointer-type-def type-id='type-id-142' size-in-bits='64' id='type-id-276'/>
+    <pointer-type-def type-id='type-id-276' size-in-bits='64' id='type-id-277'/>
+    <pointer-type-def type-id='type-id-143' size-in-bits='64' id='type-id-278'/>
+    <pointer-type-def type-id='type-id-145' size-in-bits='64' id='type-id-279'/>
+    <pointer-type-def type-id='type-id-279' size-in-bits='64' id='type-id-280'/>
+    <pointer-type-def type-id='type-id-15' size-in-bits='64' id='type-id-281'/>
+    <pointer-type-def type-id='type-id-281' size-in-bits='64' id='type-id-282'/>
+    <pointer-type-def type-id='type-id-150' size-in-bits='64' id='type-id-283'/>
+    <pointer-type-def type-id='type-id-156' size-in-bits='64' id='type-id-284'/>
+    <pointer-type-def type-id='type-id-284' size-in-bits='64' id='type-id-285'/>
+    <pointer-type-def type-id='type-id-61' size-in-bits='64' id='type-id-286'/>
+    <pointer-type-def type-id='type-id-157' size-in-bits='64' id='type-id-287'/>
+    <pointer-type-def type-id='type-id-159' size-in-bits='64' id='type-id-288'/>
+    <qualified-type-def type-id='type-id-288' const='yes' id='type-id-289'/>
+    <pointer-type-def type-id='type-id-289' size-in-bits='64' id='type-id-290'/>
+    <pointer-type-def type-id='type-id-288' size-in-bits='64' id='type-id-291'/>
+    <pointer-type-def type-id='type-id-160' size-in-bits='64' id='type-id-292'/>
+    <pointer-type-def type-id='type-id-162' size-in-bits='64' id='type-id-293'/>
+    <pointer-type-def type-id='type-id-166' size-in-bits='64' id='type-id-294'/>
+    <pointer-type-def type-id='type-id-172' size-in-bits='64' id='type-id-295'/>
     <pointer-type-def type-id='type-id-295' size-in-bits='64' id='type-id-296'/>
-    <pointer-type-def type-id='type-id-178' size-in-bits='64' id='type-id-297'/>
+    <pointer-type-def type-id='type-id-176' size-in-bits='64' id='type-id-297'/>
     <pointer-type-def type-id='type-id-297' size-in-bits='64' id='type-id-298'/>
-    <pointer-type-def type-id='type-id-181' size-in-bits='64' id='type-id-299'/>
+    <pointer-type-def type-id='type-id-179' size-in-bits='64' id='type-id-299'/>
     <pointer-type-def type-id='type-id-299' size-in-bits='64' id='type-id-300'/>
-    <pointer-type-def type-id='type-id-12' size-in-bits='64' id='type-id-301'/>
-    <pointer-type-def type-id='type-id-185' size-in-bits='64' id='type-id-302'/>
-    <pointer-type-def type-id='type-id-302' size-in-bits='64' id='type-id-303'/>
-    <pointer-type-def type-id='type-id-11' size-in-bits='64' id='type-id-304'/>
-    <pointer-type-def type-id='type-id-305' size-in-bits='64' id='type-id-119'/>
-    <pointer-type-def type-id='type-id-306' size-in-bits='64' id='type-id-148'/>
-    <pointer-type-def type-id='type-id-307' size-in-bits='64' id='type-id-171'/>
-    <pointer-type-def type-id='type-id-308' size-in-bits='64' id='type-id-172'/>
-    <pointer-type-def type-id='type-id-309' size-in-bits='64' id='type-id-176'/>
-    <pointer-type-def type-id='type-id-310' size-in-bits='64' id='type-id-162'/>
-    <pointer-type-def type-id='type-id-311' size-in-bits='64' id='type-id-129'/>
-    <pointer-type-def type-id='type-id-312' size-in-bits='64' id='type-id-187'/>
-    <pointer-type-def type-id='type-id-313' size-in-bits='64' id='type-id-147'/>
-    <pointer-type-def type-id='type-id-8' size-in-bits='64' id='type-id-314'/>
-    <pointer-type-def type-id='type-id-315' size-in-bits='64' id='type-id-134'/>
-    <pointer-type-def type-id='type-id-316' size-in-bits='64' id='type-id-116'/>
-    <pointer-type-def type-id='type-id-317' size-in-bits='64' id='type-id-120'/>
-    <pointer-type-def type-id='type-id-318' size-in-bits='64' id='type-id-133'/>
-    <pointer-type-def type-id='type-id-319' size-in-bits='64' id='type-id-151'/>
-    <pointer-type-def type-id='type-id-320' size-in-bits='64' id='type-id-165'/>
-    <pointer-type-def type-id='type-id-321' size-in-bits='64' id='type-id-19'/>
-    <pointer-type-def type-id='type-id-322' size-in-bits='64' id='type-id-139'/>
+    <pointer-type-def type-id='type-id-182' size-in-bits='64' id='type-id-301'/>
+    <pointer-type-def type-id='type-id-301' size-in-bits='64' id='type-id-302'/>
+    <pointer-type-def type-id='type-id-185' size-in-bits='64' id='type-id-303'/>
+    <pointer-type-def type-id='type-id-303' size-in-bits='64' id='type-id-304'/>
+    <pointer-type-def type-id='type-id-12' size-in-bits='64' id='type-id-305'/>
+    <pointer-type-def type-id='type-id-189' size-in-bits='64' id='type-id-306'/>
+    <pointer-type-def type-id='type-id-306' size-in-bits='64' id='type-id-307'/>
+    <pointer-type-def type-id='type-id-11' size-in-bits='64' id='type-id-308'/>
+    <pointer-type-def type-id='type-id-309' size-in-bits='64' id='type-id-119'/>
+    <pointer-type-def type-id='type-id-310' size-in-bits='64' id='type-id-148'/>
+    <pointer-type-def type-id='type-id-311' size-in-bits='64' id='type-id-173'/>
+    <pointer-type-def type-id='type-id-312' size-in-bits='64' id='type-id-174'/>
+    <pointer-type-def type-id='type-id-313' size-in-bits='64' id='type-id-180'/>
+    <pointer-type-def type-id='type-id-314' size-in-bits='64' id='type-id-164'/>
+    <pointer-type-def type-id='type-id-315' size-in-bits='64' id='type-id-129'/>
+    <pointer-type-def type-id='type-id-316' size-in-bits='64' id='type-id-191'/>
+    <pointer-type-def type-id='type-id-317' size-in-bits='64' id='type-id-147'/>
+    <pointer-type-def type-id='type-id-8' size-in-bits='64' id='type-id-318'/>
+    <pointer-type-def type-id='type-id-319' size-in-bits='64' id='type-id-134'/>
+    <pointer-type-def type-id='type-id-320' size-in-bits='64' id='type-id-116'/>
+    <pointer-type-def type-id='type-id-321' size-in-bits='64' id='type-id-177'/>
+    <pointer-type-def type-id='type-id-322' size-in-bits='64' id='type-id-154'/>
+    <pointer-type-def type-id='type-id-323' size-in-bits='64' id='type-id-120'/>
+    <pointer-type-def type-id='type-id-324' size-in-bits='64' id='type-id-133'/>
+    <pointer-type-def type-id='type-id-325' size-in-bits='64' id='type-id-151'/>
+    <pointer-type-def type-id='type-id-326' size-in-bits='64' id='type-id-167'/>
+    <pointer-type-def type-id='type-id-327' size-in-bits='64' id='type-id-19'/>
+    <pointer-type-def type-id='type-id-328' size-in-bits='64' id='type-id-139'/>
     <class-decl name='raftcore_folder' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-135'/>
     <class-decl name='raftcore_group' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-140'/>
     <class-decl name='raftcore_host' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-144'/>
     <class-decl name='raftcore_input' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-149'/>
-    <class-decl name='raftcore_node' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-156'/>
-    <class-decl name='raftcore_output' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-159'/>
-    <class-decl name='raftcore_session' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-173'/>
-    <class-decl name='raftcore_snapshot_reader' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-177'/>
-    <class-decl name='raftcore_snapshot_writer' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-180'/>
-    <class-decl name='raftcore_storage' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-184'/>
-    <type-decl name='void' id='type-id-321'/>
+    <class-decl name='raftcore_node' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-158'/>
+    <class-decl name='raftcore_output' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-161'/>
+    <class-decl name='raftcore_session' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-175'/>
+    <class-decl name='raftcore_snapshot_reader' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-181'/>
+    <class-decl name='raftcore_snapshot_writer' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-184'/>
+    <class-decl name='raftcore_storage' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-188'/>
+    <type-decl name='void' id='type-id-327'/>
     <function-decl name='raftcore_version' mangled-name='raftcore_version' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_version'>
       <return type-id='type-id-9'/>
     </function-decl>
@@ -1372,318 +1380,318 @@
       <return type-id='type-id-9'/>
     </function-decl>
     <function-decl name='raftcore_buffer_free' mangled-name='raftcore_buffer_free' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_buffer_free'>
-      <parameter type-id='type-id-255'/>
-      <return type-id='type-id-321'/>
+      <parameter type-id='type-id-259'/>
+      <return type-id='type-id-327'/>
     </function-decl>
     <function-decl name='raftcore_entry_encode' mangled-name='raftcore_entry_encode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_entry_encode'>
       <parameter type-id='type-id-37'/>
-      <parameter type-id='type-id-255'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-259'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_entries_decode' mangled-name='raftcore_entries_decode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_entries_decode'>
-      <parameter type-id='type-id-242'/>
+      <parameter type-id='type-id-246'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-264'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-268'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_hard_state_encode' mangled-name='raftcore_hard_state_encode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_hard_state_encode'>
       <parameter type-id='type-id-83'/>
-      <parameter type-id='type-id-255'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-259'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_hard_state_decode' mangled-name='raftcore_hard_state_decode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_hard_state_decode'>
       <parameter type-id='type-id-19'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-274'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-278'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_entries_destroy' mangled-name='raftcore_entries_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_entries_destroy'>
-      <parameter type-id='type-id-263'/>
-      <return type-id='type-id-321'/>
+      <parameter type-id='type-id-267'/>
+      <return type-id='type-id-327'/>
     </function-decl>
     <function-decl name='raftcore_conf_change_decode' mangled-name='raftcore_conf_change_decode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_conf_change_decode'>
       <parameter type-id='type-id-39'/>
       <parameter type-id='type-id-19'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-257'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-261'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_conf_change_encode' mangled-name='raftcore_conf_change_encode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_conf_change_encode'>
-      <parameter type-id='type-id-203'/>
-      <parameter type-id='type-id-255'/>
-      <parameter type-id='type-id-265'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-207'/>
+      <parameter type-id='type-id-259'/>
+      <parameter type-id='type-id-269'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_conf_change_destroy' mangled-name='raftcore_conf_change_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_conf_change_destroy'>
-      <parameter type-id='type-id-256'/>
-      <return type-id='type-id-321'/>
+      <parameter type-id='type-id-260'/>
+      <return type-id='type-id-327'/>
     </function-decl>
     <function-decl name='raftcore_conf_state_encode' mangled-name='raftcore_conf_state_encode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_conf_state_encode'>
       <parameter type-id='type-id-34'/>
-      <parameter type-id='type-id-255'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-259'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_conf_state_decode' mangled-name='raftcore_conf_state_decode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_conf_state_decode'>
       <parameter type-id='type-id-19'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-259'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-263'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_conf_state_destroy' mangled-name='raftcore_conf_state_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_conf_state_destroy'>
-      <parameter type-id='type-id-258'/>
-      <return type-id='type-id-321'/>
+      <parameter type-id='type-id-262'/>
+      <return type-id='type-id-327'/>
     </function-decl>
     <function-decl name='raftcore_snapshot_encode' mangled-name='raftcore_snapshot_encode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_snapshot_encode'>
       <parameter type-id='type-id-63'/>
-      <parameter type-id='type-id-255'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-259'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_snapshot_decode' mangled-name='raftcore_snapshot_decode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_snapshot_decode'>
       <parameter type-id='type-id-19'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-296'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-300'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_snapshot_destroy' mangled-name='raftcore_snapshot_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_snapshot_destroy'>
-      <parameter type-id='type-id-295'/>
-      <return type-id='type-id-321'/>
+      <parameter type-id='type-id-299'/>
+      <return type-id='type-id-327'/>
     </function-decl>
     <function-decl name='raftcore_message_kind_of' mangled-name='raftcore_message_kind_of' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_message_kind_of'>
       <parameter type-id='type-id-19'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-282'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-286'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_message_decode' mangled-name='raftcore_message_decode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_message_decode'>
       <parameter type-id='type-id-19'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-281'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-285'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_message_encode' mangled-name='raftcore_message_encode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_message_encode'>
       <parameter type-id='type-id-65'/>
-      <parameter type-id='type-id-255'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-259'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_message_destroy' mangled-name='raftcore_message_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_message_destroy'>
-      <parameter type-id='type-id-280'/>
-      <return type-id='type-id-321'/>
+      <parameter type-id='type-id-284'/>
+      <return type-id='type-id-327'/>
     </function-decl>
     <function-decl name='raftcore_message_describe' mangled-name='raftcore_message_describe' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_message_describe'>
       <parameter type-id='type-id-19'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-255'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-259'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_config_init' mangled-name='raftcore_config_init' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_config_init'>
-      <parameter type-id='type-id-260'/>
+      <parameter type-id='type-id-264'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_storage_create_memory' mangled-name='raftcore_storage_create_memory' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_create_memory'>
       <parameter type-id='type-id-34'/>
-      <parameter type-id='type-id-303'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-307'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_storage_destroy' mangled-name='raftcore_storage_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_destroy'>
-      <parameter type-id='type-id-302'/>
-      <return type-id='type-id-321'/>
+      <parameter type-id='type-id-306'/>
+      <return type-id='type-id-327'/>
     </function-decl>
     <function-decl name='raftcore_storage_set_shared' mangled-name='raftcore_storage_set_shared' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_set_shared'>
-      <parameter type-id='type-id-302'/>
+      <parameter type-id='type-id-306'/>
       <parameter type-id='type-id-13'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_storage_append' mangled-name='raftcore_storage_append' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_append'>
-      <parameter type-id='type-id-302'/>
-      <parameter type-id='type-id-209'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-306'/>
+      <parameter type-id='type-id-213'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_storage_set_conf_state' mangled-name='raftcore_storage_set_conf_state' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_set_conf_state'>
-      <parameter type-id='type-id-302'/>
+      <parameter type-id='type-id-306'/>
       <parameter type-id='type-id-34'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_storage_set_hard_state' mangled-name='raftcore_storage_set_hard_state' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_set_hard_state'>
-      <parameter type-id='type-id-302'/>
+      <parameter type-id='type-id-306'/>
       <parameter type-id='type-id-83'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_storage_apply_snapshot' mangled-name='raftcore_storage_apply_snapshot' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_apply_snapshot'>
-      <parameter type-id='type-id-302'/>
+      <parameter type-id='type-id-306'/>
       <parameter type-id='type-id-63'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_storage_create_snapshot' mangled-name='raftcore_storage_create_snapshot' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_create_snapshot'>
-      <parameter type-id='type-id-302'/>
+      <parameter type-id='type-id-306'/>
       <parameter type-id='type-id-8'/>
       <parameter type-id='type-id-34'/>
       <parameter type-id='type-id-19'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-296'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-300'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_storage_compact' mangled-name='raftcore_storage_compact' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_compact'>
-      <parameter type-id='type-id-302'/>
+      <parameter type-id='type-id-306'/>
       <parameter type-id='type-id-8'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_storage_first_index' mangled-name='raftcore_storage_first_index' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_first_index'>
-      <parameter type-id='type-id-248'/>
-      <parameter type-id='type-id-314'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-252'/>
+      <parameter type-id='type-id-318'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_storage_last_index' mangled-name='raftcore_storage_last_index' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_last_index'>
-      <parameter type-id='type-id-248'/>
-      <parameter type-id='type-id-314'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-252'/>
+      <parameter type-id='type-id-318'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_storage_term' mangled-name='raftcore_storage_term' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_term'>
-      <parameter type-id='type-id-248'/>
+      <parameter type-id='type-id-252'/>
       <parameter type-id='type-id-8'/>
-      <parameter type-id='type-id-314'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-318'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_storage_entries' mangled-name='raftcore_storage_entries' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_entries'>
-      <parameter type-id='type-id-248'/>
+      <parameter type-id='type-id-252'/>
       <parameter type-id='type-id-8'/>
       <parameter type-id='type-id-8'/>
       <parameter type-id='type-id-8'/>
-      <parameter type-id='type-id-264'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-268'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_storage_initial_state' mangled-name='raftcore_storage_initial_state' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_initial_state'>
-      <parameter type-id='type-id-248'/>
-      <parameter type-id='type-id-274'/>
-      <parameter type-id='type-id-259'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-252'/>
+      <parameter type-id='type-id-278'/>
+      <parameter type-id='type-id-263'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_storage_snapshot' mangled-name='raftcore_storage_snapshot' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_snapshot'>
-      <parameter type-id='type-id-248'/>
-      <parameter type-id='type-id-296'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-252'/>
+      <parameter type-id='type-id-300'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_storage_create_callbacks' mangled-name='raftcore_storage_create_callbacks' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_create_callbacks'>
-      <parameter type-id='type-id-250'/>
-      <parameter type-id='type-id-303'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-254'/>
+      <parameter type-id='type-id-307'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_storage_open' mangled-name='raftcore_storage_open' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_open'>
       <parameter type-id='type-id-9'/>
-      <parameter type-id='type-id-216'/>
+      <parameter type-id='type-id-220'/>
       <parameter type-id='type-id-34'/>
-      <parameter type-id='type-id-303'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-307'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_folder_open' mangled-name='raftcore_folder_open' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_folder_open'>
       <parameter type-id='type-id-9'/>
-      <parameter type-id='type-id-216'/>
-      <parameter type-id='type-id-268'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-220'/>
+      <parameter type-id='type-id-272'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_folder_destroy' mangled-name='raftcore_folder_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_folder_destroy'>
-      <parameter type-id='type-id-267'/>
-      <return type-id='type-id-321'/>
+      <parameter type-id='type-id-271'/>
+      <return type-id='type-id-327'/>
     </function-decl>
     <function-decl name='raftcore_storage_folder' mangled-name='raftcore_storage_folder' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_folder'>
-      <parameter type-id='type-id-248'/>
-      <parameter type-id='type-id-268'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-252'/>
+      <parameter type-id='type-id-272'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_folder_create_group' mangled-name='raftcore_folder_create_group' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_folder_create_group'>
-      <parameter type-id='type-id-267'/>
+      <parameter type-id='type-id-271'/>
       <parameter type-id='type-id-8'/>
       <parameter type-id='type-id-34'/>
-      <parameter type-id='type-id-303'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-307'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_folder_open_group' mangled-name='raftcore_folder_open_group' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_folder_open_group'>
-      <parameter type-id='type-id-267'/>
+      <parameter type-id='type-id-271'/>
       <parameter type-id='type-id-8'/>
-      <parameter type-id='type-id-303'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-307'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_folder_delete_group' mangled-name='raftcore_folder_delete_group' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_folder_delete_group'>
-      <parameter type-id='type-id-267'/>
+      <parameter type-id='type-id-271'/>
       <parameter type-id='type-id-8'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_folder_groups' mangled-name='raftcore_folder_groups' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_folder_groups'>
-      <parameter type-id='type-id-214'/>
-      <parameter type-id='type-id-278'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-218'/>
+      <parameter type-id='type-id-282'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_ids_destroy' mangled-name='raftcore_ids_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_ids_destroy'>
-      <parameter type-id='type-id-277'/>
-      <return type-id='type-id-321'/>
+      <parameter type-id='type-id-281'/>
+      <return type-id='type-id-327'/>
     </function-decl>
     <function-decl name='raftcore_folder_sync' mangled-name='raftcore_folder_sync' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_folder_sync'>
-      <parameter type-id='type-id-267'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-271'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_folder_status' mangled-name='raftcore_folder_status' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_folder_status'>
-      <parameter type-id='type-id-214'/>
-      <parameter type-id='type-id-269'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-218'/>
+      <parameter type-id='type-id-273'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_storage_write_records' mangled-name='raftcore_storage_write_records' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_write_records'>
-      <parameter type-id='type-id-302'/>
-      <parameter type-id='type-id-239'/>
+      <parameter type-id='type-id-306'/>
+      <parameter type-id='type-id-243'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_storage_record' mangled-name='raftcore_storage_record' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_record'>
-      <parameter type-id='type-id-248'/>
+      <parameter type-id='type-id-252'/>
       <parameter type-id='type-id-8'/>
-      <parameter type-id='type-id-255'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-259'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_storage_write_membership' mangled-name='raftcore_storage_write_membership' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_write_membership'>
-      <parameter type-id='type-id-302'/>
+      <parameter type-id='type-id-306'/>
       <parameter type-id='type-id-8'/>
       <parameter type-id='type-id-34'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_snapshot_is_reference' mangled-name='raftcore_snapshot_is_reference' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_snapshot_is_reference'>
@@ -1691,389 +1699,389 @@
       <return type-id='type-id-41'/>
     </function-decl>
     <function-decl name='raftcore_storage_write_snapshot' mangled-name='raftcore_storage_write_snapshot' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_write_snapshot'>
-      <parameter type-id='type-id-302'/>
+      <parameter type-id='type-id-306'/>
       <parameter type-id='type-id-63'/>
-      <parameter type-id='type-id-300'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-304'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_snapshot_writer_write' mangled-name='raftcore_snapshot_writer_write' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_snapshot_writer_write'>
-      <parameter type-id='type-id-299'/>
+      <parameter type-id='type-id-303'/>
       <parameter type-id='type-id-19'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_snapshot_writer_finish' mangled-name='raftcore_snapshot_writer_finish' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_snapshot_writer_finish'>
-      <parameter type-id='type-id-299'/>
-      <parameter type-id='type-id-296'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-303'/>
+      <parameter type-id='type-id-300'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_snapshot_writer_destroy' mangled-name='raftcore_snapshot_writer_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_snapshot_writer_destroy'>
-      <parameter type-id='type-id-299'/>
-      <return type-id='type-id-321'/>
+      <parameter type-id='type-id-303'/>
+      <return type-id='type-id-327'/>
     </function-decl>
     <function-decl name='raftcore_storage_store_snapshot' mangled-name='raftcore_storage_store_snapshot' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_store_snapshot'>
-      <parameter type-id='type-id-302'/>
+      <parameter type-id='type-id-306'/>
       <parameter type-id='type-id-63'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_storage_open_snapshot' mangled-name='raftcore_storage_open_snapshot' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_open_snapshot'>
-      <parameter type-id='type-id-248'/>
+      <parameter type-id='type-id-252'/>
       <parameter type-id='type-id-63'/>
-      <parameter type-id='type-id-298'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-302'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_snapshot_reader_read' mangled-name='raftcore_snapshot_reader_read' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_snapshot_reader_read'>
-      <parameter type-id='type-id-297'/>
+      <parameter type-id='type-id-301'/>
       <parameter type-id='type-id-19'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-304'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-308'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_snapshot_reader_seek' mangled-name='raftcore_snapshot_reader_seek' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_snapshot_reader_seek'>
-      <parameter type-id='type-id-297'/>
+      <parameter type-id='type-id-301'/>
       <parameter type-id='type-id-8'/>
-      <parameter type-id='type-id-314'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-318'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_snapshot_reader_destroy' mangled-name='raftcore_snapshot_reader_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_snapshot_reader_destroy'>
-      <parameter type-id='type-id-297'/>
-      <return type-id='type-id-321'/>
+      <parameter type-id='type-id-301'/>
+      <return type-id='type-id-327'/>
     </function-decl>
     <function-decl name='raftcore_node_create' mangled-name='raftcore_node_create' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_create'>
-      <parameter type-id='type-id-207'/>
-      <parameter type-id='type-id-302'/>
-      <parameter type-id='type-id-287'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-211'/>
+      <parameter type-id='type-id-306'/>
+      <parameter type-id='type-id-291'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_destroy' mangled-name='raftcore_node_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_destroy'>
-      <parameter type-id='type-id-284'/>
-      <return type-id='type-id-321'/>
+      <parameter type-id='type-id-288'/>
+      <return type-id='type-id-327'/>
     </function-decl>
     <function-decl name='raftcore_node_bootstrap' mangled-name='raftcore_node_bootstrap' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_bootstrap'>
-      <parameter type-id='type-id-284'/>
-      <parameter type-id='type-id-232'/>
+      <parameter type-id='type-id-288'/>
+      <parameter type-id='type-id-236'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_recover_lost_quorum' mangled-name='raftcore_node_recover_lost_quorum' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_recover_lost_quorum'>
-      <parameter type-id='type-id-284'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-288'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_tick' mangled-name='raftcore_node_tick' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_tick'>
-      <parameter type-id='type-id-284'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-288'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_tick_quiesced' mangled-name='raftcore_node_tick_quiesced' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_tick_quiesced'>
-      <parameter type-id='type-id-284'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-288'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_campaign' mangled-name='raftcore_node_campaign' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_campaign'>
-      <parameter type-id='type-id-284'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-288'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_transfer_leader' mangled-name='raftcore_node_transfer_leader' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_transfer_leader'>
-      <parameter type-id='type-id-284'/>
+      <parameter type-id='type-id-288'/>
       <parameter type-id='type-id-8'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_forget_leader' mangled-name='raftcore_node_forget_leader' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_forget_leader'>
-      <parameter type-id='type-id-284'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-288'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_report_unreachable' mangled-name='raftcore_node_report_unreachable' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_report_unreachable'>
-      <parameter type-id='type-id-284'/>
+      <parameter type-id='type-id-288'/>
       <parameter type-id='type-id-8'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_report_snapshot' mangled-name='raftcore_node_report_snapshot' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_report_snapshot'>
-      <parameter type-id='type-id-284'/>
+      <parameter type-id='type-id-288'/>
       <parameter type-id='type-id-8'/>
-      <parameter type-id='type-id-179'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-183'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_retry_appends' mangled-name='raftcore_node_retry_appends' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_retry_appends'>
-      <parameter type-id='type-id-284'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-288'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_propose' mangled-name='raftcore_node_propose' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_propose'>
-      <parameter type-id='type-id-284'/>
+      <parameter type-id='type-id-288'/>
       <parameter type-id='type-id-19'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-290'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-294'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_propose_many' mangled-name='raftcore_node_propose_many' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_propose_many'>
-      <parameter type-id='type-id-284'/>
-      <parameter type-id='type-id-242'/>
+      <parameter type-id='type-id-288'/>
+      <parameter type-id='type-id-246'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-290'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-294'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_propose_packed' mangled-name='raftcore_node_propose_packed' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_propose_packed'>
-      <parameter type-id='type-id-284'/>
+      <parameter type-id='type-id-288'/>
       <parameter type-id='type-id-19'/>
       <parameter type-id='type-id-11'/>
       <parameter type-id='type-id-55'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-290'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-294'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_propose_conf_change' mangled-name='raftcore_node_propose_conf_change' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_propose_conf_change'>
-      <parameter type-id='type-id-284'/>
-      <parameter type-id='type-id-203'/>
-      <parameter type-id='type-id-290'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-288'/>
+      <parameter type-id='type-id-207'/>
+      <parameter type-id='type-id-294'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_propose_conf_change_entry' mangled-name='raftcore_node_propose_conf_change_entry' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_propose_conf_change_entry'>
-      <parameter type-id='type-id-284'/>
+      <parameter type-id='type-id-288'/>
       <parameter type-id='type-id-39'/>
       <parameter type-id='type-id-19'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-290'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-294'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_apply_conf_change_entry' mangled-name='raftcore_node_apply_conf_change_entry' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_apply_conf_change_entry'>
-      <parameter type-id='type-id-284'/>
+      <parameter type-id='type-id-288'/>
       <parameter type-id='type-id-37'/>
-      <parameter type-id='type-id-259'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-263'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_apply_conf_change' mangled-name='raftcore_node_apply_conf_change' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_apply_conf_change'>
-      <parameter type-id='type-id-284'/>
-      <parameter type-id='type-id-203'/>
-      <parameter type-id='type-id-259'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-288'/>
+      <parameter type-id='type-id-207'/>
+      <parameter type-id='type-id-263'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_read_index' mangled-name='raftcore_node_read_index' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_read_index'>
-      <parameter type-id='type-id-284'/>
+      <parameter type-id='type-id-288'/>
       <parameter type-id='type-id-19'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_has_ready' mangled-name='raftcore_node_has_ready' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_has_ready'>
-      <parameter type-id='type-id-229'/>
+      <parameter type-id='type-id-233'/>
       <return type-id='type-id-41'/>
     </function-decl>
     <function-decl name='raftcore_node_ready' mangled-name='raftcore_node_ready' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_ready'>
-      <parameter type-id='type-id-284'/>
-      <parameter type-id='type-id-237'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-288'/>
+      <parameter type-id='type-id-241'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_advance' mangled-name='raftcore_node_advance' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_advance'>
-      <parameter type-id='type-id-284'/>
-      <parameter type-id='type-id-236'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-288'/>
+      <parameter type-id='type-id-240'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_next' mangled-name='raftcore_node_next' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_next'>
-      <parameter type-id='type-id-284'/>
-      <parameter type-id='type-id-236'/>
-      <parameter type-id='type-id-237'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-288'/>
+      <parameter type-id='type-id-240'/>
+      <parameter type-id='type-id-241'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_next_among' mangled-name='raftcore_node_next_among' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_next_among'>
-      <parameter type-id='type-id-284'/>
-      <parameter type-id='type-id-236'/>
-      <parameter type-id='type-id-286'/>
+      <parameter type-id='type-id-288'/>
+      <parameter type-id='type-id-240'/>
+      <parameter type-id='type-id-290'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-237'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-241'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_describe_ready' mangled-name='raftcore_node_describe_ready' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_describe_ready'>
-      <parameter type-id='type-id-229'/>
-      <parameter type-id='type-id-236'/>
-      <parameter type-id='type-id-255'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-233'/>
+      <parameter type-id='type-id-240'/>
+      <parameter type-id='type-id-259'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_persist' mangled-name='raftcore_node_persist' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_persist'>
-      <parameter type-id='type-id-284'/>
-      <parameter type-id='type-id-236'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-288'/>
+      <parameter type-id='type-id-240'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_persist_parts' mangled-name='raftcore_node_persist_parts' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_persist_parts'>
-      <parameter type-id='type-id-284'/>
-      <parameter type-id='type-id-236'/>
+      <parameter type-id='type-id-288'/>
+      <parameter type-id='type-id-240'/>
       <parameter type-id='type-id-13'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_write' mangled-name='raftcore_node_write' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_write'>
-      <parameter type-id='type-id-284'/>
-      <parameter type-id='type-id-236'/>
-      <parameter type-id='type-id-239'/>
+      <parameter type-id='type-id-288'/>
+      <parameter type-id='type-id-240'/>
+      <parameter type-id='type-id-243'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_step' mangled-name='raftcore_node_step' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_step'>
-      <parameter type-id='type-id-284'/>
+      <parameter type-id='type-id-288'/>
       <parameter type-id='type-id-19'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_step_many' mangled-name='raftcore_node_step_many' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_step_many'>
-      <parameter type-id='type-id-284'/>
-      <parameter type-id='type-id-242'/>
+      <parameter type-id='type-id-288'/>
+      <parameter type-id='type-id-246'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-301'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-305'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_step_packed' mangled-name='raftcore_node_step_packed' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_step_packed'>
-      <parameter type-id='type-id-284'/>
+      <parameter type-id='type-id-288'/>
       <parameter type-id='type-id-19'/>
       <parameter type-id='type-id-11'/>
       <parameter type-id='type-id-55'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-301'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-305'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_step_messages' mangled-name='raftcore_node_step_messages' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_step_messages'>
-      <parameter type-id='type-id-284'/>
-      <parameter type-id='type-id-227'/>
-      <parameter type-id='type-id-301'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-288'/>
+      <parameter type-id='type-id-231'/>
+      <parameter type-id='type-id-305'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_step_message' mangled-name='raftcore_node_step_message' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_step_message'>
-      <parameter type-id='type-id-284'/>
+      <parameter type-id='type-id-288'/>
       <parameter type-id='type-id-65'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_step_from' mangled-name='raftcore_node_step_from' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_step_from'>
-      <parameter type-id='type-id-284'/>
-      <parameter type-id='type-id-229'/>
-      <parameter type-id='type-id-236'/>
+      <parameter type-id='type-id-288'/>
+      <parameter type-id='type-id-233'/>
+      <parameter type-id='type-id-240'/>
       <parameter type-id='type-id-65'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_deliver' mangled-name='raftcore_node_deliver' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_deliver'>
-      <parameter type-id='type-id-229'/>
-      <parameter type-id='type-id-236'/>
-      <parameter type-id='type-id-227'/>
-      <parameter type-id='type-id-286'/>
+      <parameter type-id='type-id-233'/>
+      <parameter type-id='type-id-240'/>
+      <parameter type-id='type-id-231'/>
+      <parameter type-id='type-id-290'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_propose_kept' mangled-name='raftcore_node_propose_kept' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_propose_kept'>
-      <parameter type-id='type-id-284'/>
+      <parameter type-id='type-id-288'/>
       <parameter type-id='type-id-55'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-290'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-294'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_step_kept' mangled-name='raftcore_node_step_kept' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_step_kept'>
-      <parameter type-id='type-id-284'/>
+      <parameter type-id='type-id-288'/>
       <parameter type-id='type-id-65'/>
       <parameter type-id='type-id-55'/>
       <parameter type-id='type-id-55'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-253'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-257'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_storage_response' mangled-name='raftcore_node_storage_response' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_storage_response'>
-      <parameter type-id='type-id-284'/>
+      <parameter type-id='type-id-288'/>
       <parameter type-id='type-id-8'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_release' mangled-name='raftcore_node_release' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_release'>
-      <parameter type-id='type-id-284'/>
-      <parameter type-id='type-id-236'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-288'/>
+      <parameter type-id='type-id-240'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_poll_ready' mangled-name='raftcore_node_poll_ready' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_poll_ready'>
-      <parameter type-id='type-id-284'/>
+      <parameter type-id='type-id-288'/>
       <parameter type-id='type-id-41'/>
-      <parameter type-id='type-id-237'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-241'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_wake' mangled-name='raftcore_node_wake' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_wake'>
-      <parameter type-id='type-id-284'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-288'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_ready_fd' mangled-name='raftcore_node_ready_fd' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_ready_fd'>
-      <parameter type-id='type-id-284'/>
-      <parameter type-id='type-id-253'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-288'/>
+      <parameter type-id='type-id-257'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_ready_word' mangled-name='raftcore_node_ready_word' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_ready_word'>
-      <parameter type-id='type-id-284'/>
-      <parameter type-id='type-id-195'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-288'/>
+      <parameter type-id='type-id-199'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_status' mangled-name='raftcore_node_status' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_status'>
-      <parameter type-id='type-id-229'/>
-      <parameter type-id='type-id-288'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-233'/>
+      <parameter type-id='type-id-292'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_details' mangled-name='raftcore_node_details' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_details'>
-      <parameter type-id='type-id-229'/>
-      <parameter type-id='type-id-262'/>
+      <parameter type-id='type-id-233'/>
       <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_details_destroy' mangled-name='raftcore_details_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_details_destroy'>
-      <parameter type-id='type-id-261'/>
-      <return type-id='type-id-321'/>
+      <parameter type-id='type-id-265'/>
+      <return type-id='type-id-327'/>
     </function-decl>
     <function-decl name='raftcore_node_metrics' mangled-name='raftcore_node_metrics' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_metrics'>
-      <parameter type-id='type-id-229'/>
-      <parameter type-id='type-id-283'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-233'/>
+      <parameter type-id='type-id-287'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_node_set_log' mangled-name='raftcore_node_set_log' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_set_log'>
-      <parameter type-id='type-id-284'/>
+      <parameter type-id='type-id-288'/>
       <parameter type-id='type-id-152'/>
       <parameter type-id='type-id-45'/>
       <parameter type-id='type-id-19'/>
       <parameter type-id='type-id-46'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_role_text' mangled-name='raftcore_role_text' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_role_text'>
@@ -2089,313 +2097,361 @@
       <return type-id='type-id-9'/>
     </function-decl>
     <function-decl name='raftcore_node_describe' mangled-name='raftcore_node_describe' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_describe'>
-      <parameter type-id='type-id-229'/>
-      <parameter type-id='type-id-255'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-233'/>
+      <parameter type-id='type-id-259'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_entries_describe' mangled-name='raftcore_entries_describe' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_entries_describe'>
-      <parameter type-id='type-id-209'/>
-      <parameter type-id='type-id-255'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-213'/>
+      <parameter type-id='type-id-259'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_hard_state_describe' mangled-name='raftcore_hard_state_describe' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_hard_state_describe'>
       <parameter type-id='type-id-83'/>
-      <parameter type-id='type-id-255'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-259'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_conf_state_describe' mangled-name='raftcore_conf_state_describe' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_conf_state_describe'>
       <parameter type-id='type-id-34'/>
-      <parameter type-id='type-id-255'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-259'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_snapshot_describe' mangled-name='raftcore_snapshot_describe' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_snapshot_describe'>
       <parameter type-id='type-id-63'/>
-      <parameter type-id='type-id-255'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-259'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_conf_change_describe' mangled-name='raftcore_conf_change_describe' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_conf_change_describe'>
-      <parameter type-id='type-id-203'/>
-      <parameter type-id='type-id-255'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-207'/>
+      <parameter type-id='type-id-259'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_output_write' mangled-name='raftcore_output_write' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_output_write'>
-      <parameter type-id='type-id-289'/>
+      <parameter type-id='type-id-293'/>
       <parameter type-id='type-id-19'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_input_read' mangled-name='raftcore_input_read' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_input_read'>
-      <parameter type-id='type-id-279'/>
+      <parameter type-id='type-id-283'/>
       <parameter type-id='type-id-19'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-304'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-308'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_host_open' mangled-name='raftcore_host_open' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_host_open'>
       <parameter type-id='type-id-9'/>
-      <parameter type-id='type-id-223'/>
-      <parameter type-id='type-id-276'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-227'/>
+      <parameter type-id='type-id-280'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_host_close' mangled-name='raftcore_host_close' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_host_close'>
-      <parameter type-id='type-id-275'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-279'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_host_address' mangled-name='raftcore_host_address' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_host_address'>
-      <parameter type-id='type-id-221'/>
-      <parameter type-id='type-id-255'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-225'/>
+      <parameter type-id='type-id-259'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_host_metrics' mangled-name='raftcore_host_metrics' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_host_metrics'>
-      <parameter type-id='type-id-221'/>
-      <parameter type-id='type-id-255'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-225'/>
+      <parameter type-id='type-id-259'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_host_recover_lost_quorum' mangled-name='raftcore_host_recover_lost_quorum' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_host_recover_lost_quorum'>
-      <parameter type-id='type-id-192'/>
+      <parameter type-id='type-id-196'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-292'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-296'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_recoveries_destroy' mangled-name='raftcore_recoveries_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_recoveries_destroy'>
-      <parameter type-id='type-id-291'/>
-      <return type-id='type-id-321'/>
+      <parameter type-id='type-id-295'/>
+      <return type-id='type-id-327'/>
     </function-decl>
     <function-decl name='raftcore_group_open' mangled-name='raftcore_group_open' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_open'>
-      <parameter type-id='type-id-275'/>
+      <parameter type-id='type-id-279'/>
       <parameter type-id='type-id-8'/>
-      <parameter type-id='type-id-246'/>
-      <parameter type-id='type-id-271'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-250'/>
+      <parameter type-id='type-id-275'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_group_destroy' mangled-name='raftcore_group_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_destroy'>
-      <parameter type-id='type-id-270'/>
-      <return type-id='type-id-321'/>
+      <parameter type-id='type-id-274'/>
+      <return type-id='type-id-327'/>
     </function-decl>
     <function-decl name='raftcore_group_propose' mangled-name='raftcore_group_propose' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_propose'>
-      <parameter type-id='type-id-270'/>
+      <parameter type-id='type-id-274'/>
       <parameter type-id='type-id-19'/>
       <parameter type-id='type-id-11'/>
       <parameter type-id='type-id-13'/>
-      <parameter type-id='type-id-255'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-259'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_group_propose_async' mangled-name='raftcore_group_propose_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_propose_async'>
-      <parameter type-id='type-id-270'/>
+      <parameter type-id='type-id-274'/>
       <parameter type-id='type-id-19'/>
       <parameter type-id='type-id-11'/>
       <parameter type-id='type-id-13'/>
       <parameter type-id='type-id-117'/>
       <parameter type-id='type-id-19'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_group_read' mangled-name='raftcore_group_read' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_read'>
-      <parameter type-id='type-id-270'/>
+      <parameter type-id='type-id-274'/>
       <parameter type-id='type-id-19'/>
       <parameter type-id='type-id-11'/>
       <parameter type-id='type-id-13'/>
-      <parameter type-id='type-id-255'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-259'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_group_read_async' mangled-name='raftcore_group_read_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_read_async'>
-      <parameter type-id='type-id-270'/>
+      <parameter type-id='type-id-274'/>
       <parameter type-id='type-id-19'/>
       <parameter type-id='type-id-11'/>
       <parameter type-id='type-id-13'/>
       <parameter type-id='type-id-117'/>
       <parameter type-id='type-id-19'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_group_open_session' mangled-name='raftcore_group_open_session' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_open_session'>
-      <parameter type-id='type-id-270'/>
+      <parameter type-id='type-id-274'/>
       <parameter type-id='type-id-13'/>
-      <parameter type-id='type-id-294'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-298'/>
+      <parameter type-id='type-id-270'/>
+      <return type-id='type-id-12'/>
+    </function-decl>
+    <function-decl name='raftcore_group_open_session_async' mangled-name='raftcore_group_open_session_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_open_session_async'>
+      <parameter type-id='type-id-274'/>
+      <parameter type-id='type-id-13'/>
+      <parameter type-id='type-id-178'/>
+      <parameter type-id='type-id-19'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_session_destroy' mangled-name='raftcore_session_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_session_destroy'>
-      <parameter type-id='type-id-293'/>
-      <return type-id='type-id-321'/>
+      <parameter type-id='type-id-297'/>
+      <return type-id='type-id-327'/>
     </function-decl>
     <function-decl name='raftcore_session_propose' mangled-name='raftcore_session_propose' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_session_propose'>
-      <parameter type-id='type-id-293'/>
+      <parameter type-id='type-id-297'/>
       <parameter type-id='type-id-19'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-314'/>
-      <parameter type-id='type-id-255'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-318'/>
+      <parameter type-id='type-id-259'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_session_propose_async' mangled-name='raftcore_session_propose_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_session_propose_async'>
-      <parameter type-id='type-id-293'/>
+      <parameter type-id='type-id-297'/>
       <parameter type-id='type-id-19'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-314'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-117'/>
       <parameter type-id='type-id-19'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_session_repeat' mangled-name='raftcore_session_repeat' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_session_repeat'>
-      <parameter type-id='type-id-293'/>
+      <parameter type-id='type-id-297'/>
       <parameter type-id='type-id-8'/>
       <parameter type-id='type-id-19'/>
       <parameter type-id='type-id-11'/>
-      <parameter type-id='type-id-255'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-259'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_session_repeat_async' mangled-name='raftcore_session_repeat_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_session_repeat_async'>
-      <parameter type-id='type-id-293'/>
+      <parameter type-id='type-id-297'/>
       <parameter type-id='type-id-8'/>
       <parameter type-id='type-id-19'/>
       <parameter type-id='type-id-11'/>
       <parameter type-id='type-id-117'/>
       <parameter type-id='type-id-19'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_group_add_member' mangled-name='raftcore_group_add_member' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_add_member'>
-      <parameter type-id='type-id-270'/>
+      <parameter type-id='type-id-274'/>
       <parameter type-id='type-id-8'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-13'/>
-      <parameter type-id='type-id-314'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-318'/>
+      <parameter type-id='type-id-270'/>
+      <return type-id='type-id-12'/>
+    </function-decl>
+    <function-decl name='raftcore_group_add_member_async' mangled-name='raftcore_group_add_member_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_add_member_async'>
+      <parameter type-id='type-id-274'/>
+      <parameter type-id='type-id-8'/>
+      <parameter type-id='type-id-9'/>
+      <parameter type-id='type-id-13'/>
+      <parameter type-id='type-id-155'/>
+      <parameter type-id='type-id-19'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_group_remove_member' mangled-name='raftcore_group_remove_member' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_remove_member'>
-      <parameter type-id='type-id-270'/>
+      <parameter type-id='type-id-274'/>
       <parameter type-id='type-id-8'/>
       <parameter type-id='type-id-13'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
+      <return type-id='type-id-12'/>
+    </function-decl>
+    <function-decl name='raftcore_group_remove_member_async' mangled-name='raftcore_group_remove_member_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_remove_member_async'>
+      <parameter type-id='type-id-274'/>
+      <parameter type-id='type-id-8'/>
+      <parameter type-id='type-id-13'/>
+      <parameter type-id='type-id-117'/>
+      <parameter type-id='type-id-19'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_group_transfer_leadership' mangled-name='raftcore_group_transfer_leadership' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_transfer_leadership'>
-      <parameter type-id='type-id-270'/>
+      <parameter type-id='type-id-274'/>
       <parameter type-id='type-id-8'/>
       <parameter type-id='type-id-13'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-270'/>
+      <return type-id='type-id-12'/>
+    </function-decl>
+    <function-decl name='raftcore_group_transfer_leadership_async' mangled-name='raftcore_group_transfer_leadership_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_transfer_leadership_async'>
+      <parameter type-id='type-id-274'/>
+      <parameter type-id='type-id-8'/>
+      <parameter type-id='type-id-13'/>
+      <parameter type-id='type-id-117'/>
+      <parameter type-id='type-id-19'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_group_status' mangled-name='raftcore_group_status' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_status'>
-      <parameter type-id='type-id-218'/>
-      <parameter type-id='type-id-273'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-222'/>
+      <parameter type-id='type-id-277'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-decl>
     <function-decl name='raftcore_group_state_destroy' mangled-name='raftcore_group_state_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_state_destroy'>
-      <parameter type-id='type-id-272'/>
-      <return type-id='type-id-321'/>
+      <parameter type-id='type-id-276'/>
+      <return type-id='type-id-327'/>
     </function-decl>
-    <function-type size-in-bits='64' id='type-id-310'>
+    <function-type size-in-bits='64' id='type-id-314'>
       <parameter type-id='type-id-19'/>
       <parameter type-id='type-id-14'/>
-      <return type-id='type-id-12'/>
-    </function-type>
-    <function-type size-in-bits='64' id='type-id-305'>
-      <parameter type-id='type-id-19'/>
-      <parameter type-id='type-id-22'/>
-      <parameter type-id='type-id-289'/>
-      <return type-id='type-id-12'/>
-    </function-type>
-    <function-type size-in-bits='64' id='type-id-306'>
-      <parameter type-id='type-id-19'/>
-      <parameter type-id='type-id-274'/>
-      <parameter type-id='type-id-258'/>
-      <parameter type-id='type-id-266'/>
-      <return type-id='type-id-12'/>
-    </function-type>
-    <function-type size-in-bits='64' id='type-id-307'>
-      <parameter type-id='type-id-19'/>
-      <parameter type-id='type-id-279'/>
-      <return type-id='type-id-12'/>
-    </function-type>
-    <function-type size-in-bits='64' id='type-id-308'>
-      <parameter type-id='type-id-19'/>
-      <parameter type-id='type-id-289'/>
       <return type-id='type-id-12'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-309'>
       <parameter type-id='type-id-19'/>
-      <parameter type-id='type-id-295'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-22'/>
+      <parameter type-id='type-id-293'/>
       <return type-id='type-id-12'/>
     </function-type>
-    <function-type size-in-bits='64' id='type-id-313'>
+    <function-type size-in-bits='64' id='type-id-310'>
       <parameter type-id='type-id-19'/>
-      <parameter type-id='type-id-314'/>
-      <parameter type-id='type-id-266'/>
-      <return type-id='type-id-12'/>
-    </function-type>
-    <function-type size-in-bits='64' id='type-id-312'>
-      <parameter type-id='type-id-19'/>
-      <parameter type-id='type-id-8'/>
-      <parameter type-id='type-id-314'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-278'/>
+      <parameter type-id='type-id-262'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-311'>
       <parameter type-id='type-id-19'/>
+      <parameter type-id='type-id-283'/>
+      <return type-id='type-id-12'/>
+    </function-type>
+    <function-type size-in-bits='64' id='type-id-312'>
+      <parameter type-id='type-id-19'/>
+      <parameter type-id='type-id-293'/>
+      <return type-id='type-id-12'/>
+    </function-type>
+    <function-type size-in-bits='64' id='type-id-313'>
+      <parameter type-id='type-id-19'/>
+      <parameter type-id='type-id-299'/>
+      <parameter type-id='type-id-270'/>
+      <return type-id='type-id-12'/>
+    </function-type>
+    <function-type size-in-bits='64' id='type-id-317'>
+      <parameter type-id='type-id-19'/>
+      <parameter type-id='type-id-318'/>
+      <parameter type-id='type-id-270'/>
+      <return type-id='type-id-12'/>
+    </function-type>
+    <function-type size-in-bits='64' id='type-id-316'>
+      <parameter type-id='type-id-19'/>
       <parameter type-id='type-id-8'/>
-      <parameter type-id='type-id-8'/>
-      <parameter type-id='type-id-8'/>
-      <parameter type-id='type-id-263'/>
-      <parameter type-id='type-id-266'/>
+      <parameter type-id='type-id-318'/>
+      <parameter type-id='type-id-270'/>
       <return type-id='type-id-12'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-315'>
       <parameter type-id='type-id-19'/>
-      <return type-id='type-id-321'/>
+      <parameter type-id='type-id-8'/>
+      <parameter type-id='type-id-8'/>
+      <parameter type-id='type-id-8'/>
+      <parameter type-id='type-id-267'/>
+      <parameter type-id='type-id-270'/>
+      <return type-id='type-id-12'/>
+    </function-type>
+    <function-type size-in-bits='64' id='type-id-319'>
+      <parameter type-id='type-id-19'/>
+      <return type-id='type-id-327'/>
+    </function-type>
+    <function-type size-in-bits='64' id='type-id-326'>
+      <parameter type-id='type-id-19'/>
+      <parameter type-id='type-id-14'/>
+      <parameter type-id='type-id-293'/>
+      <return type-id='type-id-327'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-320'>
       <parameter type-id='type-id-19'/>
-      <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-289'/>
-      <return type-id='type-id-321'/>
+      <parameter type-id='type-id-202'/>
+      <return type-id='type-id-327'/>
     </function-type>
-    <function-type size-in-bits='64' id='type-id-316'>
+    <function-type size-in-bits='64' id='type-id-321'>
       <parameter type-id='type-id-19'/>
-      <parameter type-id='type-id-198'/>
-      <return type-id='type-id-321'/>
+      <parameter type-id='type-id-202'/>
+      <parameter type-id='type-id-297'/>
+      <return type-id='type-id-327'/>
     </function-type>
-    <function-type size-in-bits='64' id='type-id-317'>
+    <function-type size-in-bits='64' id='type-id-322'>
       <parameter type-id='type-id-19'/>
-      <parameter type-id='type-id-201'/>
-      <parameter type-id='type-id-254'/>
-      <return type-id='type-id-321'/>
+      <parameter type-id='type-id-202'/>
+      <parameter type-id='type-id-8'/>
+      <return type-id='type-id-327'/>
     </function-type>
-    <function-type size-in-bits='64' id='type-id-318'>
+    <function-type size-in-bits='64' id='type-id-323'>
       <parameter type-id='type-id-19'/>
-      <parameter type-id='type-id-212'/>
-      <return type-id='type-id-321'/>
+      <parameter type-id='type-id-205'/>
+      <parameter type-id='type-id-258'/>
+      <return type-id='type-id-327'/>
     </function-type>
-    <function-type size-in-bits='64' id='type-id-319'>
+    <function-type size-in-bits='64' id='type-id-324'>
+      <parameter type-id='type-id-19'/>
+      <parameter type-id='type-id-216'/>
+      <return type-id='type-id-327'/>
+    </function-type>
+    <function-type size-in-bits='64' id='type-id-325'>
       <parameter type-id='type-id-19'/>
       <parameter type-id='type-id-152'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-11'/>
-      <return type-id='type-id-321'/>
+      <return type-id='type-id-327'/>
     </function-type>
-    <function-type size-in-bits='64' id='type-id-322'>
+    <function-type size-in-bits='64' id='type-id-328'>
       <parameter type-id='type-id-19'/>
       <return type-id='type-id-19'/>
     </function-type>

@@ -90,17 +90,19 @@ pub(super) fn to_c(text: &str) -> CString {
     CString::new(text.split('\0').next().unwrap_or_default()).unwrap_or_default()
 }
 
-/// A function of the program's, and what it wants to be called with.
-struct Receiver {
-    function: raftcore_answer_fn,
-    user_data: *mut c_void,
-}
+/// What a function of the program's wants to be called with.
+struct UserData(*mut c_void);
 
 // SAFETY: the header says that the function is called on a thread of the host.
-unsafe impl Send for Receiver {}
+unsafe impl Send for UserData {}
 
-impl Receiver {
-    fn receive(&self, answer: Answer) {
+impl UserData {
+    /// Calls a function of the program's with this, and with an answer in the form for C.
+    fn pass(
+        &self,
+        answer: Result<&[u8], &Error>,
+        call: impl FnOnce(*mut c_void, *const raftcore_answer),
+    ) {
         let mut view = raftcore_answer {
             struct_size: size_of::<raftcore_answer>(),
             status: RAFTCORE_OK,
@@ -110,7 +112,7 @@ impl Receiver {
             silent: raftcore_ids::of(&[]),
         };
         let message;
-        match &answer {
+        match answer {
             Ok(data) => view.data = raftcore_slice::of(data),
             Err(error) => {
                 message = to_c(&error.to_string());
@@ -120,10 +122,7 @@ impl Receiver {
                 view.silent = raftcore_ids::of(&error.silent);
             }
         }
-        if let Some(function) = self.function {
-            // SAFETY: the function and its user_data are the program's; the answer is ours.
-            call_back(|| unsafe { function(self.user_data, &raw const view) });
-        }
+        call_back(|| call(self.0, &raw const view));
     }
 }
 
@@ -132,9 +131,35 @@ pub(super) fn callback(
     function: raftcore_answer_fn,
     user_data: *mut c_void,
 ) -> Result<Callback, Failure> {
-    if function.is_none() {
-        return Err(Failure::null("callback"));
-    }
-    let receiver = Receiver { function, user_data };
-    Ok(Box::new(move |answer| receiver.receive(answer)))
+    let function = function.ok_or_else(|| Failure::null("callback"))?;
+    let user_data = UserData(user_data);
+    Ok(Box::new(move |answer| {
+        // SAFETY: the function and its user_data are the program's; the answer is ours.
+        user_data.pass(answer.as_deref(), |it, view| unsafe { function(it, view) });
+    }))
+}
+
+/// The same for a call whose answer has no data.
+pub(super) fn callback_without_data(
+    function: raftcore_answer_fn,
+    user_data: *mut c_void,
+) -> Result<Callback<()>, Failure> {
+    let callback = callback(function, user_data)?;
+    Ok(Box::new(move |answer| callback(answer.map(|()| Vec::new()))))
+}
+
+/// The same for a function that also takes a value. `convert` gets `None` after an error.
+pub(super) fn callback_with_value<T: 'static, V: 'static>(
+    function: Option<unsafe extern "C-unwind" fn(*mut c_void, *const raftcore_answer, V)>,
+    user_data: *mut c_void,
+    convert: fn(Option<T>) -> V,
+) -> Result<Callback<T>, Failure> {
+    let function = function.ok_or_else(|| Failure::null("callback"))?;
+    let user_data = UserData(user_data);
+    Ok(Box::new(move |answer| {
+        let error = answer.as_ref().err().cloned();
+        let (outcome, value) = (error.as_ref().map_or(Ok(&[][..]), Err), convert(answer.ok()));
+        // SAFETY: the function and its user_data are the program's; the answer is ours.
+        user_data.pass(outcome, |it, view| unsafe { function(it, view, value) });
+    }))
 }

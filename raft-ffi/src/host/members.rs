@@ -1,11 +1,16 @@
 //! Members of a group.
 
-use std::ffi::c_char;
+#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+
+use std::ffi::{c_char, c_void};
 
 use crate::abi::error::raftcore_error;
 use crate::abi::failure::Failure;
 use crate::abi::slice::Out;
 use crate::abi::status::raftcore_status;
+use crate::host::answer::{
+    callback_with_value, callback_without_data, raftcore_answer, raftcore_answer_fn,
+};
 use crate::host::group::{self, raftcore_group};
 use crate::host::options;
 
@@ -32,6 +37,37 @@ pub unsafe extern "C" fn raftcore_group_add_member(
     })
 }
 
+/// As raftcore_answer_fn, with the number of a new member; 0 after an error.
+pub type raftcore_member_fn = Option<
+    unsafe extern "C-unwind" fn(
+        user_data: *mut c_void,
+        answer: *const raftcore_answer,
+        number: u64,
+    ),
+>;
+
+/// As raftcore_group_add_member, without waiting: the answer goes to callback. When this fails, the
+/// callback is not called.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_add_member_async(
+    group: *mut raftcore_group,
+    host: u64,
+    address: *const c_char,
+    timeout_ms: u32,
+    callback: raftcore_member_fn,
+    user_data: *mut c_void,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promises for its arguments.
+        let (group, address) = unsafe { (group::of(group)?, options::text(address, "address")?) };
+        let address = address.ok_or_else(|| Failure::null("address"))?;
+        let callback = callback_with_value(callback, user_data, Option::unwrap_or_default)?;
+        group.within(timeout_ms).add_member_with(host, &address, callback);
+        Ok(())
+    })
+}
+
 /// Removes a host from a group, also one that is gone for good. RAFTCORE_ERR_REJECTED when it is no
 /// member or the only one. It waits for timeout_ms at most; 0 stands for the host's. Otherwise it
 /// fails as raftcore_group_propose does.
@@ -48,6 +84,25 @@ pub unsafe extern "C" fn raftcore_group_remove_member(
     })
 }
 
+/// As raftcore_group_remove_member, without waiting: the answer goes to callback. When this fails,
+/// the callback is not called.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_remove_member_async(
+    group: *mut raftcore_group,
+    host: u64,
+    timeout_ms: u32,
+    callback: raftcore_answer_fn,
+    user_data: *mut c_void,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promise for `group`.
+        let group = unsafe { group::of(group) }?.within(timeout_ms);
+        group.remove_member_with(host, callback_without_data(callback, user_data)?);
+        Ok(())
+    })
+}
+
 /// Lets a host lead the group, and returns when it does. RAFTCORE_ERR_NOT_ACCEPTED when it does not
 /// vote, or has not taken over in time. It waits for timeout_ms at most; 0 stands for the host's.
 #[unsafe(no_mangle)]
@@ -60,5 +115,24 @@ pub unsafe extern "C" fn raftcore_group_transfer_leadership(
     guard!(error, {
         // SAFETY: the caller's promise for `group`.
         Ok(unsafe { group::of(group) }?.to_wait(timeout_ms)?.transfer_leadership(host)?)
+    })
+}
+
+/// As raftcore_group_transfer_leadership, without waiting: the answer goes to callback. When this
+/// fails, the callback is not called.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_transfer_leadership_async(
+    group: *mut raftcore_group,
+    host: u64,
+    timeout_ms: u32,
+    callback: raftcore_answer_fn,
+    user_data: *mut c_void,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promise for `group`.
+        let group = unsafe { group::of(group) }?.within(timeout_ms);
+        group.transfer_leadership_with(host, callback_without_data(callback, user_data)?);
+        Ok(())
     })
 }

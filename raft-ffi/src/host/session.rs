@@ -17,7 +17,9 @@ use crate::abi::failure::Failure;
 use crate::abi::live_objects;
 use crate::abi::slice::{self, Out, raftcore_buffer};
 use crate::abi::status::raftcore_status;
-use crate::host::answer::{callback, give, raftcore_answer_fn};
+use crate::host::answer::{
+    callback, callback_with_value, give, raftcore_answer, raftcore_answer_fn,
+};
 use crate::host::group::{self, raftcore_group};
 use crate::host::threads::check_not_in_callback;
 
@@ -40,7 +42,36 @@ pub unsafe extern "C" fn raftcore_group_open_session(
         // SAFETY: the caller's promises for its arguments.
         let (group, out) = unsafe { (group::of(group)?, Out::required(out, "out")?) };
         let session = group.to_wait(timeout_ms)?.session()?;
-        out.write(live_objects::born(Box::into_raw(Box::new(raftcore_session { session }))));
+        out.write(handle(session));
+        Ok(())
+    })
+}
+
+/// As raftcore_answer_fn, with a new session; NULL after an error. The program owns the session and
+/// frees it with raftcore_session_destroy.
+pub type raftcore_session_fn = Option<
+    unsafe extern "C-unwind" fn(
+        user_data: *mut c_void,
+        answer: *const raftcore_answer,
+        session: *mut raftcore_session,
+    ),
+>;
+
+/// As raftcore_group_open_session, without waiting: the answer goes to callback. When this fails,
+/// the callback is not called.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_open_session_async(
+    group: *mut raftcore_group,
+    timeout_ms: u32,
+    callback: raftcore_session_fn,
+    user_data: *mut c_void,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promise for `group`.
+        let group = unsafe { group::of(group) }?.within(timeout_ms);
+        let convert = |session: Option<Session>| session.map_or(std::ptr::null_mut(), handle);
+        group.session_with(callback_with_value(callback, user_data, convert)?);
         Ok(())
     })
 }
@@ -106,8 +137,9 @@ pub unsafe extern "C" fn raftcore_session_propose_async(
     })
 }
 
-/// Sends a command again whose outcome was unknown. It must be the same command. The caller owns
-/// the buffer and frees it with raftcore_buffer_free.
+/// Sends a command again whose outcome was unknown. It must be the same command. After 100,000 new
+/// commands of the session it is too late: the outcome stays unknown. The caller owns the buffer
+/// and frees it with raftcore_buffer_free.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_session_repeat(
     session: *mut raftcore_session,
@@ -147,6 +179,10 @@ pub unsafe extern "C" fn raftcore_session_repeat_async(
         session.repeat_with(number, command, self::callback(callback, user_data)?);
         Ok(())
     })
+}
+
+fn handle(session: Session) -> *mut raftcore_session {
+    live_objects::born(Box::into_raw(Box::new(raftcore_session { session })))
 }
 
 /// # Safety

@@ -1,6 +1,8 @@
 /* Members that join, lead and leave, and a lost quorum. */
 #include "host_cluster.h"
 
+#include <pthread.h>
+
 static int voters(raftcore_group *group)
 {
     raftcore_group_state *state = NULL;
@@ -49,6 +51,75 @@ static void members_join_lead_and_leave(void)
     free(cluster);
 }
 
+/* The last answer that a callback has received. */
+struct received {
+    pthread_mutex_t lock;
+    int is_new;
+    raftcore_status status;
+    uint64_t number;
+    raftcore_session *session;
+};
+
+static void on_answer(void *user_data, const raftcore_answer *answer)
+{
+    struct received *received = user_data;
+    pthread_mutex_lock(&received->lock);
+    received->status = answer->status;
+    received->is_new = 1;
+    pthread_mutex_unlock(&received->lock);
+}
+
+static void on_member(void *user_data, const raftcore_answer *answer, uint64_t number)
+{
+    ((struct received *)user_data)->number = number;
+    on_answer(user_data, answer);
+}
+
+static void on_session(void *user_data, const raftcore_answer *answer, raftcore_session *session)
+{
+    ((struct received *)user_data)->session = session;
+    on_answer(user_data, answer);
+}
+
+static int take(struct received *received)
+{
+    pthread_mutex_lock(&received->lock);
+    int is_new = received->is_new;
+    received->is_new = 0;
+    pthread_mutex_unlock(&received->lock);
+    return is_new;
+}
+
+static raftcore_status next_status(struct received *received)
+{
+    WAIT_FOR(take(received));
+    return received->status;
+}
+
+static void members_and_sessions_have_callbacks(void)
+{
+    struct list list = {.len = 0};
+    struct received got = {.lock = PTHREAD_MUTEX_INITIALIZER};
+    raftcore_host *host = alone(5);
+    raftcore_group *group = group_of(host, &list);
+    OK(raftcore_group_add_member_async(group, 5, "127.0.0.1:1", 0, on_member, &got, &error));
+    CHECK(next_status(&got) == RAFTCORE_OK && got.number == 2);
+    OK(raftcore_group_add_member_async(group, 0, "127.0.0.1:1", 0, on_member, &got, &error));
+    CHECK(next_status(&got) == RAFTCORE_ERR_MISUSE && got.number == 0);
+    OK(raftcore_group_transfer_leadership_async(group, 5, 0, on_answer, &got, &error));
+    CHECK(next_status(&got) == RAFTCORE_ERR_NOT_ACCEPTED);
+    OK(raftcore_group_remove_member_async(group, 5, 0, on_answer, &got, &error));
+    CHECK(next_status(&got) == RAFTCORE_OK);
+    OK(raftcore_group_open_session_async(group, 0, on_session, &got, &error));
+    CHECK(next_status(&got) == RAFTCORE_OK);
+    OK(raftcore_session_propose(got.session, "a", 1, NULL, NULL, &error));
+    raftcore_session_destroy(got.session);
+    OK(raftcore_host_close(host, &error));
+    OK(raftcore_group_open_session_async(group, 0, on_session, &got, &error));
+    CHECK(next_status(&got) == RAFTCORE_ERR_CANNOT_CONTINUE && got.session == NULL);
+    raftcore_group_destroy(group);
+}
+
 /* Two of three hosts are gone for good: the third goes on alone. */
 static void a_lost_quorum_is_recovered(void)
 {
@@ -81,6 +152,7 @@ static void a_lost_quorum_is_recovered(void)
 int main(void)
 {
     members_join_lead_and_leave();
+    members_and_sessions_have_callbacks();
     a_lost_quorum_is_recovered();
     return 0;
 }

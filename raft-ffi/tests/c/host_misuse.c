@@ -49,6 +49,15 @@ static void null_is_refused(raftcore_host *host, raftcore_group *group)
     IS_NULL(raftcore_group_add_member(group, 2, NULL, 0, NULL, &error));
     IS_NULL(raftcore_group_remove_member(NULL, 2, 0, &error));
     IS_NULL(raftcore_group_transfer_leadership(NULL, 2, 0, &error));
+    IS_NULL(raftcore_group_add_member_async(NULL, 2, "a:1", 0, NULL, NULL, &error));
+    IS_NULL(raftcore_group_add_member_async(group, 2, NULL, 0, NULL, NULL, &error));
+    IS_NULL(raftcore_group_add_member_async(group, 2, "a:1", 0, NULL, NULL, &error));
+    IS_NULL(raftcore_group_remove_member_async(NULL, 2, 0, ignore, NULL, &error));
+    IS_NULL(raftcore_group_remove_member_async(group, 2, 0, NULL, NULL, &error));
+    IS_NULL(raftcore_group_transfer_leadership_async(NULL, 2, 0, ignore, NULL, &error));
+    IS_NULL(raftcore_group_transfer_leadership_async(group, 2, 0, NULL, NULL, &error));
+    IS_NULL(raftcore_group_open_session_async(NULL, 0, NULL, NULL, &error));
+    IS_NULL(raftcore_group_open_session_async(group, 0, NULL, NULL, &error));
     IS_NULL(raftcore_group_status(NULL, NULL, &error));
     IS_NULL(raftcore_group_status(group, NULL, &error));
     IS_NULL(raftcore_group_open_session(NULL, 0, &session, &error));

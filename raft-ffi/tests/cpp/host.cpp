@@ -172,6 +172,20 @@ static void mistakes_are_refused(const temporary &root)
     CHECK(raftcore::recover_lost_quorum({root / "mistakes"}).value().empty());
 }
 
+static void members_and_sessions_have_futures(const temporary &root)
+{
+    host all = host::open(root / "futures", alone()).value();
+    group jobs = all.open_group(1, std::make_shared<list>()).value();
+    CHECK(jobs.open_session_async().get().value().propose("a").value() == "0");
+    CHECK(jobs.add_member_async(5, "127.0.0.1:1").get().value() == 2);
+    OK(jobs.remove_member_async(5).get());
+    FAILS(jobs.remove_member_async(5).get(), RAFTCORE_ERR_REJECTED);
+    OK(jobs.transfer_leadership_async(1).get());
+    FAILS(group(nullptr).transfer_leadership_async(1).get(), RAFTCORE_ERR_NULL);
+    OK(all.close());
+    FAILS(jobs.open_session_async().get(), RAFTCORE_ERR_CANNOT_CONTINUE);
+}
+
 int main()
 {
     const temporary root;
@@ -181,4 +195,5 @@ int main()
     a_failure_stops_a_group_and_is_told(root);
     a_durable_state_is_not_applied_again(root);
     mistakes_are_refused(root);
+    members_and_sessions_have_futures(root);
 }
