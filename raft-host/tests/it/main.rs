@@ -6,6 +6,7 @@ mod disks;
 mod folders;
 mod machines;
 mod members;
+mod pair;
 mod proxy;
 mod recovery;
 mod sessions;

@@ -1,0 +1,124 @@
+//! Two engines without threads and sockets. The caller decides when bytes arrive. The fuzzer uses
+//! this file, too.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::BytesMut;
+use raftcore_host::engine::{Ask, Engine, Environment, Job, Request};
+use raftcore_host::{Answer, Event, Metrics, Options, StateMachine};
+use raftcore_log::{Folder, SimDisk};
+
+const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
+/// The numbers that an engine gives to its first two connections.
+pub(crate) const DIALED: u64 = 1;
+pub(crate) const ACCEPTED: u64 = 2;
+
+/// What an engine sees of the world. Connections that it dials later never come about.
+#[derive(Default)]
+pub(crate) struct Outside {
+    pub(crate) now: Duration,
+    pub(crate) sent: BTreeMap<u64, Vec<u8>>,
+    pub(crate) closed: Vec<u64>,
+    requests: Vec<Request>,
+    pub(crate) answers: BTreeMap<u64, Answer>,
+    jobs: Vec<Job>,
+    pub(crate) leader: Option<u64>,
+}
+
+impl Environment for Outside {
+    fn now(&mut self) -> Duration {
+        self.now
+    }
+    fn time(&mut self) -> Duration {
+        self.now
+    }
+    fn dial(&mut self, _: u64, _: u64, _: &str) {}
+    fn send(&mut self, connection: u64, bytes: &mut BytesMut) {
+        self.sent.entry(connection).or_default().extend(bytes.split());
+    }
+    fn close(&mut self, connection: u64) {
+        self.closed.push(connection);
+    }
+    fn take_requests(&mut self, requests: &mut Vec<Request>) {
+        requests.append(&mut self.requests);
+    }
+    fn answer(&mut self, answers: &mut Vec<(u64, Answer)>) {
+        self.answers.extend(answers.drain(..));
+    }
+    fn run(&mut self, job: Job) {
+        self.jobs.push(job);
+    }
+    fn event(&mut self, _: Event) {}
+    fn publish(&mut self, metrics: &Metrics) {
+        self.leader = metrics.groups.first().and_then(|status| status.leader);
+    }
+}
+
+/// Host 1 or 2 with group 1. It has dialed the other one, and accepted a connection.
+pub(crate) struct Side {
+    pub(crate) engine: Engine,
+    pub(crate) outside: Outside,
+}
+
+impl Side {
+    pub(crate) fn new<M: StateMachine + Default + 'static>(id: u64) -> Self {
+        let mut options = Options::new(id, [(1, "one"), (2, "two")]);
+        options.election_timeout = ELECTION_TIMEOUT;
+        options.max_waiting_bytes = 10_000;
+        (options.log.segment_bytes, options.log.reserve_bytes) = (32 << 10, 32 << 10);
+        let folder = Folder::open_on(Arc::new(SimDisk::new(id)), &options.log).unwrap();
+        let engine = Engine::new(&options, folder, &options.members[&id], id).unwrap();
+        let mut side = Self { engine, outside: Outside::default() };
+        side.ask(1, Ask::Open(Box::new(M::default())));
+        side.engine.on_connected(DIALED);
+        assert_eq!(side.engine.on_accepted(), ACCEPTED);
+        side.receive(ACCEPTED, &[]);
+        side
+    }
+
+    pub(crate) fn ask(&mut self, call: u64, what: Ask) {
+        let deadline = self.outside.now + 10 * ELECTION_TIMEOUT;
+        self.outside.requests.push(Request { group: 1, call, deadline, what });
+        self.engine.turn(&mut self.outside);
+    }
+
+    pub(crate) fn receive(&mut self, connection: u64, bytes: &[u8]) {
+        if !bytes.is_empty() {
+            self.engine.on_received(connection, bytes);
+        }
+        self.outside.jobs.drain(..).for_each(|job| self.engine.on_done(job.run()));
+        self.engine.turn(&mut self.outside);
+    }
+}
+
+/// A frame with this kind and body, and a valid checksum.
+pub(crate) fn frame(kind_and_body: &[u8]) -> Vec<u8> {
+    let header = [kind_and_body.len() as u32, crc32c::crc32c(kind_and_body)].map(u32::to_le_bytes);
+    [header.as_flattened(), kind_and_body].concat()
+}
+
+/// A sender, by its place in the pair, and its number of the connection.
+pub(crate) type Direction = (usize, u64);
+
+pub(crate) const DIRECTIONS: [Direction; 4] =
+    [(0, DIALED), (1, ACCEPTED), (1, DIALED), (0, ACCEPTED)];
+
+/// Delivers what was sent in one direction, and the end of the connection after that.
+pub(crate) fn deliver(pair: &mut [Side; 2], (from, connection): Direction) {
+    let other_end = DIALED + ACCEPTED - connection;
+    let bytes = pair[from].outside.sent.remove(&connection).unwrap_or_default();
+    if pair[from].outside.closed.contains(&connection) {
+        pair[1 - from].engine.on_closed(other_end, "closed");
+    }
+    pair[1 - from].receive(other_end, &bytes);
+}
+
+/// Lets so many ticks pass. An election timeout has ten.
+pub(crate) fn run(pair: &mut [Side; 2], ticks: u32) {
+    for _ in 0..ticks * 2 {
+        pair.iter_mut().for_each(|side| side.outside.now += ELECTION_TIMEOUT / 20);
+        DIRECTIONS.into_iter().for_each(|direction| deliver(pair, direction));
+    }
+}
