@@ -54,6 +54,7 @@ use transfers::{Outgoing, Transfers};
 const TICKS_PER_ELECTION: u32 = 10;
 /// Election timeouts after which a copy of the folder is known to be old.
 const EPOCH: u32 = 10;
+const REPEAT_WARNING_AFTER: Duration = Duration::from_secs(60);
 /// The records of the host itself: its own start, and by their id the starts of the others.
 pub(crate) const HOST_GROUP: u64 = 0;
 const OWN_START: u64 = 0;
@@ -148,6 +149,7 @@ pub(crate) struct Common {
     have_members_changed: bool,
     answers: Vec<(u64, Answer)>,
     events: Vec<Event>,
+    last_warning: Option<(Event, Duration)>,
     metrics: Metrics,
     /// Whether the metrics have changed.
     is_news: bool,
@@ -230,8 +232,16 @@ impl Common {
         }
     }
 
+    /// A fault that lasts is not reported with every tick.
     fn warn(&mut self, group: u64, reason: String) {
-        self.events.push(Event::Warning { group, reason });
+        let warning = Event::Warning { group, reason };
+        let is_repeated = |(last, at): &(Event, Duration)| {
+            *last == warning && self.now < *at + REPEAT_WARNING_AFTER
+        };
+        if !self.last_warning.as_ref().is_some_and(is_repeated) {
+            self.last_warning = Some((warning.clone(), self.now));
+            self.events.push(warning);
+        }
     }
 }
 
@@ -281,6 +291,7 @@ impl Engine {
             have_members_changed: false,
             answers: Vec::new(),
             events: Vec::new(),
+            last_warning: None,
             metrics: Metrics::default(),
             is_news: false,
             jobs: Vec::new(),

@@ -293,6 +293,11 @@ impl Peers {
         Some(connection.host)
     }
 
+    pub(crate) fn close_all(&mut self, env: &mut dyn Environment) {
+        std::mem::take(&mut self.connections).into_keys().for_each(|number| env.close(number));
+        self.hosts.clear();
+    }
+
     pub(crate) fn on_received(&mut self, number: u64, bytes: &[u8], now: Duration) {
         if let Some(connection) = self.connections.get_mut(&number) {
             connection.input.extend_from_slice(bytes);

@@ -24,11 +24,10 @@ impl Engine {
         self.common.now = env.now();
         self.common.time = env.time().as_micros() as u64;
         if self.stopped.is_some() {
-            self.take_requests(env);
-            self.answer(env);
+            self.refuse_everything(env);
             return;
         }
-        self.common.is_space_short = self.common.folder.is_space_short();
+        self.check_space();
         self.take_inputs(env);
         if self.common.now >= self.next_tick {
             self.tick(env);
@@ -58,6 +57,26 @@ impl Engine {
         self.common.peers.flush(self.common.now, env);
         self.each_group(Group::apply);
         self.finish(env);
+    }
+
+    /// The turn of a host that has stopped: callers get the reason, and other hosts no connection.
+    fn refuse_everything(&mut self, env: &mut dyn Environment) {
+        self.common.peers.close_all(env);
+        self.received.clear();
+        self.closed.clear();
+        self.done.clear();
+        (self.next_tick, self.next_part) = (self.common.now + self.common.tick, None);
+        self.take_requests(env);
+        self.answer(env);
+    }
+
+    /// Notes whether only the reserve is left of the disk, and tells the program of a change.
+    fn check_space(&mut self) {
+        let is_short = self.common.folder.is_space_short();
+        if is_short != std::mem::replace(&mut self.common.is_space_short, is_short) {
+            let reason = if is_short { "the disk is full" } else { "the disk has space again" };
+            self.common.warn(0, reason.to_owned());
+        }
     }
 
     /// When the next turn is due, if nothing happens before.

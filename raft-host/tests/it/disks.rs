@@ -17,6 +17,7 @@ struct Alone {
     requests: Vec<Request>,
     answers: Vec<(u64, Answer)>,
     events: Vec<Event>,
+    closed: Vec<u64>,
 }
 
 impl Environment for Alone {
@@ -28,7 +29,9 @@ impl Environment for Alone {
     }
     fn dial(&mut self, _: u64, _: u64, _: &str) {}
     fn send(&mut self, _: u64, _: &mut BytesMut) {}
-    fn close(&mut self, _: u64) {}
+    fn close(&mut self, connection: u64) {
+        self.closed.push(connection);
+    }
     fn take_requests(&mut self, requests: &mut Vec<Request>) {
         requests.append(&mut self.requests);
     }
@@ -87,6 +90,19 @@ fn a_sync_that_fails_ends_the_part_of_the_host_in_all_groups() {
 }
 
 #[test]
+fn a_host_that_has_stopped_sleeps_and_keeps_no_connection() {
+    let (disk, mut world) = (SimDisk::new(1), Alone::default());
+    let mut engine = open(&disk, &mut world);
+    let before = engine.on_accepted();
+    disk.fail_sync_at(disk.operations() + 1, std::io::ErrorKind::Other);
+    world.ask(&mut engine, 1, command()).unwrap().unwrap_err();
+    let after = engine.on_accepted();
+    engine.turn(&mut world);
+    assert_eq!(world.closed, [before, after]);
+    assert!(engine.next_turn() > world.now);
+}
+
+#[test]
 fn a_full_disk_refuses_commands_until_there_is_space() {
     let (disk, mut world) = (SimDisk::new(1), Alone::default());
     let mut engine = open(&disk, &mut world);
@@ -99,4 +115,7 @@ fn a_full_disk_refuses_commands_until_there_is_space() {
     disk.set_capacity(None);
     let is_taken = (0..10).any(|_| matches!(world.ask(&mut engine, 1, command()), Some(Ok(_))));
     assert!(is_taken && engine.stopped().is_none());
+    let told: Vec<String> = world.events.iter().map(Event::to_string).collect();
+    let count = |text| told.iter().filter(|line| *line == text).count();
+    assert!(count("the disk is full") > 0 && count("the disk has space again") > 0, "{told:#?}");
 }
