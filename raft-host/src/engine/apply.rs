@@ -6,11 +6,10 @@ use std::time::Duration;
 use raftcore::{Entry, EntryKind, StorageApply};
 
 use super::Common;
-use super::command::{self, CommandKind, Part};
+use super::command::{self, Command, CommandKind, Part};
 use super::group::{Failure, Group};
 use super::sessions::{Known, Outcome, SessionHeader};
 use crate::calls::Answer;
-use crate::codec::{Put, Take};
 use crate::error::{Error, ErrorKind};
 use crate::event::Event;
 use crate::state_machine::{ApplyError, At};
@@ -157,33 +156,25 @@ impl Group {
         index: u64,
         common: &mut Common,
     ) -> Result<Answer, Failure> {
-        let mut from = Take(command);
-        let malformed = || "it has a malformed command".to_owned();
         let number = |number: u64| Ok(number.to_le_bytes().to_vec());
         let rejected = |reason: String| Err(Error::rejected(reason.into_bytes()));
-        match kind {
-            CommandKind::Plain => Err(malformed()),
-            CommandKind::OpenSession => Ok(number(self.state.sessions.open(index))),
-            CommandKind::InSession => {
-                let header = SessionHeader::take(&mut from).ok_or_else(malformed)?;
-                self.apply_in_session(header, from.0, index)
+        match Command::read(kind, command) {
+            None | Some(Command::Plain) => Err("it has a malformed command".to_owned()),
+            Some(Command::OpenSession) => Ok(number(self.state.sessions.open(index))),
+            Some(Command::InSession(header, command)) => {
+                self.apply_in_session(header, command, index)
             }
-            CommandKind::AddMember => {
-                let host = from.u64().ok_or_else(malformed)?;
-                let address = from.text().ok_or_else(malformed)?;
+            Some(Command::AddMember { host, address }) => {
                 let member = self.state.add_member(host, address);
                 common.have_members_changed = true;
                 Ok(number(member))
             }
-            CommandKind::RemoveMember => {
-                let removed = self.state.remove_member(from.u64().ok_or_else(malformed)?);
+            Some(Command::RemoveMember { host }) => {
+                let removed = self.state.remove_member(host);
                 self.forget_removed(common);
                 Ok(removed.map_or_else(rejected, number))
             }
-            CommandKind::Register => {
-                let (member, folder) = (from.u64(), from.u128());
-                let (member, folder) = member.zip(folder).ok_or_else(malformed)?;
-                let address = from.text().ok_or_else(malformed)?;
+            Some(Command::Register { member, folder, address }) => {
                 self.state.register(member, &address, folder);
                 common.have_members_changed = true;
                 Ok(Ok(Vec::new()))
@@ -251,31 +242,4 @@ pub(super) fn call<T>(act: impl FnOnce() -> T) -> Result<T, Failure> {
         let text = text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or_default();
         format!("the state machine panicked: {text}")
     })
-}
-
-/// The body of a command that adds a host.
-#[must_use]
-pub fn add_member(host: u64, address: &str) -> Vec<u8> {
-    let mut command = Vec::new();
-    command.put_u64(host);
-    command.put_bytes(address.as_bytes());
-    command
-}
-
-/// The body of a command that registers a member's address and folder.
-pub(super) fn register(member: u64, folder: u128, address: &str) -> Vec<u8> {
-    let mut command = Vec::new();
-    command.put_u64(member);
-    command.put_u128(folder);
-    command.put_bytes(address.as_bytes());
-    command
-}
-
-/// The body of a command in a session.
-#[must_use]
-pub fn session_command(session: u64, number: u64, acknowledged: u64, command: &[u8]) -> Vec<u8> {
-    let mut body = Vec::with_capacity(command.len() + SessionHeader::BYTES);
-    SessionHeader { session, command: number, acknowledged }.put(&mut body);
-    body.put_raw(command);
-    body
 }

@@ -54,6 +54,61 @@ impl CommandKind {
     }
 }
 
+/// What the host itself reads in a command.
+#[derive(Debug)]
+pub(crate) enum Command<'a> {
+    Plain,
+    OpenSession,
+    InSession(SessionHeader, &'a [u8]),
+    AddMember { host: u64, address: String },
+    RemoveMember { host: u64 },
+    Register { member: u64, folder: u128, address: String },
+}
+
+impl<'a> Command<'a> {
+    /// `None` if the body is malformed.
+    pub(crate) fn read(kind: CommandKind, body: &'a [u8]) -> Option<Self> {
+        let mut from = Take(body);
+        Some(match kind {
+            CommandKind::Plain => Self::Plain,
+            CommandKind::OpenSession => Self::OpenSession,
+            CommandKind::InSession => Self::InSession(SessionHeader::take(&mut from)?, from.0),
+            CommandKind::AddMember => Self::AddMember { host: from.u64()?, address: from.text()? },
+            CommandKind::RemoveMember => Self::RemoveMember { host: from.u64()? },
+            CommandKind::Register => {
+                Self::Register { member: from.u64()?, folder: from.u128()?, address: from.text()? }
+            }
+        })
+    }
+}
+
+/// The body of a command that adds a host.
+#[must_use]
+pub fn add_member(host: u64, address: &str) -> Vec<u8> {
+    let mut command = Vec::new();
+    command.put_u64(host);
+    command.put_bytes(address.as_bytes());
+    command
+}
+
+/// The body of a command that registers a member's address and folder.
+pub(super) fn register(member: u64, folder: u128, address: &str) -> Vec<u8> {
+    let mut command = Vec::new();
+    command.put_u64(member);
+    command.put_u128(folder);
+    command.put_bytes(address.as_bytes());
+    command
+}
+
+/// The body of a command in a session.
+#[must_use]
+pub fn session_command(session: u64, number: u64, acknowledged: u64, command: &[u8]) -> Vec<u8> {
+    let mut body = Vec::with_capacity(command.len() + SessionHeader::BYTES);
+    SessionHeader { session, command: number, acknowledged }.put(&mut body);
+    body.put_raw(command);
+    body
+}
+
 /// What one host proposes at once.
 #[derive(Debug)]
 pub(crate) struct PartWriter {
@@ -127,6 +182,7 @@ impl<'a> Part<'a> {
         let mut commands = part;
         let mut count = 0;
         for (kind, command) in commands.by_ref() {
+            Command::read(kind, command)?;
             count += u32::from(kind.counted_len(command) <= MAX_COMMAND_BYTES);
         }
         let is_whole = from.is_empty() && commands.commands.is_empty() && count == part.count;
@@ -187,5 +243,15 @@ mod tests {
         let mut unknown = whole;
         unknown[PART_HEADER] |= 15;
         assert!(Part::check(&unknown).is_none());
+    }
+
+    #[test]
+    fn a_part_with_a_command_that_no_member_could_apply_is_refused() {
+        use CommandKind::{AddMember, InSession, Register, RemoveMember};
+        for kind in [InSession, AddMember, RemoveMember, Register] {
+            let mut part = PartWriter::after(Vec::new(), 7, 100);
+            part.push(kind, b"short");
+            assert!(Part::check(&part.finish()).is_none(), "{kind:?}");
+        }
     }
 }

@@ -237,11 +237,10 @@ impl Group {
         }
         let from = message.from.get();
         // These are passed on in the name of others.
-        let is_passed_on = matches!(
-            message.body,
-            Body::TransferLeader | Body::ReadIndex { .. } | Body::Propose(_)
-        );
+        let is_passed_on = matches!(message.body, Body::TransferLeader | Body::ReadIndex { .. });
         match self.state.members.get(&from) {
+            // Hosts forward commands in a frame of their own, which is checked.
+            _ if matches!(message.body, Body::Propose(_)) => return Ok(()),
             _ if is_passed_on => {}
             Some(member) => {
                 let folder = if member.folder != 0 {

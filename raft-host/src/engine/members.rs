@@ -9,8 +9,7 @@ use std::time::Duration;
 use raftcore::{AnyConfChange, ConfChange, ConfChangeKind, ConfChangeOutcome, Index, NodeId};
 
 use super::Common;
-use super::apply::register;
-use super::command::CommandKind;
+use super::command::{CommandKind, register};
 use super::group::{Failure, Group};
 use crate::error::{Error, ErrorKind};
 

@@ -33,7 +33,7 @@ use bytes::BytesMut;
 use raftcore::{ConfState, NodeId};
 use raftcore_log::{ErrorKind, Folder, GroupStorage};
 
-pub use self::command::{CommandKind, MAX_COMMAND_BYTES};
+pub use self::command::{CommandKind, MAX_COMMAND_BYTES, add_member, session_command};
 pub use self::jobs::{Done, Job};
 use crate::calls::Answer;
 use crate::codec::Take;
@@ -43,7 +43,6 @@ use crate::metrics::Metrics;
 use crate::options::Options;
 use crate::state_machine::StateMachine;
 use crate::status::Status;
-pub use apply::{add_member, session_command};
 pub(crate) use founding::Membership;
 use frame::Life;
 use group::Group;

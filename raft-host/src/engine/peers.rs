@@ -14,15 +14,17 @@ use std::time::Duration;
 use bytes::BytesMut;
 use raftcore::Message;
 
-use super::Environment;
 use super::frame::{
     self, Frame, Hello, Life, MAX_FIRST_FRAME_BYTES, MAX_FRAME_BYTES, OLDEST_VERSION, RefusalKind,
     VERSION,
 };
+use super::{Environment, check_host_id};
 use crate::event::Event;
 
 /// More is not kept for a connection that takes nothing.
 const MAX_UNSENT_BYTES: usize = 64 << 20;
+/// Each host that connects is written down for good. After so many, only members are accepted.
+const MAX_KNOWN_HOSTS: usize = 1024;
 /// Between two attempts to connect.
 const FIRST_RETRY: Duration = Duration::from_millis(50);
 const LAST_RETRY: Duration = Duration::from_secs(2);
@@ -403,6 +405,9 @@ impl Peers {
             let reason = format!("this is host {own}, not {to}; host {host} was host {expected}");
             self.refuse(number, wrong, reason)?;
         }
+        if let Err(error) = check_host_id(host) {
+            self.refuse(number, wrong, error.reason)?;
+        }
         let peer = self.hosts.get(&host);
         let addresses = peer.into_iter().flat_map(|peer| &peer.addresses).map(String::as_str);
         let addresses: Vec<&str> = addresses.filter(|address| !address.is_empty()).collect();
@@ -411,6 +416,9 @@ impl Peers {
             && let Err(reason) = env.check_identity(number, &addresses)
         {
             self.refuse(number, wrong, format!("this is not host {host}: {reason}"))?;
+        }
+        if !self.hosts.contains_key(&host) && self.known.len() >= MAX_KNOWN_HOSTS {
+            self.refuse(number, wrong, format!("host {host} is in no group of host {to}"))?;
         }
         if self.known.get(&host).is_some_and(|known| life.is_older_than(known)) {
             let reason = format!(

@@ -50,3 +50,48 @@ fn a_frame_before_the_hello_only_closes_the_connection() {
         assert_eq!(side.outside.closed, [ACCEPTED]);
     }
 }
+
+/// The first frame of a host, for host 1.
+fn hello(host: u64) -> Vec<u8> {
+    let (kind, versions, life) = (&[1][..], [1u32; 2].map(u32::to_le_bytes), [1; 41]);
+    let hosts = [host, 1].map(u64::to_le_bytes);
+    frame(&[kind, b"raftcore", versions.as_flattened(), hosts.as_flattened(), &life].concat())
+}
+
+fn is_accepted(side: &mut Side, host: u64) -> bool {
+    let connection = side.engine.on_accepted();
+    side.receive(connection, &hello(host));
+    !side.outside.closed.contains(&connection)
+}
+
+#[test]
+fn a_hello_with_an_impossible_id_is_refused() {
+    let mut side = Side::new::<List>(1);
+    assert_eq!([0, 1 << 63, 3].map(|host| is_accepted(&mut side, host)), [false, false, true]);
+}
+
+#[test]
+fn after_many_strangers_only_members_are_accepted() {
+    let mut side = Side::new::<List>(1);
+    assert_eq!((3..1100).filter(|host| is_accepted(&mut side, *host)).count(), 1024);
+    assert!(is_accepted(&mut side, 2));
+}
+
+#[test]
+fn a_proposal_of_the_core_does_not_reach_the_log() {
+    let [mut pair, ..] = pairs();
+    run(&mut pair, 30);
+    let place = usize::from(pair[0].outside.leader.unwrap() == 2);
+    pair[1 - place].outside.sent.clear();
+    pair[1 - place].ask(2, Ask::Read(Vec::new()));
+    let (connection, sent) = pair[1 - place].outside.sent.pop_first().unwrap();
+    // The kind, the group and the identity of a read request, with another message after them.
+    let (to, from) = (place as u8 + 1, 2 - place as u8);
+    let proposal = [0x08, 2, 0x10, to, 0x18, from, 0x3a, 3, 0x22, 1, b'?'];
+    pair[place]
+        .receive(DIALED + ACCEPTED - connection, &frame(&[&sent[8..25], &proposal].concat()));
+    pair[place].ask(3, Ask::Propose(CommandKind::Plain, b"a".to_vec()));
+    run(&mut pair, 5);
+    assert_eq!(pair[place].outside.closed, [], "the frame was well-formed");
+    assert_eq!(pair[place].outside.answers.get(&3), Some(&Ok(b"0".to_vec())));
+}
