@@ -267,7 +267,8 @@ typedef struct raftcore_host_options {
     size_t member_count;
     /// Where to listen. Default: at this host's address in members.
     const char *listen;
-    /// Under which address the others reach this host. Default: where it listens.
+    /// Under which address the others reach this host. Default: where it listens; if that is on all
+    /// interfaces, its address in members or the one that it was added with.
     const char *address;
     /// After how many milliseconds a call is answered in any case. Default 10,000.
     uint32_t timeout_ms;

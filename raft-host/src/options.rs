@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -23,7 +24,8 @@ pub struct Options {
     pub members: BTreeMap<u64, String>,
     /// Where to listen. `None`: at this host's address in `members`.
     pub listen: Option<String>,
-    /// Under which address the others reach this host. `None`: where it listens.
+    /// Under which address the others reach this host. `None`: where it listens; if that is on all
+    /// interfaces, its address in `members` or the one that it was added with.
     pub address: Option<String>,
     /// After how long a call is answered in any case. Default 10 s.
     pub timeout: Duration,
@@ -71,6 +73,21 @@ impl Options {
             on_event: None,
         }
     }
+
+    /// What a host that listens here tells its groups. Empty: they keep the address that they have.
+    pub(crate) fn address_for_others(&self, listener: SocketAddr) -> String {
+        if let Some(address) = &self.address {
+            return address.clone();
+        }
+        let own = self.members.get(&self.id);
+        let listen = self.listen.as_ref().or(own);
+        if listener.ip().is_unspecified() {
+            return own.filter(|_| own != listen).cloned().unwrap_or_default();
+        }
+        // A name stays a name: its IP address may change, and certificates are for the name.
+        let name = listen.and_then(|address| address.rsplit_once(':'));
+        name.map_or_else(|| listener.to_string(), |(name, _)| format!("{name}:{}", listener.port()))
+    }
 }
 
 impl fmt::Debug for Options {
@@ -81,5 +98,26 @@ impl fmt::Debug for Options {
             .field("listen", &self.listen)
             .field("address", &self.address)
             .finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn others_are_told_a_name_and_never_all_interfaces() {
+        for (own, listen, listener, expected) in [
+            (Some("db1:7"), None, "127.0.0.1:7", "db1:7"),
+            (Some("[::1]:0"), None, "[::1]:9", "[::1]:9"),
+            (Some("db1:7"), Some("moved:8"), "127.0.0.1:8", "moved:8"),
+            (Some("db1:7"), Some("0.0.0.0:8"), "0.0.0.0:8", "db1:7"),
+            (Some("0.0.0.0:7"), None, "0.0.0.0:7", ""),
+            (None, Some("[::]:8"), "[::]:8", ""),
+        ] {
+            let mut options = Options::new(1, own.map(|own| (1, own)));
+            options.listen = listen.map(str::to_owned);
+            assert_eq!(options.address_for_others(listener.parse().unwrap()), expected);
+        }
     }
 }

@@ -33,7 +33,8 @@ type Options struct {
 	Members map[uint64]string
 	// Listen says where to listen. Default: at this host's address in Members.
 	Listen string
-	// Address says under which address the others reach this host. Default: where it listens.
+	// Address says under which address the others reach this host. Default: where it listens; if
+	// that is on all interfaces, its address in Members or the one that it was added with.
 	Address string
 	// Timeout ends calls whose context has no deadline. Default: 10 s.
 	Timeout time.Duration

@@ -41,7 +41,8 @@ pub struct raftcore_host_options {
     pub member_count: usize,
     /// Where to listen. Default: at this host's address in members.
     pub listen: *const c_char,
-    /// Under which address the others reach this host. Default: where it listens.
+    /// Under which address the others reach this host. Default: where it listens; if that is on all
+    /// interfaces, its address in members or the one that it was added with.
     pub address: *const c_char,
     /// After how many milliseconds a call is answered in any case. Default 10,000.
     pub timeout_ms: u32,

@@ -43,7 +43,8 @@ impl Group {
 
     fn register_self(&mut self, common: &Common) {
         let Some(own) = self.state.members.get(&self.number) else { return };
-        let is_known = own.address == common.address && own.folder == common.life.folder;
+        let has_address = common.address.is_empty() || own.address == common.address;
+        let is_known = has_address && own.folder == common.life.folder;
         if is_known
             || self.leader().is_none()
             || common.now < self.catching_up.next_register

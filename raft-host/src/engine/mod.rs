@@ -245,8 +245,8 @@ impl Common {
 }
 
 impl Engine {
-    /// Starts a host on a folder. `address` is where others reach it, and `seed` a random number
-    /// that no other start has.
+    /// Starts a host on a folder. `address` is where others reach it, or empty if its groups know
+    /// that better. `seed` is a random number that no other start has.
     ///
     /// # Errors
     /// Those of the log, and options that make no sense.

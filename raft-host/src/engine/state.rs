@@ -73,14 +73,16 @@ impl State {
         Ok(number)
     }
 
-    /// Notes where a member is and which folder it has. The folder never changes: another one is
-    /// another member.
+    /// Notes where a member is, if it knows, and which folder it has. The folder never changes:
+    /// another one is another member.
     pub(crate) fn register(&mut self, number: u64, address: &str, folder: u128) -> bool {
         let Some(member) = self.members.get_mut(&number) else { return false };
         if member.folder != 0 && member.folder != folder {
             return false;
         }
-        address.clone_into(&mut member.address);
+        if !address.is_empty() {
+            address.clone_into(&mut member.address);
+        }
         member.folder = folder;
         true
     }
@@ -142,7 +144,7 @@ mod tests {
     fn a_member_with_another_folder_is_not_registered() {
         let mut state = founded(&[1]);
         assert!(state.register(1, "here", 5) && state.register(1, "there", 5));
-        assert!(!state.register(1, "elsewhere", 6));
+        assert!(!state.register(1, "elsewhere", 6) && state.register(1, "", 5));
         assert_eq!(state.members[&1].address, "there");
         assert!(state.remove_member(1).is_err(), "the last member stays");
     }

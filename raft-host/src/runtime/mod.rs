@@ -128,7 +128,7 @@ impl Runtime {
         let waker = Waker::new(poll.registry(), sockets::WAKER).map_err(text)?;
         let since_1970 = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let link = Arc::new(Link {
-            address: address.clone(),
+            address: address.to_string(),
             timeout: options.timeout,
             hand_over_timeout: options.election_timeout.saturating_mul(2),
             calls: Calls::default(),
@@ -144,8 +144,7 @@ impl Runtime {
             process: this_process(),
             has_ended: Mutex::new(false),
         });
-        let reached_at = options.address.as_ref().unwrap_or(&address);
-        let engine = Engine::new(options, folder, reached_at, random())?;
+        let engine = Engine::new(options, folder, &options.address_for_others(address), random())?;
         let (states, states_thread) =
             workers::start_jobs(&link, "raftcore-states").map_err(text)?;
         let (files, files_thread) = workers::start_jobs(&link, "raftcore-files").map_err(text)?;

@@ -64,7 +64,7 @@ pub(super) struct Sockets {
 }
 
 /// Listens where the options say. Returns the actual address as well.
-pub(super) fn listen(options: &Options) -> Result<(Poll, TcpListener, String), Error> {
+pub(super) fn listen(options: &Options) -> Result<(Poll, TcpListener, SocketAddr), Error> {
     let own = options.members.get(&options.id);
     let name = options.listen.as_ref().or(own).ok_or_else(|| {
         Error::misuse("the options do not say where to listen: this host is not among the members")
@@ -77,7 +77,7 @@ pub(super) fn listen(options: &Options) -> Result<(Poll, TcpListener, String), E
     let mut listener = TcpListener::bind(address).map_err(failed)?;
     poll.registry().register(&mut listener, LISTENER, Interest::READABLE).map_err(failed)?;
     let address = listener.local_addr().map_err(failed)?;
-    Ok((poll, listener, address.to_string()))
+    Ok((poll, listener, address))
 }
 
 const fn is_network_allowed(options: &Options) -> bool {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use raftcore_host::Tls;
 use rcgen::{BasicConstraints, CertificateParams, IsCa, Issuer, KeyPair};
 
-use crate::support::{Cluster, wait_for};
+use crate::support::{Cluster, votes, wait_for};
 
 type Authority = Issuer<'static, KeyPair>;
 
@@ -61,6 +61,24 @@ fn hosts_with_certificates_for_their_names_form_a_group() {
         assert_eq!(answer, Ok(place.to_string().into_bytes()));
     }
     assert_eq!(cluster.group(2).read("").map(|list| list.len()), Ok(6 * (1 << 20) + 5));
+}
+
+#[test]
+fn added_members_reach_each_other_by_their_names() {
+    let mut cluster = cluster();
+    cluster.members = vec![1];
+    let authority = authority(&cluster.folder);
+    start(&mut cluster, &authority, 1, "localhost");
+    start(&mut cluster, &authority, 2, "localhost");
+    start(&mut cluster, &authority, 3, "localhost");
+    for host in [2, 3] {
+        cluster.group(1).add_member(host, &cluster.addresses[&host]).unwrap();
+        wait_for("its vote", || votes(&cluster, host, host));
+    }
+    // New connections have only the replicated addresses.
+    (1..=3).for_each(|host| cluster.stop(host));
+    [2, 3].into_iter().for_each(|host| start(&mut cluster, &authority, host, "localhost"));
+    assert_eq!(cluster.group(2).propose("a"), Ok(b"0".to_vec()));
 }
 
 #[test]
