@@ -487,9 +487,7 @@ impl Group {
     /// A command of the host itself, for which nobody waits.
     pub(super) fn propose_own(&mut self, kind: CommandKind, command: Vec<u8>, common: &Common) {
         let deadline = common.now.saturating_add(common.options.timeout);
-        let waiting = Waiting::new(0, kind, command, deadline);
-        // If too many wait, it is tried again later.
-        let _ = self.proposals.push(waiting, common.options.max_waiting_bytes);
+        self.proposals.push(Waiting::new(0, kind, command, deadline));
     }
 
     /// This host cannot continue in the group.

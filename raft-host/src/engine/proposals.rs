@@ -17,7 +17,7 @@ use crate::error::{Error, ErrorKind};
 /// An entry takes no more commands when it has so many bytes.
 const MAX_BATCH_BYTES: usize = 1 << 20;
 /// What a waiting call takes besides its command.
-const CALL_BYTES: usize = 64;
+pub(super) const CALL_BYTES: usize = 64;
 
 /// A command whose caller waits; the call has number zero if nobody does.
 #[derive(Debug)]
@@ -38,6 +38,10 @@ impl Waiting {
         deadline: Duration,
     ) -> Self {
         Self { call, kind, command, deadline, may_be_applied: false }
+    }
+
+    const fn bytes(&self) -> usize {
+        self.command.len() + CALL_BYTES
     }
 
     /// The answer when this attempt has certainly failed. An earlier one may have succeeded.
@@ -76,6 +80,7 @@ pub(crate) struct Proposals {
     queued_bytes: usize,
     /// By the number of the first call.
     in_flight: BTreeMap<u64, InFlight>,
+    in_flight_bytes: usize,
     /// On the leader: what came from other hosts in this turn and is not proposed yet.
     forwarded: Vec<Forwarded>,
     /// On the leader: the last part that each origin forwarded in this term. A part that is sent
@@ -100,20 +105,32 @@ impl Proposals {
             queue: VecDeque::new(),
             queued_bytes: 0,
             in_flight: BTreeMap::new(),
+            in_flight_bytes: 0,
             forwarded: Vec::new(),
             seen: BTreeMap::new(),
             seen_term: 0,
         }
     }
 
-    /// Adds a command, unless too many wait.
-    pub(crate) fn push(&mut self, waiting: Waiting, max_bytes: usize) -> Result<(), Error> {
-        if self.queued_bytes > max_bytes {
-            return Err(Error::new(ErrorKind::NotAccepted, "too many commands wait on this host"));
-        }
-        self.queued_bytes += waiting.command.len() + CALL_BYTES;
+    pub(crate) fn push(&mut self, waiting: Waiting) {
+        self.queued_bytes += waiting.bytes();
         self.queue.push_back(waiting);
-        Ok(())
+    }
+
+    /// The memory of all commands that wait, here or in flight.
+    pub(crate) const fn bytes(&self) -> usize {
+        self.queued_bytes + self.in_flight_bytes
+    }
+
+    fn add_flight(&mut self, first: u64, flight: InFlight) {
+        self.in_flight_bytes += flight.calls.iter().map(Waiting::bytes).sum::<usize>();
+        self.in_flight.insert(first, flight);
+    }
+
+    fn remove_flight(&mut self, first: u64) -> Option<InFlight> {
+        let flight = self.in_flight.remove(&first)?;
+        self.in_flight_bytes -= flight.calls.iter().map(Waiting::bytes).sum::<usize>();
+        Some(flight)
     }
 
     pub(crate) fn is_waiting(&self) -> bool {
@@ -138,7 +155,7 @@ impl Proposals {
         while part.len() < MAX_BATCH_BYTES
             && let Some(waiting) = self.queue.pop_front()
         {
-            self.queued_bytes -= waiting.command.len() + CALL_BYTES;
+            self.queued_bytes -= waiting.bytes();
             part.push(waiting.kind, &waiting.command);
             calls.push(waiting);
         }
@@ -180,7 +197,7 @@ impl Proposals {
     pub(crate) fn on_appended(&mut self, batch: Batch, term: u64, own: u64) {
         if let Some(first) = batch.first {
             let in_flight = InFlight { term, leader: own, calls: batch.calls, part: Bytes::new() };
-            self.in_flight.insert(first, in_flight);
+            self.add_flight(first, in_flight);
         }
     }
 
@@ -193,7 +210,7 @@ impl Proposals {
     /// Commands that can be proposed again wait, before the others.
     fn put_back(&mut self, calls: Vec<Waiting>) {
         for waiting in calls.into_iter().rev().filter(|waiting| waiting.call != 0) {
-            self.queued_bytes += waiting.command.len() + CALL_BYTES;
+            self.queued_bytes += waiting.bytes();
             self.queue.push_front(waiting);
         }
     }
@@ -206,7 +223,7 @@ impl Proposals {
         let (first, part, calls) = self.next_part(Vec::with_capacity(self.next_bytes()));
         let part = Bytes::from(part);
         let in_flight = InFlight { term, leader, calls, part: part.clone() };
-        self.in_flight.insert(first, in_flight);
+        self.add_flight(first, in_flight);
         Some(part)
     }
 
@@ -239,7 +256,7 @@ impl Proposals {
         reason: &str,
         answers: &mut Vec<(u64, Answer)>,
     ) {
-        let Some(flight) = self.in_flight.remove(&first) else { return };
+        let Some(flight) = self.remove_flight(first) else { return };
         if reason.is_empty() {
             self.put_back(flight.calls);
             return;
@@ -253,13 +270,13 @@ impl Proposals {
         if part.origin != self.origin {
             return None;
         }
-        self.in_flight.remove(&part.first).map(|flight| flight.calls)
+        self.remove_flight(part.first).map(|flight| flight.calls)
     }
 
     fn take_in_flight(&mut self, is_taken: impl Fn(&InFlight) -> bool) -> Vec<InFlight> {
         let taken = self.in_flight.iter().filter(|(_, flight)| is_taken(flight));
         let taken: Vec<u64> = taken.map(|(&first, _)| first).collect();
-        taken.iter().filter_map(|first| self.in_flight.remove(first)).collect()
+        taken.into_iter().filter_map(|first| self.remove_flight(first)).collect()
     }
 
     /// An entry of this term is applied. What was proposed in an earlier one and is still here was
@@ -295,7 +312,7 @@ impl Proposals {
         self.queue.retain(|waiting| {
             let is_late = waiting.deadline <= now;
             if is_late {
-                self.queued_bytes -= waiting.command.len() + CALL_BYTES;
+                self.queued_bytes -= waiting.bytes();
                 answers.push(waiting.refusal(explain(ErrorKind::NotAccepted)));
             }
             !is_late
@@ -306,6 +323,7 @@ impl Proposals {
                 waiting.call = 0;
             }
         }
+        self.take_in_flight(|flight| flight.calls.iter().all(|waiting| waiting.deadline <= now));
     }
 
     /// Answers what waits here: no command is accepted at the moment.
@@ -318,7 +336,7 @@ impl Proposals {
     pub(crate) fn fail(&mut self, error: &Error, answers: &mut Vec<(u64, Answer)>) {
         let unknown = Error { kind: ErrorKind::OutcomeUnknown, ..error.clone() };
         self.refuse_queue(error, answers);
-        for (_, flight) in std::mem::take(&mut self.in_flight) {
+        for flight in self.take_in_flight(|_| true) {
             answers.extend(flight.calls.into_iter().map(|w| (w.call, Err(unknown.clone()))));
         }
     }
@@ -340,7 +358,7 @@ mod tests {
 
     fn with_calls(calls: std::ops::Range<u64>) -> Proposals {
         let mut proposals = Proposals::new(7);
-        calls.for_each(|call| proposals.push(waiting(call), 1000).unwrap());
+        calls.for_each(|call| proposals.push(waiting(call)));
         proposals
     }
 
@@ -381,7 +399,7 @@ mod tests {
         ];
         for end in ends {
             let (mut proposals, mut answers) = (Proposals::new(7), Vec::new());
-            proposals.push(Waiting { kind: CommandKind::InSession, ..waiting(1) }, 1000).unwrap();
+            proposals.push(Waiting { kind: CommandKind::InSession, ..waiting(1) });
             proposals.next_to_forward(5, 1);
             proposals.on_snapshot(5, &mut answers);
             end(&mut proposals, &mut answers);

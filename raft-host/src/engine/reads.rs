@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use raftcore::{Context, ReadState};
 
+use super::proposals::CALL_BYTES;
 use crate::calls::Answer;
 use crate::error::{Error, ErrorKind};
 use crate::state_machine::StateMachine;
@@ -15,6 +16,12 @@ pub(crate) struct Query {
     pub(crate) call: u64,
     pub(crate) query: Vec<u8>,
     pub(crate) deadline: Duration,
+}
+
+impl Query {
+    const fn bytes(&self) -> usize {
+        self.query.len() + CALL_BYTES
+    }
 }
 
 /// Queries that were asked for together.
@@ -35,15 +42,22 @@ pub(crate) struct Reads {
     next: u64,
     queue: Vec<Query>,
     rounds: VecDeque<Round>,
+    bytes: usize,
 }
 
 impl Reads {
     pub(crate) const fn new(origin: u64) -> Self {
-        Self { origin, next: 1, queue: Vec::new(), rounds: VecDeque::new() }
+        Self { origin, next: 1, queue: Vec::new(), rounds: VecDeque::new(), bytes: 0 }
     }
 
     pub(crate) fn push(&mut self, query: Query) {
+        self.bytes += query.bytes();
         self.queue.push(query);
+    }
+
+    /// The memory of all queries that wait.
+    pub(crate) const fn bytes(&self) -> usize {
+        self.bytes
     }
 
     pub(crate) const fn is_waiting(&self) -> bool {
@@ -88,6 +102,7 @@ impl Reads {
                 // If a read panics, the queries are still here to get the error.
                 let answer = |query: &Query| (query.call, Ok(machine.read(&query.query)));
                 answers.extend(round.queries.iter().map(answer));
+                self.bytes -= round.queries.iter().map(Query::bytes).sum::<usize>();
             }
             !is_due
         });
@@ -111,6 +126,7 @@ impl Reads {
         let rounds = self.rounds.iter_mut().map(|round| &mut round.queries);
         for queries in rounds.chain([&mut self.queue]) {
             for query in queries.extract_if(.., |query| query.deadline <= now) {
+                self.bytes -= query.bytes();
                 answers.push((query.call, Err(explain(ErrorKind::NotAccepted))));
             }
         }
@@ -121,5 +137,6 @@ impl Reads {
         let rounds = self.rounds.drain(..).flat_map(|round| round.queries);
         let all = self.queue.drain(..).chain(rounds);
         answers.extend(all.map(|query| (query.call, Err(error.clone()))));
+        self.bytes = 0;
     }
 }

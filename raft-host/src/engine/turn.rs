@@ -300,22 +300,25 @@ impl Engine {
             self.common.answers.push((call, Err(Error::stopped(reason.clone()))));
             return;
         }
+        let waiting_bytes = group.proposals.bytes() + group.reads.bytes();
+        let is_full = waiting_bytes > self.common.options.max_waiting_bytes;
         let result = match what {
+            Ask::Propose(..) | Ask::Read(_) if is_full => {
+                Err("too many calls wait on this host".to_owned())
+            }
             Ask::Propose(kind, command) => {
-                let waiting = Waiting::new(call, kind, command, deadline);
-                group.proposals.push(waiting, self.common.options.max_waiting_bytes)
+                group.proposals.push(Waiting::new(call, kind, command, deadline));
+                Ok(())
             }
             Ask::Read(query) => {
                 group.reads.push(Query { call, query, deadline });
                 Ok(())
             }
-            Ask::Transfer(host) => group
-                .transfer_to(host, call, deadline)
-                .map_err(|reason| Error::new(ErrorKind::NotAccepted, reason)),
+            Ask::Transfer(host) => group.transfer_to(host, call, deadline),
             Ask::Open(_) | Ask::Close => Ok(()),
         };
-        if let Err(error) = result {
-            self.common.answers.push((call, Err(error)));
+        if let Err(reason) = result {
+            self.common.answers.push((call, Err(Error::new(ErrorKind::NotAccepted, reason))));
         }
     }
 

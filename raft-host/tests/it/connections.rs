@@ -95,3 +95,20 @@ fn a_proposal_of_the_core_does_not_reach_the_log() {
     assert_eq!(pair[place].outside.closed, [], "the frame was well-formed");
     assert_eq!(pair[place].outside.answers.get(&3), Some(&Ok(b"0".to_vec())));
 }
+
+#[test]
+fn calls_that_wait_for_a_slow_peer_take_limited_memory() {
+    let asks: [fn(Vec<u8>) -> Ask; 2] = [|data| Ask::Propose(CommandKind::Plain, data), Ask::Read];
+    for (place, ask) in [0, 1].into_iter().flat_map(|place| asks.map(|ask| (place, ask))) {
+        let [mut pair, ..] = pairs();
+        run(&mut pair, 30);
+        // The limit is 10,000 bytes.
+        (10..14).for_each(|call| pair[place].ask(call, ask(vec![b'a'; 4000])));
+        let refusal = pair[place].outside.answers[&13].clone().unwrap_err();
+        assert_eq!(refusal.to_string(), "not accepted: too many calls wait on this host");
+        run(&mut pair, 5);
+        pair[place].ask(14, ask(vec![b'a'; 4000]));
+        run(&mut pair, 5);
+        assert!([10, 11, 12, 14].iter().all(|call| pair[place].outside.answers[call].is_ok()));
+    }
+}
