@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use raftcore_log::Folder;
 
-use crate::calls::{check_may_wait, lock};
+use crate::calls::check_may_wait;
 use crate::engine::Ask;
 use crate::error::Error;
 use crate::group::Group;
@@ -61,10 +61,10 @@ impl Host {
     }
 
     /// Counters and the state of all groups. `to_string` gives the form that Prometheus reads. It
-    /// never waits.
+    /// never waits. In a forked process it is empty.
     #[must_use]
     pub fn metrics(&self) -> Metrics {
-        lock(&self.runtime.link().metrics).clone()
+        self.runtime.link().metrics()
     }
 
     /// Hands leadership over to other members, for two election timeouts at most, and closes the

@@ -8,7 +8,7 @@ use crate::status::Status;
 #[derive(Clone, PartialEq, Debug, Default)]
 #[non_exhaustive]
 pub struct Metrics {
-    /// The state of each group.
+    /// The state of each group, sorted by their ids.
     pub groups: Vec<Status>,
     /// What the log has counted.
     pub log: raftcore_log::Metrics,

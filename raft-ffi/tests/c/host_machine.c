@@ -128,6 +128,14 @@ static void count_picture(int *what)
     pthread_mutex_unlock(&pictures.lock);
 }
 
+static int pictures_taken(void)
+{
+    pthread_mutex_lock(&pictures.lock);
+    int taken = pictures.taken;
+    pthread_mutex_unlock(&pictures.lock);
+    return taken;
+}
+
 static void *freeze(void *user_data)
 {
     struct list *copy = malloc(sizeof *copy);
@@ -160,6 +168,8 @@ static void a_picture_is_saved_instead_of_the_state(void)
     raftcore_group *group = NULL;
     OK(raftcore_group_open(host, 1, &machine, &group, &error));
     for (int i = 0; i < 30; i++) OK(raftcore_group_propose(group, "x", 1, 0, NULL, &error));
+    /* The second one is taken when the first is stored. */
+    WAIT_FOR(pictures_taken() >= 2);
     close_host(host, group);
     CHECK(list.saves == 0 && pictures.saved > 0);
     CHECK_EQ(pictures.freed, pictures.taken);

@@ -224,10 +224,10 @@ impl Common {
     /// Keeps the state of a group.
     fn publish(&mut self, status: Status) {
         self.is_news = true;
-        let place = self.metrics.groups.iter().position(|old| old.group == status.group);
-        match place.and_then(|place| self.metrics.groups.get_mut(place)) {
-            Some(old) => *old = status,
-            None => self.metrics.groups.push(status),
+        let groups = &mut self.metrics.groups;
+        match groups.binary_search_by_key(&status.group, |old| old.group) {
+            Ok(place) => groups[place] = status,
+            Err(place) => groups.insert(place, status),
         }
     }
 

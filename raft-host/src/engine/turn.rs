@@ -252,6 +252,10 @@ impl Engine {
             return;
         };
         self.each_group(|group, _| group.persist());
+        // The record of the last snapshot may still wait for the next command.
+        if let Err(error) = self.common.folder.sync() {
+            self.on_log_error(&error);
+        }
         self.each_group(|group, common| {
             let status = group.status(common);
             common.publish(status);

@@ -45,7 +45,7 @@ pub(crate) struct Link {
     inbox: Mutex<Vec<Input>>,
     has_input: AtomicBool,
     is_closing: AtomicBool,
-    pub(crate) metrics: Mutex<Metrics>,
+    metrics: Mutex<Metrics>,
     events: Mutex<Vec<Event>>,
     /// Told when there are events, and when the host ends.
     has_events: Condvar,
@@ -96,9 +96,18 @@ impl Link {
             let stopped = Some(FORKED.to_owned());
             return Status { group, stopped, ..Status::default() };
         }
-        let metrics = lock(&self.metrics);
-        let status = metrics.groups.iter().find(|status| status.group == group).cloned();
-        status.unwrap_or_else(|| Status { group, ..Status::default() })
+        let groups = &lock(&self.metrics).groups;
+        let place = groups.binary_search_by_key(&group, |status| status.group);
+        place.map_or_else(|_| Status { group, ..Status::default() }, |place| groups[place].clone())
+    }
+
+    /// In a forked process there are none: a thread that is not there may hold their lock.
+    pub(crate) fn metrics(&self) -> Metrics {
+        if self.process == this_process() {
+            lock(&self.metrics).clone()
+        } else {
+            Metrics::default()
+        }
     }
 }
 

@@ -80,6 +80,23 @@ fn a_group_opens_only_when_its_state_is_restored() {
 }
 
 #[test]
+fn a_snapshot_that_was_reported_before_closing_is_kept() {
+    let mut cluster = with_small_snapshots();
+    let applied = |cluster: &Cluster| cluster.group(1).status().applied;
+    // No command follows the one that causes the snapshot.
+    while applied(&cluster) < 10 {
+        let before = applied(&cluster);
+        cluster.group(1).propose("a").unwrap();
+        wait_for("the status", || applied(&cluster) > before);
+    }
+    cluster.wait_for_event("group 1: snapshot at");
+    cluster.hosts.remove(&1).unwrap().0.close();
+    let host = Host::open(cluster.path(1), &cluster.options(1)).unwrap();
+    let error = host.group(1, Box::new(Broken)).unwrap_err();
+    assert!(error.reason.contains("cannot restore"), "{error}");
+}
+
+#[test]
 fn events_go_on_after_a_panic_in_their_callback() {
     static HAS_PANICKED: AtomicBool = AtomicBool::new(false);
     let mut cluster = Cluster::new(&[1]);
