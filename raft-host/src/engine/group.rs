@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use raftcore::{
-    Body, ConfState, Config, Index, Message, Node, NodeId, Position, Ready, Reply, RoleKind,
+    Body, ConfState, Config, Entry, Index, Message, Node, NodeId, Position, Ready, Reply, RoleKind,
     StorageApply, StorageError, Term,
 };
 use raftcore_log::GroupStorage;
@@ -431,7 +431,11 @@ impl Group {
         for state in ready.read_states.drain(..) {
             self.reads.on_confirmed(&state);
         }
-        self.to_apply.extend(ready.apply.take());
+        if let Some(apply) = ready.apply.take() {
+            // A member that forgets this commit restarts with the old members, which may be gone.
+            common.needs_sync |= apply.entries.iter().any(Entry::is_conf_change);
+            self.to_apply.push_back(apply);
+        }
         if ready.soft_state.is_some() {
             if let Some(node) = &self.node {
                 node.storage().may_wait.set(!self.is_leader());

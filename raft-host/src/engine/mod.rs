@@ -217,7 +217,11 @@ impl Common {
                 self.warn(0, error.to_string());
                 Ok(false)
             }
-            Err(error) => Err(error.to_string()),
+            Err(error) => {
+                // The sync of the turn fails as well, and stops the other groups.
+                self.needs_sync = true;
+                Err(error.to_string())
+            }
         }
     }
 

@@ -73,7 +73,7 @@ fn added_members_reach_each_other_by_their_names() {
     start(&mut cluster, &authority, 3, "localhost");
     for host in [2, 3] {
         cluster.group(1).add_member(host, &cluster.addresses[&host]).unwrap();
-        wait_for("its vote", || votes(&cluster, host, host));
+        wait_for("its vote", || (2..=host).all(|at| votes(&cluster, at, host)));
     }
     // New connections have only the replicated addresses.
     (1..=3).for_each(|host| cluster.stop(host));
