@@ -5,6 +5,7 @@ lies between the two, because small amounts also have fixed costs.
 """
 
 import asyncio
+import gc
 import tempfile
 import time
 
@@ -16,6 +17,15 @@ from raftcore import aio
 from raftcore import threading as raft_threading
 
 LIMIT = 25
+
+
+@pytest.fixture(autouse=True)
+def without_the_collector():
+    """Only the larger runs cause full collections, which take as long as the work itself."""
+    gc.disable()
+    yield
+    gc.enable()
+    gc.collect()
 
 
 def single(kind=aio.Node, storage=None, **options):
