@@ -251,6 +251,20 @@ impl State {
         }
     }
 
+    /// Lets go of a group's durable entries up to this index. They count as in memory until older
+    /// ones of other groups are gone, too.
+    pub(crate) fn release(&mut self, id: u64, index: Index) {
+        if let Some(group) = self.groups.get_mut(&id) {
+            group.release(index, self.synced_address);
+        }
+        while let Some(oldest) = self.in_memory.front()
+            && !self.groups.get(&oldest.group).is_some_and(|it| it.has_in_memory(oldest.batch))
+        {
+            self.metrics.bytes_in_memory -= oldest.bytes;
+            self.in_memory.pop_front();
+        }
+    }
+
     /// Lets go of the oldest entries in memory until they take no more than this. What is not yet
     /// durable stays.
     pub(crate) fn shrink_memory(&mut self, max_bytes: u64) {

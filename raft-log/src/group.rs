@@ -246,7 +246,23 @@ impl Group {
     /// Lets go of the entries in memory up to those of this batch. Some may stay until a copy of
     /// older ones, which lies before them, goes too.
     pub(crate) fn forget(&mut self, batch: u64) {
-        while self.recent.front().is_some_and(|first| first.batch <= batch) {
+        self.forget_while(|first| first.batch <= batch);
+    }
+
+    /// Lets go of the entries in memory up to this index, if they lie before this address.
+    pub(crate) fn release(&mut self, index: Index, address: u64) {
+        self.forget_while(|first| {
+            first.batch < address && range(&first.entries).end.prev() <= index
+        });
+    }
+
+    /// Whether `forget` would find anything of this batch.
+    pub(crate) fn has_in_memory(&self, batch: u64) -> bool {
+        self.recent.front().is_some_and(|first| first.batch <= batch)
+    }
+
+    fn forget_while(&mut self, is_old: impl Fn(&Recent) -> bool) {
+        while self.recent.front().is_some_and(&is_old) {
             self.recent.pop_front();
         }
         if self.recent.is_empty() {

@@ -271,6 +271,12 @@ impl GroupStorage {
         Ok(records.map(|(&key, value)| (key, value.clone())).collect())
     }
 
+    /// Frees the memory of the durable entries up to and including `index`, because they are
+    /// applied and no member lacks them. They stay in the log, and are read from the disk.
+    pub fn release_memory(&self, index: Index) {
+        lock(&self.folder.shared.state).release(self.id, index);
+    }
+
     /// Drops the entries up to and including `index` with the next sync. Never drop one that is not
     /// applied; keep some for members that are a little behind.
     ///

@@ -13,6 +13,8 @@ const FORMAT: u8 = 1;
 pub const MAX_COMMAND_BYTES: usize = 4 << 20;
 /// Origin, first call, number of commands, bytes of the commands.
 const PART_HEADER: usize = 8 + 8 + 4 + 4;
+/// The length and the kind of a command.
+pub(crate) const COMMAND_HEADER: usize = 4;
 
 /// What a command is for. The numbers are stored.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -199,6 +199,8 @@ impl Group {
         let retry = common.options.election_timeout / 2;
         self.reads.tick(common.now, retry, &mut common.answers, explain);
         let status = self.status(common);
+        let lag = status.members.iter().filter_map(|member| member.lag).max().unwrap_or(0);
+        self.storage.release_memory(Index(status.applied.min(status.last.saturating_sub(lag))));
         common.publish(status);
         Ok(())
     }

@@ -143,9 +143,11 @@ impl Proposals {
         self.queue.iter().chain(in_flight).any(|waiting| waiting.kind == kind)
     }
 
-    /// At least the size of the next part, unless it has a very long command.
+    /// At least the size of the next part, unless it has a very long command, and not much more:
+    /// the log keeps this memory.
     fn next_bytes(&self) -> usize {
-        self.queued_bytes.min(MAX_BATCH_BYTES) + CALL_BYTES
+        let not_written = self.queue.len() * (CALL_BYTES - command::COMMAND_HEADER);
+        (self.queued_bytes - not_written).min(MAX_BATCH_BYTES) + CALL_BYTES
     }
 
     /// Takes commands off the queue as one part, and appends it to these bytes.

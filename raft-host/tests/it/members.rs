@@ -108,6 +108,18 @@ fn a_leader_knows_how_far_its_members_are() {
 }
 
 #[test]
+fn entries_stay_in_memory_only_while_a_member_lacks_them() {
+    let mut cluster = Cluster::started(&[1, 2, 3]);
+    let in_memory = |cluster: &Cluster, host| cluster.hosts[&host].0.metrics().log.bytes_in_memory;
+    cluster.group(1).propose("a").unwrap();
+    cluster.stop(3);
+    cluster.group(1).session().unwrap().propose(vec![b'b'; 100_000]).1.unwrap();
+    wait_for("the leader to keep them", || in_memory(&cluster, cluster.leader()) > 100_000);
+    cluster.start(3);
+    wait_for("free memory", || (1..=3).all(|host| in_memory(&cluster, host) == 0));
+}
+
+#[test]
 fn a_leader_that_is_closed_hands_over_first() {
     let mut cluster = Cluster::new(&[1, 2, 3]);
     // The host may take two of these to hand over.

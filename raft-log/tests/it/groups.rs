@@ -201,6 +201,26 @@ fn memory_is_bounded_and_older_entries_are_read_without_blocking_the_node() {
 }
 
 #[test]
+fn released_entries_leave_the_memory_unless_they_are_not_durable() {
+    let folder = open(&SimDisk::new(1)).unwrap();
+    let storage = folder.create_group(1, ConfState::with_voters([1])).unwrap();
+    (1..=2).for_each(|index| storage.persist(&ready([(1, index)])).unwrap());
+    storage.write(&ready([(1, 3)])).unwrap();
+    let impatient = storage.clone().with_blocking_reads(false);
+    let in_memory_after = |index| {
+        storage.release_memory(Index(index));
+        [1, 2, 3].map(|at| impatient.entries(Index(at), Index(at + 1), u64::MAX).is_ok())
+    };
+    assert_eq!(in_memory_after(1), [false, true, true]);
+    assert_eq!(in_memory_after(3), [false, false, true]);
+    folder.sync().unwrap();
+    assert_eq!(in_memory_after(3), [false; 3]);
+    assert_eq!(folder.metrics().bytes_in_memory, 0);
+    let all = storage.entries(Index(1), Index(4), u64::MAX).unwrap();
+    assert_eq!(terms(&all), [(1, 1), (1, 2), (1, 3)]);
+}
+
+#[test]
 fn one_sync_makes_the_readies_of_many_groups_durable() {
     let disk = SimDisk::new(1);
     let folder = open(&disk).unwrap();
