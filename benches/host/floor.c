@@ -375,7 +375,7 @@ static void load(unsigned flight, unsigned bytes, double secs, uint64_t total)
             round_();
         if (total || !more)
             continue;
-        if (!on && now - t0 >= 1500000) {
+        if (!on && now - t0 >= secs * 5e5) { // the warm-up
             SAY("{\"begin\": true}");
             on = 1;
             t0 = now = clock_us();

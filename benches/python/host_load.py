@@ -13,9 +13,6 @@ import time
 import raftcore
 from raftcore import aio
 
-# Before a measurement the load runs for so long.
-WARM_UP = 1.5
-
 
 class Counter(raftcore.StateMachine):
     """Counts its commands."""
@@ -42,7 +39,7 @@ class Clock:
     """Counts the calls between warm-up and end."""
 
     def __init__(self, seconds):
-        self.begin = time.perf_counter() + WARM_UP
+        self.begin = time.perf_counter() + seconds / 2
         self.end = self.begin + seconds
         self.took = []
         self.is_counting = False

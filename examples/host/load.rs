@@ -10,9 +10,6 @@ use std::sync::mpsc::{Sender, channel};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-/// Before a measurement the load runs for so long.
-const WARM_UP: Duration = Duration::from_millis(1500);
-
 #[derive(Default)]
 struct Counter(u64);
 
@@ -94,7 +91,7 @@ fn rank(took: &[u32], rank: u64) -> usize {
     took.iter().position(is_reached).unwrap_or_default()
 }
 
-/// Runs a load for a time, or until so many calls are answered.
+/// Runs a load for a time after a warm-up of half of it, or until so many calls are answered.
 fn measure(group: &Group, flight: u32, bytes: Option<usize>, seconds: f64, total: u64) {
     let (done, is_done) = channel();
     let left = if total > 0 { total - u64::from(flight) } else { u64::MAX };
@@ -106,7 +103,7 @@ fn measure(group: &Group, flight: u32, bytes: Option<usize>, seconds: f64, total
     (0..flight).for_each(|_| start(&load));
     let mut elapsed = 0.0;
     if total == 0 {
-        std::thread::sleep(WARM_UP);
+        std::thread::sleep(Duration::from_secs_f64(seconds / 2.0));
         say(r#"{"begin": true}"#);
         load.state.lock().unwrap().is_counting = true;
         began = Instant::now();

@@ -22,9 +22,7 @@ type Node interface {
 	Close()
 }
 
-const warmUp = 1500 * time.Millisecond
-
-// run keeps so many calls going, and measures them for a time after the warm-up.
+// run keeps so many calls going, and measures them for a time after a warm-up of half of it.
 func run(flight int, seconds float64, call func() error) map[string]any {
 	var hasEnded, isCounting atomic.Bool
 	var failed atomic.Int64
@@ -45,7 +43,7 @@ func run(flight int, seconds float64, call func() error) map[string]any {
 			}
 		})
 	}
-	time.Sleep(warmUp)
+	time.Sleep(time.Duration(seconds / 2 * float64(time.Second)))
 	say(map[string]any{"begin": true})
 	began := time.Now()
 	isCounting.Store(true)
