@@ -67,8 +67,9 @@ const MAX_REASONS: usize = 8;
 struct Peer {
     /// Where it may be: as given at the start, and as replicated.
     addresses: [String; 2],
-    /// Which address is tried next.
+    /// Which address is tried next, for messages and for a snapshot.
     attempts: usize,
+    snapshot_failures: usize,
     next_dial: Duration,
     is_dialing: bool,
     /// What is sent leaves here.
@@ -222,7 +223,8 @@ impl Peers {
         let peer = self.hosts.get_mut(&host)?;
         let mut known = peer.addresses.iter().filter(|address| !address.is_empty());
         let count = known.clone().count();
-        let address = known.nth(peer.attempts.checked_rem(count)?)?.clone();
+        let attempts = if is_for_snapshot { peer.snapshot_failures } else { peer.attempts };
+        let address = known.nth(attempts.checked_rem(count)?)?.clone();
         if !is_for_snapshot {
             peer.is_dialing = true;
             peer.attempts += 1;
@@ -276,6 +278,8 @@ impl Peers {
         let peer = self.hosts.get_mut(&connection.host)?;
         if connection.is_dialed && !connection.is_for_snapshot {
             peer.is_dialing = false;
+        } else if connection.is_dialed && !connection.is_open {
+            peer.snapshot_failures += 1;
         }
         if peer.connection == Some(number) {
             peer.connection = other;

@@ -143,3 +143,19 @@ fn a_damaged_snapshot_is_reported_and_replaced() {
     cluster.wait_for_event("host 1: group 1: the snapshot cannot be read");
     assert_eq!(cluster.group(2).read(""), Ok(numbers(count)));
 }
+
+#[test]
+fn a_member_that_has_moved_receives_a_snapshot_at_its_new_address() {
+    let mut cluster = with_small_snapshots(&[1, 2, 3]);
+    cluster.group(1).read("").unwrap();
+    cluster.stop(3);
+    let session = cluster.group(1).session().unwrap();
+    for count in 0..200 {
+        session.propose(format!("c{count}")).1.unwrap();
+    }
+    // The others were started with its old address.
+    cluster.add_address(3);
+    cluster.start(3);
+    assert_eq!(cluster.group(3).read(""), Ok(numbers(200)));
+    cluster.wait_for_event("received");
+}
