@@ -199,10 +199,18 @@ impl Group {
         let retry = common.options.election_timeout / 2;
         self.reads.tick(common.now, retry, &mut common.answers, explain);
         let status = self.status(common);
-        let lag = status.members.iter().filter_map(|member| member.lag).max().unwrap_or(0);
-        self.storage.release_memory(Index(status.applied.min(status.last.saturating_sub(lag))));
+        self.release_memory(&status);
         common.publish(status);
         Ok(())
+    }
+
+    /// Frees the entries that no member needs, and the buffers that a group at rest does not.
+    fn release_memory(&mut self, status: &Status) {
+        let lag = status.members.iter().filter_map(|member| member.lag).max().unwrap_or(0);
+        self.storage.release_memory(Index(status.applied.min(status.last.saturating_sub(lag))));
+        self.proposals.shrink();
+        self.to_apply.shrink_to_fit();
+        self.commit_notices.shrink_to_fit();
     }
 
     /// A leader whose state machine is busy with a snapshot for long lets another member lead.

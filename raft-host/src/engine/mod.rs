@@ -168,7 +168,8 @@ struct Closing {
 /// The host without disk, sockets and clock.
 pub struct Engine {
     common: Common,
-    groups: BTreeMap<u64, Group>,
+    /// They are boxed, because a map has much unused space.
+    groups: BTreeMap<u64, Box<Group>>,
     transfers: Transfers,
     /// The log's records of the host itself.
     records: GroupStorage,

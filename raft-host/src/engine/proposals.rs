@@ -328,6 +328,13 @@ impl Proposals {
         self.take_in_flight(|flight| flight.calls.iter().all(|waiting| waiting.deadline <= now));
     }
 
+    /// Frees the buffers if no command waits.
+    pub(crate) fn shrink(&mut self) {
+        if self.bytes() == 0 && self.forwarded.is_empty() {
+            (self.queue, self.in_flight, self.forwarded) = Default::default();
+        }
+    }
+
     /// Answers what waits here: no command is accepted at the moment.
     pub(crate) fn refuse_queue(&mut self, error: &Error, answers: &mut Vec<(u64, Answer)>) {
         answers.extend(self.queue.drain(..).map(|waiting| waiting.refusal(error.clone())));

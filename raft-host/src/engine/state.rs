@@ -30,8 +30,9 @@ pub(crate) struct State {
     pub(crate) commands: u64,
     /// The time of the last entry, in microseconds since 1970.
     pub(crate) time: u64,
-    /// By their number in the group, which is never used again.
-    pub(crate) members: BTreeMap<u64, Member>,
+    /// By their number in the group, which is never used again. They are boxed, because a map has
+    /// much unused space.
+    pub(crate) members: BTreeMap<u64, Box<Member>>,
     pub(crate) next_member: u64,
     pub(crate) sessions: Sessions,
 }
@@ -39,7 +40,7 @@ pub(crate) struct State {
 impl State {
     /// A member that the log adds without a command: a founder, whose number is that of its host.
     pub(crate) fn add_founder(&mut self, host: u64) {
-        self.members.entry(host).or_insert_with(|| Member { host, ..Member::default() });
+        self.members.entry(host).or_insert_with(|| Box::new(Member { host, ..Member::default() }));
         self.next_member = self.next_member.max(host + 1);
     }
 
@@ -56,7 +57,7 @@ impl State {
         }
         let number = self.next_member;
         self.next_member += 1;
-        self.members.insert(number, Member { host, address, ..Member::default() });
+        self.members.insert(number, Box::new(Member { host, address, ..Member::default() }));
         number
     }
 
@@ -112,7 +113,8 @@ impl State {
         for _ in 0..from.u32()? {
             let number = from.u64()?;
             let (host, address, folder) = (from.u64()?, from.text()?, from.u128()?);
-            members.insert(number, Member { host, address, folder, is_leaving: from.u8()? == 1 });
+            let is_leaving = from.u8()? == 1;
+            members.insert(number, Box::new(Member { host, address, folder, is_leaving }));
         }
         let sessions = Sessions::decode(from)?;
         Some(Self { commands, time, members, next_member, sessions })

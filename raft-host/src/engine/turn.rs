@@ -83,7 +83,7 @@ impl Engine {
     #[must_use]
     pub fn next_turn(&self) -> Duration {
         let is_waiting = self.stopped.is_some() || self.common.now < self.sync_after;
-        if !is_waiting && self.groups.values().any(Group::has_work) {
+        if !is_waiting && self.groups.values().any(|group| group.has_work()) {
             return Duration::ZERO;
         }
         self.next_part.map_or(self.next_tick, |next| next.min(self.next_tick))
@@ -340,7 +340,7 @@ impl Engine {
         let group = Group::open(id, machine, &mut self.common).map_err(Error::stopped)?;
         let status = group.status(&self.common);
         self.common.publish(status);
-        Ok(self.groups.entry(id).or_insert(group))
+        Ok(self.groups.entry(id).or_insert(Box::new(group)))
     }
 
     fn take_inputs(&mut self, env: &mut dyn Environment) {
