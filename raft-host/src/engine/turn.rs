@@ -3,19 +3,12 @@
 
 use std::time::Duration;
 
-use raftcore::{NodeId, SnapshotStatus, wire};
+use raftcore::SnapshotStatus;
 use raftcore_log::ErrorKind as LogErrorKind;
 
-use super::frame::Frame;
 use super::group::{Failure, Group};
-use super::jobs::{Done, Finished};
-use super::peers::{Received, Sender};
-use super::proposals::Waiting;
-use super::reads::Query;
-use super::{
-    Ask, Closing, Common, EPOCH, Engine, Environment, OWN_START, Request, record, transfers,
-};
-use crate::error::{Error, ErrorKind};
+use super::{Common, EPOCH, Engine, Environment, OWN_START, record};
+use crate::error::ErrorKind;
 use crate::event::Event;
 
 impl Engine {
@@ -115,7 +108,7 @@ impl Engine {
     }
 
     /// A full disk may get room again; after any other error the log accepts nothing.
-    fn on_log_error(&mut self, error: &raftcore_log::Error) {
+    pub(super) fn on_log_error(&mut self, error: &raftcore_log::Error) {
         if error.kind == LogErrorKind::Full {
             self.sync_after = self.common.now + self.common.tick;
             self.common.warn(0, error.to_string());
@@ -176,7 +169,10 @@ impl Engine {
     }
 
     /// Calls a function for each group that runs. One that fails stops there.
-    fn each_group(&mut self, act: impl Fn(&mut Group, &mut Common) -> Result<(), Failure>) {
+    pub(super) fn each_group(
+        &mut self,
+        act: impl Fn(&mut Group, &mut Common) -> Result<(), Failure>,
+    ) {
         for group in self.groups.values_mut().filter(|group| group.stopped.is_none()) {
             if let Err(reason) = act(group, &mut self.common) {
                 group.stop(&reason, &mut self.common);
@@ -185,7 +181,7 @@ impl Engine {
     }
 
     /// The same for one group.
-    fn with_group(
+    pub(super) fn with_group(
         &mut self,
         id: u64,
         act: impl FnOnce(&mut Group, &mut Common) -> Result<(), Failure>,
@@ -235,310 +231,6 @@ impl Engine {
                 }
                 Ok(())
             });
-        }
-    }
-
-    fn finish_closing(&mut self) {
-        let own = self.common.host;
-        // Until the successor is known, the vote of this host may be missing.
-        let has_successor = |group: &Group| {
-            group.leader().is_some_and(|host| host != own || !group.has_other_voters())
-        };
-        let Some(closing) = self.closing.take_if(|closing| {
-            let mut led = closing.led.iter().filter_map(|id| self.groups.get(id));
-            self.common.now >= closing.deadline
-                || led.all(|group| group.stopped.is_some() || has_successor(group))
-        }) else {
-            return;
-        };
-        self.each_group(|group, _| group.persist());
-        // The record of the last snapshot may still wait for the next command.
-        if let Err(error) = self.common.folder.sync() {
-            self.on_log_error(&error);
-        }
-        self.each_group(|group, common| {
-            let status = group.status(common);
-            common.publish(status);
-            Ok(())
-        });
-        self.common.answers.push((closing.call, Ok(Vec::new())));
-    }
-
-    fn take_requests(&mut self, env: &mut dyn Environment) {
-        let mut requests = std::mem::take(&mut self.requests);
-        env.take_requests(&mut requests);
-        requests.drain(..).for_each(|request| self.on_request(request));
-        self.requests = requests;
-    }
-
-    fn on_request(&mut self, request: Request) {
-        let Request { group: id, call, deadline, what } = request;
-        if let Some(reason) = &self.stopped {
-            self.common.answers.push((call, Err(Error::stopped(reason.clone()))));
-            return;
-        }
-        match what {
-            Ask::Open(machine) => {
-                match self.open_group(id, machine) {
-                    Ok(group) if group.machine.is_none() => group.opening = Some(call),
-                    Ok(_) => self.common.answers.push((call, Ok(Vec::new()))),
-                    Err(error) => self.common.answers.push((call, Err(error))),
-                }
-                return;
-            }
-            Ask::Close => {
-                let led = self.groups.values().filter(|group| group.is_leader());
-                let led = led.map(|group| group.id).collect();
-                self.closing = Some(Closing { call, deadline, led });
-                self.next_tick = self.common.now;
-                return;
-            }
-            _ => {}
-        }
-        let Some(group) = self.groups.get_mut(&id) else {
-            let error = Error::misuse(format!("group {id} is not open"));
-            self.common.answers.push((call, Err(error)));
-            return;
-        };
-        if let Some(reason) = &group.stopped {
-            self.common.answers.push((call, Err(Error::stopped(reason.clone()))));
-            return;
-        }
-        let waiting_bytes = group.proposals.bytes() + group.reads.bytes();
-        let is_full = waiting_bytes > self.common.options.max_waiting_bytes;
-        let result = match what {
-            Ask::Propose(..) | Ask::Read(_) if is_full => {
-                Err("too many calls wait on this host".to_owned())
-            }
-            Ask::Propose(kind, command) => {
-                group.proposals.push(Waiting::new(call, kind, command, deadline));
-                Ok(())
-            }
-            Ask::Read(query) => {
-                group.reads.push(Query { call, query, deadline });
-                Ok(())
-            }
-            Ask::Transfer(host) => group.transfer_to(host, call, deadline),
-            Ask::Open(_) | Ask::Close => Ok(()),
-        };
-        if let Err(reason) = result {
-            self.common.answers.push((call, Err(Error::new(ErrorKind::NotAccepted, reason))));
-        }
-    }
-
-    fn open_group(
-        &mut self,
-        id: u64,
-        machine: Box<dyn crate::state_machine::StateMachine>,
-    ) -> Result<&mut Group, Error> {
-        if id == super::HOST_GROUP {
-            return Err(Error::misuse("group 0 belongs to the host"));
-        }
-        if self.groups.contains_key(&id) {
-            return Err(Error::misuse(format!("group {id} is open already")));
-        }
-        let group = Group::open(id, machine, &mut self.common).map_err(Error::stopped)?;
-        let status = group.status(&self.common);
-        self.common.publish(status);
-        Ok(self.groups.entry(id).or_insert(Box::new(group)))
-    }
-
-    fn take_inputs(&mut self, env: &mut dyn Environment) {
-        let mut received = std::mem::take(&mut self.received);
-        for connection in received.drain(..) {
-            loop {
-                let received = self.common.peers.next(connection, env);
-                let handled = match received {
-                    Ok(Some(received)) => self.on_peer(received, env),
-                    Ok(None) => break,
-                    Err(reason) => Err(reason),
-                };
-                if let Err(reason) = handled {
-                    self.close(connection, &reason, env);
-                    break;
-                }
-            }
-        }
-        self.received = received;
-        for (connection, reason) in std::mem::take(&mut self.closed) {
-            self.forget(connection, &reason, env);
-        }
-        for done in std::mem::take(&mut self.done) {
-            self.on_finished(done, env);
-        }
-    }
-
-    /// Closes a connection, after what was said last.
-    fn close(&mut self, connection: u64, reason: &str, env: &mut dyn Environment) {
-        self.common.peers.flush(self.common.now, env);
-        env.close(connection);
-        self.forget(connection, reason, env);
-    }
-
-    fn forget(&mut self, connection: u64, reason: &str, env: &mut dyn Environment) {
-        if let Some((group, member)) = self.transfers.on_closed(connection) {
-            self.report_snapshot(group, member, SnapshotStatus::Failed);
-        }
-        if let Some(host) = self.common.peers.on_closed(connection, reason, self.common.now, env) {
-            self.each_group(|group, common| {
-                group.on_disconnected(host);
-                if common.peers.is_connected(host) {
-                    group.on_connected(host, common);
-                }
-                Ok(())
-            });
-        }
-    }
-
-    fn report_snapshot(&mut self, group: u64, member: NodeId, status: SnapshotStatus) {
-        self.with_group(group, |group, _| {
-            let Some(node) = &mut group.node else { return Ok(()) };
-            node.report_snapshot(member, status).map_err(|error| error.to_string())
-        });
-    }
-
-    fn on_peer(&mut self, received: Received, env: &mut dyn Environment) -> Result<(), String> {
-        match received {
-            Received::Frame(sender, frame) => self.on_frame(sender, frame, env),
-            Received::Opened(sender) => {
-                self.transfers.on_opened(sender.connection, &mut self.common);
-                self.each_group(|group, common| {
-                    group.on_connected(sender.host, common);
-                    Ok(())
-                });
-                Ok(())
-            }
-            Received::Record(host, life) => {
-                if let Err(error) = record(&self.records, &mut self.common, host, life) {
-                    self.on_log_error(&error);
-                    return Err(error.to_string());
-                }
-                self.common.peers.on_recorded(host, life);
-                Ok(())
-            }
-            Received::OldCopy(reason) => {
-                self.stop(&reason);
-                Ok(())
-            }
-        }
-    }
-
-    fn on_frame(
-        &mut self,
-        sender: Sender,
-        frame: Frame,
-        env: &mut dyn Environment,
-    ) -> Result<(), String> {
-        match frame {
-            Frame::Raft { group, identity, message } => {
-                let message = wire::decode(message).map_err(|refusal| format!("{refusal:?}"))?;
-                self.with_group(group, |group, common| {
-                    group.on_raft(sender, identity, message, common)
-                });
-            }
-            Frame::Forward { group, identity, term, part } => {
-                self.with_group(group, |group, _| {
-                    if group.identity == identity {
-                        group.on_forward(sender, term, part);
-                    }
-                    Ok(())
-                });
-            }
-            Frame::NotProposed { group, identity, first, reason } => {
-                self.with_group(group, |group, common| {
-                    if group.identity == identity {
-                        group.on_not_proposed(first, &reason, common);
-                    }
-                    Ok(())
-                });
-            }
-            Frame::Found { group } => {
-                self.with_group(group, |group, common| group.on_found(sender, common));
-            }
-            Frame::Founded { group, refusal } => {
-                self.with_group(group, |group, common| group.on_founded(sender, refusal, common));
-            }
-            Frame::Removed { group, identity } => {
-                self.with_group(group, |group, common| {
-                    if group.identity == identity { group.leave(common) } else { Ok(()) }
-                });
-            }
-            Frame::Snapshot { group, identity, bytes, message } => {
-                let Some(group) = self.groups.get(&group).filter(|g| g.identity == identity) else {
-                    return Err("a snapshot for an unknown group".to_owned());
-                };
-                let frame = (identity, bytes, message);
-                self.transfers.on_snapshot(sender, group, frame, &mut self.common)?;
-            }
-            Frame::SnapshotFrom { offset } => self.transfers.on_wanted(sender.connection, offset),
-            Frame::SnapshotPart { offset, bytes } => {
-                self.transfers.on_part(sender.connection, offset, bytes, &mut self.common)?;
-            }
-            Frame::SnapshotDone { is_stored } => {
-                let done = self.transfers.on_done(sender.connection, is_stored, &mut self.common);
-                if let Some((group, member, status)) = done {
-                    self.report_snapshot(group, member, status);
-                }
-                self.close(sender.connection, "the snapshot was sent", env);
-            }
-            // The connection itself has dealt with these.
-            Frame::Hello(_)
-            | Frame::Welcome
-            | Frame::Refused { .. }
-            | Frame::Ping
-            | Frame::Alive(_)
-            | Frame::Unknown => {}
-        }
-        Ok(())
-    }
-
-    fn on_finished(&mut self, done: Done, env: &mut dyn Environment) {
-        let (connection, result) = match done.0 {
-            Finished::Saved { group, machine, saved } => {
-                self.with_group(group, |group, common| {
-                    group.on_saved(machine, saved, common);
-                    Ok(())
-                });
-                return;
-            }
-            Finished::Restored { group, machine, result } => {
-                let is_opening = self.groups.get(&group).is_some_and(|it| it.opening.is_some());
-                let stays_closed = is_opening && result.is_err();
-                self.with_group(group, |group, common| group.on_restored(machine, result, common));
-                if stays_closed {
-                    self.groups.remove(&group);
-                }
-                return;
-            }
-            Finished::Fetched { group, result } => {
-                self.with_group(group, |group, common| group.on_fetched(result, common));
-                return;
-            }
-            Finished::PartRead { connection, reader, offset, part } => {
-                if let (Err(reason), Some(group)) = (&part, self.transfers.group_of(connection)) {
-                    self.with_group(group, |group, common| {
-                        group.on_unreadable_snapshot(reason, common);
-                        Ok(())
-                    });
-                }
-                let common = &mut self.common;
-                (connection, self.transfers.on_part_read(connection, reader, offset, part, common))
-            }
-            Finished::PartWritten { transfer, result } => {
-                match self.transfers.on_part_written(transfer, result, &mut self.common) {
-                    Ok(Some(transfers::Received { group, sender, identity, message })) => {
-                        self.with_group(group, |group, common| {
-                            group.on_raft(sender, identity, message, common)
-                        });
-                        return;
-                    }
-                    Ok(None) => return,
-                    Err((connection, reason)) => (connection, Err(reason)),
-                }
-            }
-        };
-        if let Err(reason) = result {
-            self.close(connection, &reason, env);
         }
     }
 }
