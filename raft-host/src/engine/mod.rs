@@ -258,7 +258,7 @@ impl Engine {
     /// # Errors
     /// Those of the log, and options that make no sense.
     pub fn new(options: &Options, folder: Folder, address: &str, seed: u64) -> Result<Self, Error> {
-        check_host_id(options.id)?;
+        options.members.keys().chain([&options.id]).try_for_each(|id| check_host_id(*id))?;
         if options.election_timeout < Duration::from_millis(10) {
             return Err(Error::misuse("the election timeout is below 10 ms"));
         }

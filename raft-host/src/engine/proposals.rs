@@ -353,7 +353,7 @@ impl Proposals {
 
 /// Whether it does no harm to propose a command again that may have been applied.
 const fn can_be_repeated(kind: CommandKind) -> bool {
-    !matches!(kind, CommandKind::Plain | CommandKind::RemoveMember)
+    matches!(kind, CommandKind::InSession | CommandKind::OpenSession | CommandKind::Register)
 }
 
 #[cfg(test)]
@@ -416,6 +416,17 @@ mod tests {
                 matches!(answers[..], [(1, Err(Error { kind: ErrorKind::OutcomeUnknown, .. }))]),
                 "{answers:?}"
             );
+        }
+    }
+
+    #[test]
+    fn a_change_of_members_that_a_snapshot_overtook_is_not_repeated() {
+        for kind in [CommandKind::AddMember, CommandKind::RemoveMember] {
+            let (mut proposals, mut answers) = (Proposals::new(7), Vec::new());
+            proposals.push(Waiting { kind, ..waiting(1) });
+            proposals.next_to_forward(5, 1);
+            proposals.on_snapshot(5, &mut answers);
+            assert_eq!((answers.len(), proposals.bytes()), (1, 0), "{kind:?}");
         }
     }
 

@@ -29,6 +29,13 @@ fn a_call_with_the_longest_timeout_is_answered() {
 }
 
 #[test]
+fn a_founder_with_an_impossible_id_is_refused() {
+    let cluster = Cluster::new(&[0, 1]);
+    let error = Host::open(cluster.path(1), &cluster.options(1)).unwrap_err();
+    assert_eq!(error.kind, ErrorKind::Misuse, "{error}");
+}
+
+#[test]
 fn the_longest_election_timeout_is_refused() {
     let cluster = Cluster::new(&[1]);
     let mut options = cluster.options(1);
