@@ -68,6 +68,8 @@
 //!   first thread hangs in the disk or in a state machine. A host whose disk hangs sends no
 //!   heartbeats, so that another member takes over.
 //!
+//! A sixth, `raftcore-log`, runs while the log prepares a new file.
+//!
 //! # What is in a folder
 //!
 //! One log of [`raftcore_log`] for all groups. Group 0 of it belongs to the host itself: how often

@@ -121,7 +121,8 @@ func (s *Session) Propose(ctx context.Context, command []byte) (uint64, []byte, 
 	return number, data, err
 }
 
-// Repeat sends a command again whose outcome was unknown. It must be the same command.
+// Repeat sends a command again whose outcome was unknown. It must be the same command. After
+// 100,000 new commands of the session it is too late: the outcome stays unknown.
 func (s *Session) Repeat(ctx context.Context, number uint64, command []byte) ([]byte, error) {
 	return answer(s.session.Repeat(ctx, number, command))
 }
