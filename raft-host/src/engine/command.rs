@@ -173,7 +173,9 @@ impl<'a> Part<'a> {
     pub(crate) fn take(from: &mut Take<'a>) -> Option<Self> {
         let (origin, first, count) = (from.u64()?, from.u64()?, from.u32()?);
         let commands = Take(from.bytes()?);
-        Some(Self { origin, first, count, commands })
+        // Memory is reserved for so many results.
+        let is_possible = count as usize <= commands.0.len() / COMMAND_HEADER;
+        is_possible.then_some(Self { origin, first, count, commands })
     }
 
     /// Whether these bytes are one well-formed part: what is appended must be readable on every
@@ -245,6 +247,14 @@ mod tests {
         let mut unknown = whole;
         unknown[PART_HEADER] |= 15;
         assert!(Part::check(&unknown).is_none());
+    }
+
+    #[test]
+    fn a_part_that_counts_more_commands_than_fit_is_not_read() {
+        let mut bytes = part(&[b""]);
+        assert!(Part::take(&mut Take(&bytes)).is_some());
+        bytes[16] = 2;
+        assert!(Part::take(&mut Take(&bytes)).is_none());
     }
 
     #[test]
