@@ -1,7 +1,10 @@
 //! What hosts say to each other: the form of the bytes on a connection.
 //!
-//! A frame is a length, a checksum, a kind and a body. Neighbouring versions understand each other:
-//! a frame of an unknown kind is passed over, and what is added to a body comes at its end.
+//! A frame is a length, its complement, a checksum, a kind and a body. Without the complement, a
+//! damaged length would keep the receiver waiting for bytes that never come.
+//!
+//! Neighbouring versions understand each other: a frame of an unknown kind is passed over, and what
+//! is added to a body comes at its end.
 
 use bytes::{Buf, Bytes, BytesMut};
 use raftcore::{Message, wire};
@@ -13,8 +16,8 @@ pub(crate) const VERSION: u32 = 1;
 pub(crate) const OLDEST_VERSION: u32 = 1;
 /// What a hello begins with.
 const MAGIC: u64 = u64::from_le_bytes(*b"raftcore");
-/// Length and checksum.
-const HEADER: usize = 8;
+/// The length, its complement and the checksum.
+const HEADER: usize = 12;
 /// No honest frame is longer: a batch, or one command of the greatest length, and some room.
 pub(crate) const MAX_FRAME_BYTES: usize = 16 << 20;
 /// Nor is one before the welcome, from somebody who may be anybody.
@@ -175,13 +178,13 @@ const ALIVE: u8 = 15;
 /// Appends a frame with the body that `put` writes.
 fn put_frame(out: &mut BytesMut, kind: u8, put: impl FnOnce(&mut BytesMut)) {
     let start = out.len();
-    out.put_u64(0);
+    out.put_raw(&[0; HEADER]);
     out.put_u8(kind);
     put(out);
     let len = (out.len() - start - HEADER) as u32;
     let checksum = crc32c::crc32c(&out[start + HEADER..]);
-    out[start..start + 4].copy_from_slice(&len.to_le_bytes());
-    out[start + 4..start + HEADER].copy_from_slice(&checksum.to_le_bytes());
+    let header = [len, !len, checksum].map(u32::to_le_bytes);
+    out[start..start + HEADER].copy_from_slice(header.as_flattened());
 }
 
 /// Appends a message of the core, which is most of what is ever sent.
@@ -264,7 +267,12 @@ impl Frame {
     /// Takes a frame off what was received; `None` while it is not complete.
     pub(crate) fn take(input: &mut BytesMut, max_bytes: usize) -> Result<Option<Self>, String> {
         let mut header = Take(input);
-        let (Some(len), Some(checksum)) = (header.u32(), header.u32()) else { return Ok(None) };
+        let [Some(len), Some(complement), Some(checksum)] = [(); 3].map(|()| header.u32()) else {
+            return Ok(None);
+        };
+        if len != !complement {
+            return Err("a frame with a damaged length".to_owned());
+        }
         let len = len as usize;
         if len == 0 || len > max_bytes {
             return Err(format!("a frame of {len} bytes"));
@@ -390,7 +398,7 @@ mod tests {
         for frame in all() {
             let mut bytes = BytesMut::new();
             frame.put(&mut bytes);
-            for at in 4..bytes.len() {
+            for at in 0..bytes.len() {
                 let mut flipped = bytes.clone();
                 flipped[at] ^= 1;
                 assert!(
@@ -404,6 +412,7 @@ mod tests {
     #[test]
     fn a_frame_above_the_limit_is_refused_before_it_has_arrived() {
         let mut bytes = BytesMut::from(&5000u32.to_le_bytes()[..]);
+        bytes.put_u32(!5000);
         bytes.put_u32(0);
         assert_eq!(Frame::take(&mut bytes, MAX_FRAME_BYTES), Ok(None));
         assert!(Frame::take(&mut bytes, MAX_FIRST_FRAME_BYTES).is_err());

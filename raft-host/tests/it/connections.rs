@@ -89,7 +89,7 @@ fn a_proposal_of_the_core_does_not_reach_the_log() {
     let (to, from) = (place as u8 + 1, 2 - place as u8);
     let proposal = [0x08, 2, 0x10, to, 0x18, from, 0x3a, 3, 0x22, 1, b'?'];
     pair[place]
-        .receive(DIALED + ACCEPTED - connection, &frame(&[&sent[8..25], &proposal].concat()));
+        .receive(DIALED + ACCEPTED - connection, &frame(&[&sent[12..29], &proposal].concat()));
     pair[place].ask(3, Ask::Propose(CommandKind::Plain, b"a".to_vec()));
     run(&mut pair, 5);
     assert_eq!(pair[place].outside.closed, [], "the frame was well-formed");

@@ -95,7 +95,8 @@ impl Side {
 
 /// A frame with this kind and body, and a valid checksum.
 pub(crate) fn frame(kind_and_body: &[u8]) -> Vec<u8> {
-    let header = [kind_and_body.len() as u32, crc32c::crc32c(kind_and_body)].map(u32::to_le_bytes);
+    let len = kind_and_body.len() as u32;
+    let header = [len, !len, crc32c::crc32c(kind_and_body)].map(u32::to_le_bytes);
     [header.as_flattened(), kind_and_body].concat()
 }
 

@@ -9,7 +9,7 @@ import (
 )
 
 // The first frame of a connection has the sender's number here.
-const senderOffset = 25
+const senderOffset = 29
 
 // network is what the members reach each other by: a relay in front of each.
 type network struct {
