@@ -1,6 +1,6 @@
 //! Connections between simulated hosts: bytes arrive late, in pieces, after a partition, or never.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// One end of a connection: a start of a host, and the number that it gave the connection.
 pub(crate) type End = (usize, u64, u64);
@@ -11,6 +11,8 @@ pub(crate) struct Network {
     ends: BTreeMap<End, End>,
     /// When the last bytes in a direction arrive: the next ones do so later.
     arrivals: BTreeMap<End, u64>,
+    /// What is on its way to each end. It keeps its order, however long a part is held up.
+    in_transit: BTreeMap<End, VecDeque<Vec<u8>>>,
     /// Pairs of hosts that do not reach each other.
     pub(crate) blocked: BTreeSet<(usize, usize)>,
     /// How long bytes travel at most, by host, in microseconds.
@@ -31,9 +33,19 @@ impl Network {
     pub(crate) fn disconnect(&mut self, end: End) -> Option<End> {
         let other = self.ends.remove(&end)?;
         self.ends.remove(&other);
-        self.arrivals.remove(&end);
-        self.arrivals.remove(&other);
+        for end in [end, other] {
+            self.arrivals.remove(&end);
+            self.in_transit.remove(&end);
+        }
         Some(other)
+    }
+
+    pub(crate) fn send(&mut self, to: End, bytes: Vec<u8>) {
+        self.in_transit.entry(to).or_default().push_back(bytes);
+    }
+
+    pub(crate) fn receive(&mut self, at: End) -> Option<Vec<u8>> {
+        self.in_transit.get_mut(&at)?.pop_front()
     }
 
     /// The connections of a host.

@@ -41,7 +41,6 @@ pub(crate) enum Event {
     },
     Arrive {
         at: End,
-        bytes: Vec<u8>,
     },
     Closed {
         at: End,
@@ -229,7 +228,7 @@ impl World {
     fn handle(&mut self, event: Event) {
         let target = match &event {
             Event::Turn { host, life, .. } | Event::Job { host, life, .. } => Some((*host, *life)),
-            Event::Connected { at } | Event::Arrive { at, .. } | Event::Closed { at } => {
+            Event::Connected { at } | Event::Arrive { at } | Event::Closed { at } => {
                 Some((at.0, at.1))
             }
             _ => None,
@@ -252,7 +251,7 @@ impl World {
             Event::Connected { at } => {
                 self.with_engine(at.0, |engine| engine.on_connected(at.2));
             }
-            Event::Arrive { at, bytes } => self.arrive(at, bytes),
+            Event::Arrive { at } => self.arrive(at),
             Event::Closed { at } => {
                 self.with_engine(at.0, |engine| engine.on_closed(at.2, "closed"));
             }
@@ -311,13 +310,19 @@ impl World {
         self.add(delay, Event::Connected { at: from });
     }
 
-    fn arrive(&mut self, at: End, bytes: Vec<u8>) {
+    fn arrive(&mut self, at: End) {
         let Some(other) = self.network.other(at) else { return };
         if self.network.is_blocked(at.0, other.0) {
             // The system sends it again.
             let arrival = self.network.arrival(at, self.now, 50 * MILLIS);
-            self.add_at(arrival, Event::Arrive { at, bytes });
+            self.add_at(arrival, Event::Arrive { at });
             return;
+        }
+        let Some(mut bytes) = self.network.receive(at) else { return };
+        // The checksum of TCP lets some damage pass.
+        if self.has_faults && self.random.next().is_multiple_of(5000) {
+            let place = self.random.next() as usize % bytes.len();
+            bytes[place] ^= 1 << (self.random.next() % 8);
         }
         self.with_engine(at.0, |engine| engine.on_received(at.2, &bytes));
     }
@@ -485,7 +490,8 @@ impl World {
                 let Some(other) = self.network.other((host, life, connection)) else { return };
                 let delay = self.delay(host, other.0);
                 let arrival = self.network.arrival(other, at, delay);
-                self.add_at(arrival, Event::Arrive { at: other, bytes });
+                self.network.send(other, bytes);
+                self.add_at(arrival, Event::Arrive { at: other });
             }
             Effect::Close { connection } => {
                 // What was sent before still arrives.
