@@ -144,8 +144,8 @@ pub(crate) struct State {
     /// Snapshots that were replaced and can go after the next sync.
     pub(crate) replaced: Vec<u64>,
     pub(crate) next_snapshot: u64,
-    /// Snapshots that no record refers to yet, and their groups.
-    pub(crate) staged: BTreeMap<u64, u64>,
+    /// Snapshots that no record refers to yet, with their groups and their last entries.
+    pub(crate) staged: BTreeMap<u64, (u64, Index)>,
     /// What nodes asked for and could not have at once, by group.
     pub(crate) requests: BTreeMap<u64, Request>,
     /// What [`GroupStorage::persist`] could not sync because the disk was full, by group.
@@ -175,17 +175,16 @@ impl State {
         self.replaced.extend(group.apply(record, self.next_address));
     }
 
-    /// Adopts a staged snapshot. Those of this group that were staged before are of no use now.
+    /// Adopts a staged snapshot. Others of this group are of no use then, unless they are newer.
     pub(crate) fn write_snapshot(&mut self, id: u64, snapshot: StoredSnapshot, replaces_log: bool) {
-        let adopted = snapshot.file;
-        self.staged.remove(&adopted);
-        let older: Vec<u64> = self.staged.range(..adopted).map(|(&file, _)| file).collect();
-        for file in older {
-            if self.staged.get(&file) == Some(&id) {
-                self.staged.remove(&file);
+        self.staged.remove(&snapshot.file);
+        self.staged.retain(|&file, &mut (group, index)| {
+            let is_outdated = group == id && index <= snapshot.position.index;
+            if is_outdated {
                 self.replaced.push(file);
             }
-        }
+            !is_outdated
+        });
         self.write(id, Record::Snapshot { snapshot, replaces_log });
     }
 

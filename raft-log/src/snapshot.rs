@@ -145,7 +145,7 @@ impl SnapshotWriter {
         let shared = &self.folder.shared;
         shared.sync_folder()?;
         self.is_finished = true;
-        lock(&shared.state).staged.insert(self.number, self.group);
+        lock(&shared.state).staged.insert(self.number, (self.group, self.position.index));
         let data = shared.reference(self.number, self.bytes);
         Ok(Snapshot { position: self.position, conf_state: self.conf_state.clone(), data })
     }

@@ -7,7 +7,7 @@ use raftcore::{
     ConfChange, ConfChangeKind, ConfState, Entry, Index, Position, Ready, Snapshot, Storage,
     StorageError, Term, wire,
 };
-use raftcore_log::{Disk, ErrorKind, Folder, GroupStorage, SimDisk, is_reference};
+use raftcore_log::{Disk, ErrorKind, Folder, GroupStorage, SimDisk, SnapshotReader, is_reference};
 
 use crate::support::{entry, open, small_options};
 
@@ -86,6 +86,22 @@ fn a_snapshot_that_nobody_adopted_is_gone_after_a_restart() {
     let storage = open(&disk).unwrap().group(1).unwrap();
     assert_eq!(snapshot_files(&disk), 0);
     assert_eq!(storage.snapshot().unwrap().position, Position::default());
+}
+
+#[test]
+fn storing_a_snapshot_removes_older_staged_ones_and_keeps_newer_ones() {
+    let disk = SimDisk::new(1);
+    let storage = group(&disk, 1);
+    let [received, _older, own] = [20, 4, 5].map(|index| write(&storage, index));
+    storage.store_snapshot(&own).unwrap();
+    storage.folder().sync().unwrap();
+    assert_eq!(snapshot_files(&disk), 2);
+    let mut ready = Ready::default();
+    ready.snapshot = Some(Arc::new(received.clone()));
+    storage.write(&ready).unwrap();
+    storage.folder().sync().unwrap();
+    let reader = open(&disk).unwrap().group(1).unwrap().open_snapshot(&received).unwrap();
+    assert_eq!(SnapshotReader::bytes(&reader), contents().len() as u64);
 }
 
 #[test]
