@@ -28,7 +28,8 @@ enum Call {
         number: u64,
         command: u64,
     },
-    /// Something about members or groups, which the world looks at by the status.
+    OpenGroup,
+    /// Something about members, which the world looks at by the status.
     Other,
 }
 
@@ -44,6 +45,8 @@ pub(crate) struct Clients {
     sessions: Vec<(u64, u64, u64)>,
     random: Random,
     pub(crate) is_busy: bool,
+    /// By host: why a group did not open in its present start.
+    pub(crate) open_errors: BTreeMap<usize, String>,
 }
 
 impl Clients {
@@ -57,6 +60,7 @@ impl Clients {
             sessions: Vec::new(),
             random: Random::new(seed),
             is_busy: true,
+            open_errors: BTreeMap::new(),
         }
     }
 
@@ -82,7 +86,8 @@ impl Clients {
 
     /// Asks for something that no referee checks.
     pub(crate) fn ask(&mut self, host: usize, group: u64, what: Ask, now: Duration) {
-        self.start(host, group, Call::Other, what, now);
+        let call = if matches!(what, Ask::Open(_)) { Call::OpenGroup } else { Call::Other };
+        self.start(host, group, call, what, now);
     }
 
     /// Writes a command, and returns its number.
@@ -157,6 +162,7 @@ impl Clients {
                 let (count, hash) = read_state(&state);
                 self.referee(group).on_read(floor, count, hash);
             }
+            (Call::OpenGroup, Err(error)) => drop(self.open_errors.insert(host, error.reason)),
             (Call::OpenSession, Ok(session)) => {
                 self.sessions.push((group, number(&session), 1));
             }
@@ -189,6 +195,7 @@ impl Clients {
     /// A host is gone: its callers hear nothing more.
     pub(crate) fn on_crash(&mut self, host: usize) {
         self.requests[host].clear();
+        self.open_errors.remove(&host);
         self.calls.retain(|_, (at, ..)| *at != host);
     }
 }

@@ -424,8 +424,14 @@ impl World {
             return;
         }
         let stopped = state.engine.as_ref().and_then(|engine| engine.stopped());
+        let open_error = self.clients.open_errors.get(&host);
+        if open_error.is_some_and(|reason| reason.contains("the disk is full")) {
+            self.crash(host, None);
+            return;
+        }
         let stopped = stopped
             .map(str::to_owned)
+            .or_else(|| open_error.cloned())
             .or_else(|| state.statuses.iter().find_map(|status| status.stopped.clone()));
         let Some(reason) = stopped else { return };
         let is_foreign = reason.contains("the state of another member");
