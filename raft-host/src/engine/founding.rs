@@ -318,7 +318,12 @@ impl Group {
 
     /// This host was removed: what it has of the group is deleted, so that it can be added again.
     pub(super) fn leave(&mut self, common: &mut Common) -> Result<(), Failure> {
-        Membership::leave(&common.folder, self.id).map_err(|error| error.to_string())?;
+        match Membership::leave(&common.folder, self.id) {
+            Ok(()) => {}
+            // It becomes durable when there is space. If not, the next start is told again.
+            Err(error) if error.kind == ErrorKind::Full => common.needs_sync = true,
+            Err(error) => return Err(error.to_string()),
+        }
         Err("this host was removed from the group. To join it again, add it and restart it".into())
     }
 }
