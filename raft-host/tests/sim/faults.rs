@@ -149,6 +149,12 @@ impl World {
             host.disk.set_capacity(None);
             host.disk_latency = 100;
         }
+        // A failure that still waits for its turn on the disk must not come during the checks.
+        for host in 0..HOSTS {
+            if self.hosts[host].may_stop && self.hosts[host].engine.is_some() {
+                self.crash(host, Some(PowerLoss::WholeSectors));
+            }
+        }
         self.run_until(self.now + 30 * SECONDS);
         for group in 1..=self.clients.referees.len() as u64 {
             for host in 0..FOUNDERS {
