@@ -134,7 +134,12 @@ impl Engine {
                     return Err("a snapshot for an unknown group".to_owned());
                 };
                 let frame = (identity, bytes, message);
+                let replaced = self.transfers.connection_for(group.id);
                 self.transfers.on_snapshot(sender, group, frame, &mut self.common)?;
+                // Its sender may be the leader, and would wait for an answer forever.
+                if let Some(replaced) = replaced.filter(|old| *old != sender.connection) {
+                    self.close(replaced, "another snapshot has taken its place", env);
+                }
             }
             Frame::SnapshotFrom { offset } => self.transfers.on_wanted(sender.connection, offset),
             Frame::SnapshotPart { offset, bytes } => {

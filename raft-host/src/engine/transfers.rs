@@ -110,7 +110,12 @@ impl Transfers {
         }
     }
 
-    /// A snapshot for this group begins to arrive. Returns where to go on.
+    /// The connection by which a snapshot for this group arrives.
+    pub(crate) fn connection_for(&self, group: u64) -> Option<u64> {
+        self.incoming.get(&group).map(|incoming| incoming.sender.connection)
+    }
+
+    /// A snapshot for this group begins to arrive, in place of any other. Asks for its next part.
     pub(crate) fn on_snapshot(
         &mut self,
         sender: Sender,

@@ -2,7 +2,7 @@
 
 use raftcore_host::engine::{Ask, CommandKind};
 
-use crate::pair::{ACCEPTED, DIALED, Side, deliver, frame, run};
+use crate::pair::{ACCEPTED, DIALED, RAFT, Side, deliver, frame, run};
 use crate::support::List;
 
 /// Pairs that have dialed each other: one after the other in both orders, and at the same time.
@@ -82,14 +82,10 @@ fn a_proposal_of_the_core_does_not_reach_the_log() {
     let [mut pair, ..] = pairs();
     run(&mut pair, 30);
     let place = usize::from(pair[0].outside.leader.unwrap() == 2);
-    pair[1 - place].outside.sent.clear();
-    pair[1 - place].ask(2, Ask::Read(Vec::new()));
-    let (connection, sent) = pair[1 - place].outside.sent.pop_first().unwrap();
-    // The kind, the group and the identity of a read request, with another message after them.
+    let group = pair[place].group_and_identity();
     let (to, from) = (place as u8 + 1, 2 - place as u8);
     let proposal = [0x08, 2, 0x10, to, 0x18, from, 0x3a, 3, 0x22, 1, b'?'];
-    pair[place]
-        .receive(DIALED + ACCEPTED - connection, &frame(&[&sent[12..29], &proposal].concat()));
+    pair[place].receive(ACCEPTED, &frame(&[&[RAFT][..], &group, &proposal].concat()));
     pair[place].ask(3, Ask::Propose(CommandKind::Plain, b"a".to_vec()));
     run(&mut pair, 5);
     assert_eq!(pair[place].outside.closed, [], "the frame was well-formed");
@@ -111,4 +107,20 @@ fn calls_that_wait_for_a_slow_peer_take_limited_memory() {
         run(&mut pair, 5);
         assert!([10, 11, 12, 14].iter().all(|call| pair[place].outside.answers[call].is_ok()));
     }
+}
+
+#[test]
+fn a_snapshot_that_takes_the_place_of_another_closes_its_connection() {
+    let [mut pair, ..] = pairs();
+    run(&mut pair, 30);
+    let [side, _] = &mut pair;
+    let group = side.group_and_identity();
+    let [first, _] = [50, 60].map(|index| {
+        let message = [0x08, 7, 0x10, 1, 0x18, 2, 0x20, 2, 0x4a, 6, 0x12, 4, 0x10, index, 0x18, 2];
+        let snapshot = frame(&[&[11][..], &group, &100u64.to_le_bytes(), &message].concat());
+        let connection = side.engine.on_accepted();
+        side.receive(connection, &[hello(2), snapshot].concat());
+        connection
+    });
+    assert_eq!(side.outside.closed, [first]);
 }

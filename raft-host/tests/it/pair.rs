@@ -14,6 +14,10 @@ const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
 /// The numbers that an engine gives to its first two connections.
 pub(crate) const DIALED: u64 = 1;
 pub(crate) const ACCEPTED: u64 = 2;
+/// A frame's length, its complement and the checksum.
+pub(crate) const HEADER: usize = 12;
+/// The kind of a frame with a message of the core.
+pub(crate) const RAFT: u8 = 5;
 
 /// What an engine sees of the world. Connections that it dials later never come about.
 #[derive(Default)]
@@ -82,6 +86,13 @@ impl Side {
         let deadline = self.outside.now + 10 * ELECTION_TIMEOUT;
         self.outside.requests.push(Request { group: 1, call, deadline, what });
         self.engine.turn(&mut self.outside);
+    }
+
+    /// The group and its identity, as frames begin with them. There must be a leader.
+    pub(crate) fn group_and_identity(&mut self) -> Vec<u8> {
+        self.ask(0, Ask::Read(Vec::new()));
+        let request = self.outside.sent.values().find(|sent| sent.get(HEADER) == Some(&RAFT));
+        request.expect("a read asks the other host")[HEADER + 1..][..16].to_vec()
     }
 
     pub(crate) fn receive(&mut self, connection: u64, bytes: &[u8]) {
