@@ -12,7 +12,14 @@ impl<S: Storage> Raft<S> {
     /// The application, or `to` itself, wants `to` to lead.
     pub(crate) fn on_transfer(&mut self, to: NodeId) -> Result<(), DropReason> {
         match &mut self.role {
-            Role::Leader(leader) => leader.transfer_to(&mut self.core, to),
+            Role::Leader(leader) => {
+                let was_transferring = leader.transferee.is_some();
+                leader.transfer_to(&mut self.core, to);
+                if was_transferring && leader.transferee.is_none() {
+                    // While handing over it could not.
+                    self.leave_joint_if_due();
+                }
+            }
             _ => {
                 self.core.forward(to, self.core.term(), Body::TransferLeader)?;
             }

@@ -161,8 +161,8 @@ fn an_order_that_did_not_leave_in_time_does_not_leave() {
     assert!(kinds.contains(&MessageKind::Append) && !kinds.contains(&MessageKind::TimeoutNow));
 }
 
-#[test]
-fn a_joint_configuration_is_left_after_a_transfer_that_came_to_nothing() {
+/// A leader that has applied a joint configuration while it hands over to node 2.
+fn transferring_in_a_joint_configuration() -> Member {
     let mut leader = leader_of_three();
     let joint = crate::support::many(Transition::JointImplicit, "v4");
     leader.propose_conf_change(&joint).unwrap();
@@ -171,8 +171,24 @@ fn a_joint_configuration_is_left_after_a_transfer_that_came_to_nothing() {
     leader.acknowledge(3);
     leader.drain();
     assert!(leader.members().ends_with("autoleave"), "{}", leader.members());
+    leader
+}
+
+#[test]
+fn a_joint_configuration_is_left_after_a_transfer_that_came_to_nothing() {
+    let mut leader = transferring_in_a_joint_configuration();
     let last = leader.last_index();
     leader.tick_times(10);
+    leader.drain();
+    assert_eq!(leader.status().transferring_to, None);
+    assert_eq!(leader.last_index(), last + 1, "the order to leave");
+}
+
+#[test]
+fn a_joint_configuration_is_left_after_a_transfer_that_the_leader_took_back() {
+    let mut leader = transferring_in_a_joint_configuration();
+    let last = leader.last_index();
+    leader.transfer_leader(id(1)).unwrap();
     leader.drain();
     assert_eq!(leader.status().transferring_to, None);
     assert_eq!(leader.last_index(), last + 1, "the order to leave");
