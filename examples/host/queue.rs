@@ -20,7 +20,8 @@ impl StateMachine for Queue {
         Ok(format!("{number} {job}").into())
     }
     fn read(&self, _query: &[u8]) -> Vec<u8> {
-        self.0.iter().map(|(number, job)| format!("{number} {job}\n")).collect::<String>().into()
+        let lines = self.0.iter().map(|(n, job)| format!("{n} {job}\n"));
+        lines.collect::<String>().into()
     }
     fn save(&self, out: &mut dyn Write) -> io::Result<()> {
         out.write_all(&self.read(b""))
@@ -28,7 +29,8 @@ impl StateMachine for Queue {
     fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
         let text = io::read_to_string(from)?;
         let jobs = text.lines().filter_map(|line| line.split_once(' '));
-        self.0 = jobs.filter_map(|(n, job)| Some((n.parse().ok()?, job.into()))).collect();
+        let jobs = jobs.filter_map(|(n, job)| Some((n.parse().ok()?, job.into())));
+        self.0 = jobs.collect();
         Ok(())
     }
 }
@@ -39,11 +41,12 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let host = Host::open(format!("queue-{id}"), &Options::new(id, members))?;
     let queue = host.group(1, Box::new(Queue::default()))?;
     for line in io::stdin().lines() {
-        let line = line?;
-        match if line == "list" { queue.read("") } else { queue.propose(line) } {
-            Ok(answer) => println!("{}", String::from_utf8_lossy(&answer)),
-            Err(error) => println!("{error}"),
-        }
+        let answer = match line?.as_str() {
+            "list" => queue.read(""),
+            command => queue.propose(command),
+        };
+        let text = answer.unwrap_or_else(|error| error.to_string().into());
+        println!("{}", String::from_utf8_lossy(&text));
     }
     host.close();
     Ok(())
