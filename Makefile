@@ -2,7 +2,8 @@
 .DEFAULT_GOAL := help
 .PHONY: help demo queues kv-c kv-go lib install uninstall abi test test-all check conformance scenario sim \
 	soak soak-services explore fuzz sanitize mutants mutants-all coverage picture bench bench-check \
-	bench-baseline flames header reference docs install-deps clean dist test-dist test-platforms
+	bench-baseline flames header reference docs install-deps clean dist test-dist test-platforms \
+	test-etcd semver queue-c queue-cpp queue-go
 
 KV_C := target/kv-c/kv-c
 KV_GO := target/kv-go/kv-go
@@ -14,17 +15,44 @@ export PREFIX LIBDIR MANDIR DESTDIR
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' Makefile
 
-demo: queues kv-c kv-go ## groups in C, Go and Python live through kills and more; KEEP=1 leaves one up
-	tools/python-env
-	python3 examples/host/kills.py --rounds 3 $(QUEUE_C) -- $(QUEUE_GO) \
-		-- target/python-env/bin/python examples/host/queue.py
-	python3 examples/demo/demo.py --plot target/demo/demo.svg --binary $(KV_C) --binary $(KV_GO) \
-		--binary "target/python-env/bin/python examples/kv-python/main.py" $(if $(KEEP),--keep)
+# Each step builds only what it runs. The times are those of a first build on two cores.
+STEP := @printf '\n== %s\n'
+# The first step has built the library.
+AFTER_LIB := $(MAKE) --silent --no-print-directory --old-file=lib
 
-queues: lib ## build the job queues on the host in C and Go, as target/queues/queue-*
+demo: ## groups in C, Go and Python live through kills and more; KEEP=1 leaves one up
+	@tools/setup demo
+	$(STEP) "1/7 Building the C library and a job queue in C: about 2 minutes the first time"
+	@$(MAKE) --silent --no-print-directory queue-c
+	$(STEP) "2/7 Running three members in C, and killing them while they work: about 10 seconds"
+	python3 examples/host/kills.py --rounds 3 $(QUEUE_C)
+	$(STEP) "3/7 Building the job queue in Go: about half a minute the first time"
+	@$(AFTER_LIB) queue-go
+	$(STEP) "4/7 Building the Python package and its tools: about 3 minutes the first time"
+	@tools/python-env
+	$(STEP) "5/7 Running one group with members in C, Go and Python: about 10 seconds"
+	python3 examples/host/kills.py --rounds 3 $(QUEUE_C) -- $(QUEUE_GO) \
+		-- target/python-env/bin/python examples/host/job_queue.py
+	$(STEP) "6/7 Building the key-value services in C and Go: about a minute the first time"
+	@$(AFTER_LIB) kv-c kv-go
+	$(STEP) "7/7 Running the key-value services under faults: about half a minute"
+	python3 examples/core/demo/demo.py --plot target/demo/demo.svg --binary $(KV_C) \
+		--binary $(KV_GO) --binary "target/python-env/bin/python examples/core/kv-python/main.py" \
+		$(if $(KEEP),--keep)
+
+queues: queue-c queue-go ## build the job queues on the host in C and Go, as target/queues/queue-*
+
+queue-c: lib
 	@mkdir -p target/queues
 	cc -O2 -Iinclude examples/host/queue.c target/release/libraftcore.a -lpthread -ldl -lm \
 		-o $(QUEUE_C)
+
+queue-cpp: lib
+	@mkdir -p target/queues
+	c++ -std=c++17 -Iinclude examples/host/queue.cpp target/release/libraftcore.a -lpthread -ldl \
+		-lm -o target/queues/queue-cpp
+
+queue-go: lib
 	PREFIX=$(CURDIR)/target/go/prefix tools/install
 	@rm -f $(QUEUE_GO) # the library may be new, which Go does not notice
 	eval "$$(bindings/go/run env)" && cd examples/host/queue-go && \
@@ -34,13 +62,14 @@ kv-c: ## build the key-value service in C, as target/kv-c/kv-c
 	tools/setup demo
 	cargo build --release --locked -p raftcore-ffi
 	@rm -f $(KV_C) # the library may be new: link again
-	$(MAKE) --silent -C examples/kv-c BUILD=../../target/kv-c RAFTCORE_CFLAGS=-I../../include \
-		RAFTCORE_LIBS="../../target/release/libraftcore.a -lpthread -ldl -lm"
+	$(MAKE) --silent -C examples/core/kv-c BUILD=../../../target/kv-c \
+		RAFTCORE_CFLAGS=-I../../../include \
+		RAFTCORE_LIBS="../../../target/release/libraftcore.a -lpthread -ldl -lm"
 
 kv-go: lib ## build the key-value service in Go, as target/kv-go/kv-go
 	PREFIX=$(CURDIR)/target/go/prefix tools/install
 	@rm -f $(KV_GO) # as above
-	eval "$$(bindings/go/run env)" && cd examples/kv-go && go vet ./... && \
+	eval "$$(bindings/go/run env)" && cd examples/core/kv-go && go vet ./... && \
 		go build -tags raftcore_static -o $(CURDIR)/$(KV_GO) .
 
 lib: ## build the C library, shared and static
@@ -53,16 +82,18 @@ uninstall: ## remove what install put there: the same variables
 	tools/install --uninstall
 
 test: ## what finds most mistakes, in ten minutes on two cores; PART=name runs one part
-	tools/setup test
-	tools/test.py $(PART)
+	tools/test.py --setup $(PART)
 
 test-all: ## every part: what must pass before a change lands
-	tools/setup test
-	tools/test.py --all
+	tools/test.py --setup --all
 
 test-platforms: ## build and test for Windows, macOS, musl, ARM and others: under 45 minutes
 	tools/setup platforms
 	tools/platforms/run
+
+test-etcd: lib ## run etcd's server, 3.7 and 3.6, on raftcore under faults: ten minutes
+	tools/setup parts
+	tests/replace/run etcd
 
 dist: ## everything that a release publishes, in dist: packages for every language
 	tools/setup platforms
@@ -78,7 +109,7 @@ check: ## format, lints and tidy: under a minute
 	cargo fmt --all --check --manifest-path benches/Cargo.toml
 	cargo clippy --workspace --all-targets --locked --quiet -- -D warnings
 	RUSTDOCFLAGS="-D warnings" cargo doc --locked --quiet --no-deps -p raftcore -p raftcore-blocks \
-		-p raftcore-log -p raftcore-host -p raft-sim
+		-p raftcore-log -p raftcore-host -p raft-sim --features raftcore-host/serde,raftcore-host/tracing
 	python3 tools/test_tidy.py
 	tools/tidy.py
 
@@ -110,8 +141,8 @@ fuzz: ## fuzz each target: SECONDS=S (60)
 sanitize: ## the tests of core and C library under ASan, LSan, UBSan, TSan: PART=rust, c or threads
 	tests/sanitize/run $(PART)
 
-mutants: ## plant known mistakes and show which test finds each: ONLY=12, SIM=1
-	tests/mutants/run $(ONLY) $(if $(SIM),--sim)
+mutants: ## plant known mistakes and show which test finds each: SUITE=log or host, ONLY=12, SIM=1
+	tests/mutants/run $(SUITE) $(ONLY) $(if $(SIM),--sim)
 
 mutants-all: ## every small change that cargo-mutants thinks of: MODULE=progress (an hour without)
 	tests/mutants/all $(or $(MODULE),$(ROOM))
@@ -120,14 +151,17 @@ coverage: ## which lines of raft-core the tests run; fails below 95 %: LINES=1 n
 	tools/setup coverage
 	tools/coverage $(if $(LINES),--lines)
 
-bench: ## side by side with the peers, half an hour when idle; WORKLOAD=W1 or host runs one
+bench: ## side by side with the peers, 35 minutes when idle; WORKLOAD=W1, host or groups runs one
 	tools/setup bench
 	benches/venv
-ifneq ($(WORKLOAD),host)
+ifeq ($(filter host groups,$(WORKLOAD)),)
 	target/bench/venv/bin/python benches/bench.py $(WORKLOAD)
 endif
 ifneq ($(filter $(or $(WORKLOAD),host),host),)
 	benches/host/run
+endif
+ifneq ($(filter $(or $(WORKLOAD),groups),groups),)
+	benches/host/goals
 endif
 
 bench-check: ## instructions per entry, read and tick against the committed baseline, within 3 %
@@ -142,6 +176,9 @@ flames: ## where the time goes, as flame graphs in target/flames; needs perf
 abi: lib ## what programs were compiled against: ACCEPT=1 takes in an addition
 	tests/abi/run $(if $(ACCEPT),--accept)
 
+semver: ## the API of the crates against each release; compiles cargo-semver-checks if it is missing
+	tests/api/run rust
+
 picture: demo ## the guide's pictures of the demo and of the page, in four minutes
 	tests/page/run picture
 	cp target/demo/demo.svg docs/src/demo.svg
@@ -154,9 +191,10 @@ reference: ## the manual pages of raftcore.h, in target/release/man
 
 docs: ## build the guide into docs/book
 	tools/mdbook build docs
+	tools/book_links.py
 
-install-deps: ## look for what demo and test need; apt-get installs what is missing
-	tools/setup test
+install-deps: ## look for what demo and test-all need; apt-get installs what is missing
+	tools/setup test-all
 
 clean: ## remove what was built
 	cargo clean

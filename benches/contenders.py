@@ -164,9 +164,9 @@ CONTENDERS = [
               Cargo.of("bench-floor"), workloads=frozenset(["W1", "W4"])),
     *(Contender(name, about, Services.all(), (f"system={name}",), frozenset(["W7"]))
       for name, about in (
-          ("kv-c", "three nodes of examples/kv-c"),
-          ("kv-go", "three nodes of examples/kv-go"),
-          ("kv-python", "three nodes of examples/kv-python"),
+          ("kv-c", "three nodes of examples/core/kv-c"),
+          ("kv-go", "three nodes of examples/core/kv-go"),
+          ("kv-python", "three nodes of examples/core/kv-python"),
           ("mixed", "a node of each"),
           ("etcd", "etcd 3.6.8 itself, over gRPC"),
           ("raftexample", "etcd's contrib/raftexample 3.6.8; a write counts when it can be read"),

@@ -199,7 +199,8 @@ typedef int32_t raftcore_status;
 #define RAFTCORE_ERR_ID (-314)
 /// A membership change that cannot be decoded or applied.
 #define RAFTCORE_ERR_CONF_CHANGE (-315)
-/// A proposal, a read's context or an array is larger than a message or the memory can hold.
+/// A proposal, a read's context or an array is larger than a message or the memory can hold, or a
+/// write or an index is larger than the durable log can store.
 #define RAFTCORE_ERR_TOO_LARGE (-316)
 /// The call does not belong to the way in which this node persists.
 #define RAFTCORE_ERR_ASYNC_STORAGE_WRITES (-317)
@@ -268,7 +269,8 @@ typedef int32_t raftcore_status;
 /// removed.
 #define RAFTCORE_ERR_CANNOT_CONTINUE (-502)
 
-/// The operating system refused something. The error's detail is its errno.
+/// The operating system refused something. The error's detail is its errno. With EMFILE, ENFILE or
+/// ENOMEM from a folder nothing is lost: repeat the call later, as after RAFTCORE_ERR_DISK_FULL.
 #define RAFTCORE_ERR_OS (-600)
 
 /// A command of a host may have been applied, or may still be. Repeat it only in a session.
@@ -368,8 +370,9 @@ typedef int32_t raftcore_status;
 #define RAFTCORE_CONFIG_STORED_LOG 11
 /// Detail of RAFTCORE_ERR_CONFIG: membership_index is outside the stored log.
 #define RAFTCORE_CONFIG_MEMBERSHIP_INDEX 12
-/// Detail of RAFTCORE_ERR_CONFIG: the stored membership lacks a change up to applied. Store the
-/// membership after that entry, and its index.
+/// Detail of RAFTCORE_ERR_CONFIG: the stored membership lacks a change up to applied, because it is
+/// outdated or the application vetoed the change. Store the membership after that entry, and its
+/// index.
 #define RAFTCORE_CONFIG_MEMBERSHIP_OUTDATED 13
 
 /* ------------------------------------------------------------------------------------------------
@@ -922,7 +925,8 @@ typedef struct raftcore_config {
     /// contains, or that the application rejected. Store it together with the membership. Later
     /// changes up to applied are taken from the log. Default RAFTCORE_INDEX_UNKNOWN: the index of
     /// the memory storage's snapshot, if the membership comes from there; without one, the node
-    /// refuses to start from a membership that lacks a change up to applied.
+    /// refuses to start from a membership that is not the result of the changes up to applied or a
+    /// later committed entry.
     uint64_t membership_index;
     /// Whether a request of an earlier term is always answered with the present term. 0 is the
     /// behaviour of etcd's raft: without both check_quorum and pre_vote a leader or a candidate may
@@ -993,9 +997,10 @@ raftcore_status raftcore_storage_append(raftcore_storage *storage,
                                         raftcore_error *error);
 
 /// Sets the membership that a node begins with: for a program that keeps it beside its own state,
-/// together with raftcore_config.applied. Before the node is made: one that runs does not look at
-/// it again. In a folder it is not stored: call it at each start, or see
-/// raftcore_storage_write_membership.
+/// together with raftcore_config.applied. A node that runs does not look at it again, but
+/// raftcore_storage_create_snapshot does: if it is the node's present membership, the snapshot
+/// leaves out the changes that were vetoed so far. In a folder it is not stored: call it at each
+/// start, or see raftcore_storage_write_membership.
 raftcore_status raftcore_storage_set_conf_state(raftcore_storage *storage,
                                                 const raftcore_conf_state *conf_state,
                                                 raftcore_error *error);
@@ -1014,7 +1019,8 @@ raftcore_status raftcore_storage_apply_snapshot(raftcore_storage *storage,
 /// Makes a snapshot of the application's state after index, which must be applied. The log stays:
 /// raftcore_storage_compact cuts it. conf_state is the membership after index, as
 /// raftcore_node_apply_conf_change_entry returned it last; NULL: the stored one with the later
-/// changes in the log, none of which the application may have rejected. The data is copied.
+/// changes in the log, of which the node's log warns. After a veto pass the membership, or call
+/// raftcore_storage_set_conf_state first. The data is copied.
 /// RAFTCORE_ERR_SNAPSHOT_OUT_OF_DATE when the stored one is as new, RAFTCORE_ERR_UNAVAILABLE when
 /// index is beyond the last. The snapshot is written to out, which may be NULL; the caller then
 /// owns it and frees it with raftcore_snapshot_destroy.
@@ -1451,7 +1457,8 @@ void raftcore_snapshot_writer_destroy(raftcore_snapshot_writer *writer);
 /// Makes a snapshot of the application's own state the latest one, which members get that are far
 /// behind. It is durable after the next sync. The log stays: raftcore_storage_compact cuts it.
 /// Fails with RAFTCORE_ERR_SNAPSHOT_OUT_OF_DATE when the stored one is as new,
-/// RAFTCORE_ERR_UNKNOWN_SNAPSHOT when its data refers to contents that are not in this folder.
+/// RAFTCORE_ERR_UNKNOWN_SNAPSHOT when its data refers to contents that are not in this folder, or
+/// that were written for another group.
 raftcore_status raftcore_storage_store_snapshot(raftcore_storage *storage,
                                                 const raftcore_snapshot *snapshot,
                                                 raftcore_error *error);
@@ -1684,7 +1691,7 @@ raftcore_status raftcore_node_propose_conf_change(raftcore_node *node,
 
 /// As raftcore_node_propose_conf_change, with a change that is encoded already: kind is the kind of
 /// entry that it is to be, data what raftcore_conf_change_encode wrote. RAFTCORE_ERR_REFUSED when
-/// the bytes cannot be decoded.
+/// the bytes cannot be decoded. The entry has exactly these bytes.
 raftcore_status raftcore_node_propose_conf_change_entry(raftcore_node *node,
                                                         raftcore_entry_kind kind,
                                                         const void *data,
@@ -2279,7 +2286,8 @@ raftcore_status raftcore_node_metrics(const raftcore_node *node,
 /// Sets the function that takes the node's log from the given level up, in place of the one
 /// before; NULL: none, and then user_data and finalizer are not used. finalizer (may be NULL) is
 /// called once with user_data when the function is replaced or the node destroyed, and no thread
-/// is inside the function any more; on failure it is not called.
+/// is inside the function any more; on failure it is not called. The first function is told at once
+/// what the node assumed about its membership when it started.
 raftcore_status raftcore_node_set_log(raftcore_node *node,
                                       raftcore_log_level level,
                                       raftcore_log_fn log,

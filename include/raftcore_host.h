@@ -32,13 +32,22 @@
  *
  * What raftcore.h says of threads, ownership, errors, arguments and the ABI holds here too.
  *
- * THREADS. A host has five: one for the network, the disk and the state machines, two for
- * snapshots, one that resolves host names, and one that tells events and notices when the first one
- * hangs. They start with raftcore_host_open and end with raftcore_host_close. After a fork only the
- * process that opened a host can use it: in the other one calls fail with RAFTCORE_ERR_MISUSE.
+ * THREADS. A host has a pool of at most 64 threads, named raftcore-host. They start when there is
+ * work and end when they are idle, at the latest with raftcore_host_close. Any of them may call any
+ * function of the program, so keep no state in thread-local variables.
  *
- * CHAPTERS. Outputs and inputs; State machines; Events; Options of a host; Hosts; Answers; Groups;
- * Sessions; Members of a group; Looking at a group; Initialisers and arrays of a host.
+ * The functions of one state machine and the readers of its group run one at a time. The callbacks
+ * of one group run one at a time, in the order of the answers. Everything else can run at the same
+ * time: the state machines of different groups, a state machine and a callback, and on_event. Data
+ * that they share needs a lock. A slow function delays only what must wait for it.
+ *
+ * A forked process keeps neither the port nor the folder, and its calls fail with
+ * RAFTCORE_ERR_MISUSE.
+ *
+ * CHAPTERS. Outputs and inputs; State machines; Failures of a state machine; Events; Options of a
+ * host; Hosts; Answers; Groups; Reads by function, local reads and waits; Sessions; Members of a
+ * group; Work that only the leader does; Snapshots on request, and stopping a member; Many groups;
+ * Looking at a group; Testing a state machine; Initialisers and arrays of a host.
  */
 
 #ifndef RAFTCORE_HOST_H
@@ -55,7 +64,8 @@ extern "C" {
  *
  * What a state machine writes, answers and snapshots, goes into a raftcore_output. A snapshot that
  * is restored comes from a raftcore_input. Both are valid during the call that received them, and
- * belong to the host.
+ * belong to the host. When one of them fails, the function that received it fails with that
+ * error, whatever it returns.
  * --------------------------------------------------------------------------------------------- */
 
 /// Takes bytes.
@@ -86,7 +96,8 @@ raftcore_status raftcore_input_read(raftcore_input *input,
  *
  * The host calls the functions of one table one at a time, on threads of its own. In them, calls
  * that would wait for the host fail with RAFTCORE_ERR_REENTRY: use the forms that return at once.
- * They must not longjmp; a C++ exception that leaves them ends the process.
+ * They must not longjmp; a C++ exception that leaves them ends the process. A function that fails
+ * gives its reason to raftcore_state_machine_fail.
  * --------------------------------------------------------------------------------------------- */
 
 /// A command with its place in the history of its group, which is the same on all members.
@@ -137,7 +148,7 @@ typedef void (*raftcore_apply_many_fn)(void *user_data,
 /// Answers a query. It sees everything that was acknowledged before the query was asked.
 typedef void (*raftcore_read_fn)(void *user_data, raftcore_slice query, raftcore_output *answer);
 
-/// Writes the whole state to output, or the picture of it that freeze took. Anything but
+/// Writes the whole state to output, or the copy of it that freeze returned. Anything but
 /// RAFTCORE_OK says that it could not: it is tried again later.
 typedef raftcore_status (*raftcore_save_fn)(void *user_data, raftcore_output *output);
 
@@ -145,13 +156,23 @@ typedef raftcore_status (*raftcore_save_fn)(void *user_data, raftcore_output *ou
 /// RAFTCORE_OK stops this member.
 typedef raftcore_status (*raftcore_restore_fn)(void *user_data, raftcore_input *input);
 
-/// Takes a picture of the state, which is written while commands go on; NULL when there is no quick
-/// way to take one now.
+/// Returns a point-in-time copy of the state, which is written while commands go on; NULL when
+/// there is no cheap copy now.
 typedef void *(*raftcore_freeze_fn)(void *user_data);
 
 /// Makes everything that was applied durable, together with mark, in one transaction. Anything but
 /// RAFTCORE_OK stops this member.
 typedef raftcore_status (*raftcore_persist_fn)(void *user_data, raftcore_slice mark);
+
+/// Returns when the state machine wants on_deadline to be called next, in microseconds since 1970;
+/// 0: never. The result must depend on the state alone. The host asks after each batch of commands,
+/// and after restore.
+typedef uint64_t (*raftcore_next_deadline_fn)(void *user_data);
+
+/// Handles everything that is due at at->time_us, so that next_deadline then returns a later time
+/// or 0. All members call it at the same place among the commands. It counts as a command: at has
+/// an index of its own, and no data. Anything but RAFTCORE_OK stops this member.
+typedef raftcore_status (*raftcore_on_deadline_fn)(void *user_data, const raftcore_command *at);
 
 /// What a program replicates. apply or apply_many, save and restore must be there; the others may
 /// be NULL.
@@ -174,12 +195,12 @@ typedef struct raftcore_state_machine {
     /// Applies commands in batches, for languages in which a call costs much. The host prefers it
     /// to apply.
     raftcore_apply_many_fn apply_many;
-    /// Takes a picture of the state, to be written instead of save's.
+    /// Returns a point-in-time copy of the state, which save_frozen writes.
     raftcore_freeze_fn freeze;
-    /// Writes such a picture, on another thread, while other functions run. Its user_data is the
-    /// picture.
+    /// Writes such a copy, on another thread, while other functions run. Its user_data is the
+    /// copy.
     raftcore_save_fn save_frozen;
-    /// Frees a picture. Its user_data is the picture.
+    /// Frees such a copy. Its user_data is the copy.
     raftcore_finalizer_fn free_frozen;
     /// For a state machine with a durable state of its own: what it has applied since the last call
     /// must not survive a crash without it.
@@ -187,7 +208,29 @@ typedef struct raftcore_state_machine {
     /// Writes the mark of the last persist that succeeded, or nothing. Asked once at the start:
     /// commands after it are applied again. Anything but RAFTCORE_OK stops this member.
     raftcore_save_fn persisted;
+    /// Names the next deadline, for a state machine with timers. It needs on_deadline.
+    raftcore_next_deadline_fn next_deadline;
+    /// Called when that deadline has come.
+    raftcore_on_deadline_fn on_deadline;
 } raftcore_state_machine;
+
+/* ------------------------------------------------------------------------------------------------
+ * Failures of a state machine.
+ *
+ * A function of a state machine can say in words why it fails. The text reaches the caller of a
+ * read, or the event and the errors that report a failed snapshot or a stopped member.
+ * --------------------------------------------------------------------------------------------- */
+
+/// Marks the running function of a state machine as failed, whatever it returns, and gives the
+/// reason, which is copied. Call it on the thread of that function, in read, save, restore, freeze,
+/// save_frozen, persist, persisted or on_deadline, or in a raftcore_reader_fn. Anywhere else it
+/// fails with RAFTCORE_ERR_MISUSE: apply writes its reason to its answer.
+///
+/// A failed read ends with RAFTCORE_ERR_REJECTED and the reason, and the member goes on. A failed
+/// freeze is reported as a warning, and save writes the next snapshot. The other functions fail as
+/// if they had returned an error.
+raftcore_status raftcore_state_machine_fail(const char *reason,
+                                            raftcore_error *error);
 
 /* ------------------------------------------------------------------------------------------------
  * Events.
@@ -254,6 +297,17 @@ typedef struct raftcore_address {
     const char *address;
 } raftcore_address;
 
+/// What a host does in a group that its folder has never been a member of. Later starts ignore it.
+typedef int32_t raftcore_first_start;
+/// It founds the group if members names it, and else waits to be added. A founder first waits 2.5
+/// election timeouts for members of an earlier group to connect: it may have lost its disk.
+#define RAFTCORE_FIRST_START_AUTO 0
+/// It founds the group without that wait. Pass this for the cluster's very first start only.
+#define RAFTCORE_FIRST_START_FOUND 1
+/// It never founds a group, and waits to be added. This is the safe choice for every start after
+/// the cluster's first.
+#define RAFTCORE_FIRST_START_JOIN 2
+
 /// How a host is set up. A field of 0 or NULL is the default. Texts are UTF-8.
 typedef struct raftcore_host_options {
     /// sizeof(raftcore_host_options), set by the caller.
@@ -302,13 +356,39 @@ typedef struct raftcore_host_options {
     uint32_t allow_unencrypted_network;
     /// Zero.
     uint32_t reserved;
-    /// Told of leaders, members, snapshots and faults.
+    /// Told of leaders, members, snapshots and faults. Default: warnings, stops and a first start
+    /// that waits are written to standard error.
     raftcore_event_fn on_event;
     /// Passed to on_event.
     void *event_user_data;
     /// Called once with event_user_data when no event comes any more, also when opening the host
     /// fails. May be NULL.
     raftcore_finalizer_fn event_finalizer;
+    /// Whether this host founds its groups or joins them.
+    raftcore_first_start first_start;
+    /// Zero.
+    uint32_t reserved2;
+    /// The name of the cluster, 1 to 255 bytes. Hosts with different names refuse each other; a
+    /// host without one talks to all. It is not stored. Default none.
+    const char *cluster;
+#if defined(__arm__)
+    /// Fills the struct up, so that later fields are not in what an older program leaves unset.
+    uint32_t unused;
+#endif
+    /// Up to 1,024 bytes that every member shows in its status for this host, such as the address
+    /// of its HTTP server. Default none.
+    raftcore_slice metadata;
+    /// For how many milliseconds a group remembers the id of raftcore_group_propose_once. Default
+    /// 600,000.
+    uint64_t request_window_ms;
+    /// How much memory those ids and their results may take in each group. Default 64 MiB, at most
+    /// 1 GiB.
+    uint64_t max_request_bytes;
+    /// After how many milliseconds a state machine with persist is asked to persist what it has
+    /// applied. Default: only with snapshots, and when the group is closed.
+    uint32_t persist_interval_ms;
+    /// 1: spread the leaders of the groups evenly over the hosts that are up and have this option.
+    uint32_t balance_leaders;
 } raftcore_host_options;
 
 /* ------------------------------------------------------------------------------------------------
@@ -331,11 +411,22 @@ raftcore_status raftcore_host_open(const char *path,
 
 /// Hands leadership over to other members, for two election timeouts at most, and closes the host.
 /// Calls that wait are answered with errors, and so are later ones on its groups, whose handles are
-/// still to be freed. No function of the program is called after it returns, unless one of them
-/// hangs for more than five seconds. The pointer must not be used afterwards. In a function that
-/// the host has called it fails with RAFTCORE_ERR_REENTRY, and the host stays open.
+/// still to be freed. After RAFTCORE_OK no function of the program runs or begins, all finalizers
+/// were called, and the folder and the port are free.
+///
+/// RAFTCORE_ERR_CANNOT_CONTINUE when a function of the program, or the disk, hangs for five
+/// seconds. The host finishes closing when that call returns: keep what the functions use until
+/// their finalizers are called. After both results the pointer must not be used any more.
+///
+/// In a function that the host has called it fails with RAFTCORE_ERR_REENTRY, even for NULL, and
+/// the host stays open. In a forked process it only frees the handle.
 raftcore_status raftcore_host_close(raftcore_host *host,
                                     raftcore_error *error);
+
+/// Closes a host as raftcore_host_close does, for a destructor that can neither fail nor report. In
+/// a function that the host has called it returns at once, and the host closes in the background.
+/// NULL is allowed; the pointer must not be used afterwards.
+void raftcore_host_destroy(raftcore_host *host);
 
 /// Writes to out where the host listens, as "address:port". The caller owns the buffer and frees it
 /// with raftcore_buffer_free.
@@ -348,6 +439,42 @@ raftcore_status raftcore_host_address(const raftcore_host *host,
 raftcore_status raftcore_host_metrics(const raftcore_host *host,
                                       raftcore_buffer *out,
                                       raftcore_error *error);
+
+/// What a host has counted since it was opened, and its present sizes, a tick old at most.
+typedef struct raftcore_metric_values {
+    /// sizeof(raftcore_metric_values), set by the caller.
+    size_t struct_size;
+    /// Calls that were answered with a result.
+    uint64_t answered;
+    /// Calls that were not accepted.
+    uint64_t not_accepted;
+    /// Calls that ended with an unknown outcome.
+    uint64_t unknown;
+    /// Commands that state machines have rejected.
+    uint64_t rejected;
+    /// Other hosts that are connected.
+    uint64_t connections;
+    /// Batches that the log has written and synced.
+    uint64_t log_syncs;
+    /// What they contained, in bytes.
+    uint64_t log_bytes_written;
+    /// Unfinished writes that were cut off when the folder was opened.
+    uint64_t log_unfinished_writes;
+    /// How many log files are in use.
+    uint64_t log_segments;
+    /// How much memory recent entries take in bytes.
+    uint64_t log_bytes_in_memory;
+    /// 1: only the reserve is left of the disk, so writes are refused.
+    uint32_t is_space_short;
+    /// Zero.
+    uint32_t reserved;
+} raftcore_metric_values;
+
+/// Writes the host's counters to out, as numbers. raftcore_group_status has those of a group. It
+/// never waits.
+raftcore_status raftcore_host_metric_values(const raftcore_host *host,
+                                            raftcore_metric_values *out,
+                                            raftcore_error *error);
 
 /// A group that goes on with one member.
 typedef struct raftcore_recovered {
@@ -395,7 +522,8 @@ void raftcore_recoveries_destroy(raftcore_recoveries *recoveries);
  * status says what is known:
  *
  *   RAFTCORE_ERR_NOT_ACCEPTED     it was not and will not be applied: repeat it
- *   RAFTCORE_ERR_OUTCOME_UNKNOWN  it may be applied, or not: repeat it only in a session
+ *   RAFTCORE_ERR_OUTCOME_UNKNOWN  it may be applied, or not: repeat it only in a session, or
+ *                                 with its request id
  *   RAFTCORE_ERR_REJECTED         the state machine refused it
  *   RAFTCORE_ERR_CANNOT_CONTINUE  this process must be restarted when the cause is removed
  *
@@ -418,9 +546,12 @@ typedef struct raftcore_answer {
     raftcore_ids silent;
 } raftcore_answer;
 
-/// Receives an answer, exactly once: on a thread of the host, which must not wait for anything, or
-/// in the call itself if that fails at once.
+/// Receives an answer, exactly once: on a thread of the host, or in the call itself if that fails
+/// at once. It cannot make calls that wait, and a slow one delays the later callbacks of its group.
 typedef void (*raftcore_answer_fn)(void *user_data, const raftcore_answer *answer);
+
+/// As raftcore_answer_fn, with the index or the term that the call returns; 0 after an error.
+typedef void (*raftcore_number_fn)(void *user_data, const raftcore_answer *answer, uint64_t number);
 
 /* ------------------------------------------------------------------------------------------------
  * Groups.
@@ -445,8 +576,8 @@ raftcore_status raftcore_group_open(raftcore_host *host,
                                     raftcore_group **out,
                                     raftcore_error *error);
 
-/// Frees a handle. The group goes on until the host is closed. NULL is allowed; the pointer must
-/// not be used afterwards.
+/// Frees a handle. The group goes on until it or its host is closed. NULL is allowed; the pointer
+/// must not be used afterwards.
 void raftcore_group_destroy(raftcore_group *group);
 
 /// Replicates a command, and writes to out what the state machine answered here. It is durable on a
@@ -472,10 +603,42 @@ raftcore_status raftcore_group_propose_async(raftcore_group *group,
                                              void *user_data,
                                              raftcore_error *error);
 
+/// As raftcore_group_propose, but the command is applied exactly once for a request id of 1 to 128
+/// bytes that the client chose. A repetition on any member returns the first result, for
+/// request_window_ms after the command was applied. So repeat the call after
+/// RAFTCORE_ERR_OUTCOME_UNKNOWN.
+/// The caller owns the buffer and frees it with raftcore_buffer_free.
+///
+/// RAFTCORE_ERR_MISUSE when the id was used with another command. RAFTCORE_ERR_NOT_ACCEPTED for a
+/// new id while the table of ids is full (max_request_bytes).
+raftcore_status raftcore_group_propose_once(raftcore_group *group,
+                                            const void *request_id,
+                                            size_t request_id_len,
+                                            const void *command,
+                                            size_t len,
+                                            uint32_t timeout_ms,
+                                            raftcore_buffer *out,
+                                            raftcore_error *error);
+
+/// As raftcore_group_propose_once, without waiting: the answer goes to callback. When this fails,
+/// the callback is not called.
+raftcore_status raftcore_group_propose_once_async(raftcore_group *group,
+                                                  const void *request_id,
+                                                  size_t request_id_len,
+                                                  const void *command,
+                                                  size_t len,
+                                                  uint32_t timeout_ms,
+                                                  raftcore_answer_fn callback,
+                                                  void *user_data,
+                                                  raftcore_error *error);
+
 /// Lets the state machine of this host answer a query, and writes the answer to out. It has applied
 /// everything by then that was acknowledged anywhere before this call. It waits for timeout_ms at
 /// most; 0 stands for the host's. The caller owns the buffer and frees it with
 /// raftcore_buffer_free. A read can always be repeated.
+///
+/// RAFTCORE_ERR_REJECTED when the state machine called raftcore_state_machine_fail. Then out is
+/// written too: the reason.
 raftcore_status raftcore_group_read(raftcore_group *group,
                                     const void *query,
                                     size_t len,
@@ -494,13 +657,103 @@ raftcore_status raftcore_group_read_async(raftcore_group *group,
                                           raftcore_error *error);
 
 /* ------------------------------------------------------------------------------------------------
+ * Reads by function, local reads and waits.
+ *
+ * An index is the number of a command, as in raftcore_command. It is the same on all members, so a
+ * client can take an index from one member and give it to another.
+ * --------------------------------------------------------------------------------------------- */
+
+/// Reads the program's state, which it finds through user_data, and must not change it. What it
+/// writes to answer goes to the caller. It may call raftcore_state_machine_fail.
+typedef void (*raftcore_reader_fn)(void *user_data, raftcore_output *answer);
+
+/// As raftcore_group_read, with a function instead of a query. The host calls reader at most once,
+/// on one of its threads, while no function of the group's state machine runs. out may be NULL.
+/// The caller owns the buffer and frees it with raftcore_buffer_free.
+///
+/// The read owns reader_data, because reader may still run after this call has ended at its
+/// timeout. So reader_data must not point to the caller's stack. finalizer, which may be NULL, is
+/// called with it exactly once, on any thread: after reader has returned, or when it is certain
+/// that reader never runs. That includes every failure of this call. After RAFTCORE_OK both have
+/// returned.
+raftcore_status raftcore_group_read_fn(raftcore_group *group,
+                                       raftcore_reader_fn reader,
+                                       void *reader_data,
+                                       raftcore_finalizer_fn finalizer,
+                                       uint32_t timeout_ms,
+                                       raftcore_buffer *out,
+                                       raftcore_error *error);
+
+/// As raftcore_group_read_fn, without waiting: the answer goes to callback. When this fails, the
+/// callback is not called, but the finalizer is. After a timeout the callback can come before the
+/// finalizer.
+raftcore_status raftcore_group_read_fn_async(raftcore_group *group,
+                                             raftcore_reader_fn reader,
+                                             void *reader_data,
+                                             raftcore_finalizer_fn finalizer,
+                                             uint32_t timeout_ms,
+                                             raftcore_answer_fn callback,
+                                             void *user_data,
+                                             raftcore_error *error);
+
+/// Writes to out another handle of the group, whose reads need no quorum and no message. They see
+/// this member's state, which may be old, as soon as the command min_index is applied here; 0: at
+/// once. Its other calls are those of the group. The caller owns the handle and frees it with
+/// raftcore_group_destroy, which it may do while a read that does not wait is under way.
+raftcore_status raftcore_group_local(const raftcore_group *group,
+                                     uint64_t min_index,
+                                     raftcore_group **out,
+                                     raftcore_error *error);
+
+/// Writes to out the index of the last command that was applied here. It is never below the index
+/// of a command that this member has answered. It never waits.
+raftcore_status raftcore_group_index(const raftcore_group *group,
+                                     uint64_t *out,
+                                     raftcore_error *error);
+
+/// Waits until this member has applied every command that any member acknowledged before this call,
+/// and writes its index to out, which may be NULL. A program that reads its own database calls this
+/// first. It waits for timeout_ms at most; 0 stands for the host's. Fails as raftcore_group_read
+/// does.
+raftcore_status raftcore_group_barrier(raftcore_group *group,
+                                       uint32_t timeout_ms,
+                                       uint64_t *out,
+                                       raftcore_error *error);
+
+/// As raftcore_group_barrier, without waiting: the answer goes to callback. When this fails, the
+/// callback is not called.
+raftcore_status raftcore_group_barrier_async(raftcore_group *group,
+                                             uint32_t timeout_ms,
+                                             raftcore_number_fn callback,
+                                             void *user_data,
+                                             raftcore_error *error);
+
+/// Waits until this member has applied a command above index, and writes its index to out, which
+/// may be NULL. It waits for timeout_ms at most; 0 stands for the host's. RAFTCORE_ERR_NOT_ACCEPTED
+/// when nothing newer came in time, or when 65,536 such calls wait in the group already.
+raftcore_status raftcore_group_wait_for_newer(raftcore_group *group,
+                                              uint64_t index,
+                                              uint32_t timeout_ms,
+                                              uint64_t *out,
+                                              raftcore_error *error);
+
+/// As raftcore_group_wait_for_newer, without waiting: the answer goes to callback. When this fails,
+/// the callback is not called.
+raftcore_status raftcore_group_wait_for_newer_async(raftcore_group *group,
+                                                    uint64_t index,
+                                                    uint32_t timeout_ms,
+                                                    raftcore_number_fn callback,
+                                                    void *user_data,
+                                                    raftcore_error *error);
+
+/* ------------------------------------------------------------------------------------------------
  * Sessions.
  *
  * The commands of a session are applied once, however often they are sent. The host sends one
  * again until it has the answer or the time is over. After RAFTCORE_ERR_OUTCOME_UNKNOWN,
  * raftcore_session_repeat sends it once more, with the same effect as if it had been sent once.
  * The group forgets a session that was not used for about a million entries; its commands then
- * fail with RAFTCORE_ERR_OUTCOME_UNKNOWN, and are not applied.
+ * fail with a status of misuse, and are not applied: stop repeating them.
  * --------------------------------------------------------------------------------------------- */
 
 /// Commands that are applied once.
@@ -579,6 +832,9 @@ raftcore_status raftcore_session_repeat_async(raftcore_session *session,
 /// it is in nobody's way. Its program must be running, or be started, with members that do not name
 /// it. Writes its member number to out, which may be NULL. It waits for timeout_ms at most; 0
 /// stands for the host's. Fails as raftcore_group_propose does.
+///
+/// For a host that is a member, the call corrects the address. If that host runs on an empty folder
+/// because its disk was lost, the group replaces the member, under a new number.
 raftcore_status raftcore_group_add_member(raftcore_group *group,
                                           uint64_t host,
                                           const char *address,
@@ -599,8 +855,29 @@ raftcore_status raftcore_group_add_member_async(raftcore_group *group,
                                                 void *user_data,
                                                 raftcore_error *error);
 
-/// Removes a host from a group, also one that is gone for good. RAFTCORE_ERR_REJECTED when it is no
-/// member or the only one. It waits for timeout_ms at most; 0 stands for the host's. Otherwise it
+/// As raftcore_group_add_member, for a member that has the whole state, takes all calls and never
+/// votes. raftcore_group_add_member makes it a voter later. RAFTCORE_ERR_REJECTED for a host that
+/// was added as a voter.
+raftcore_status raftcore_group_add_learner(raftcore_group *group,
+                                           uint64_t host,
+                                           const char *address,
+                                           uint32_t timeout_ms,
+                                           uint64_t *out,
+                                           raftcore_error *error);
+
+/// As raftcore_group_add_learner, without waiting: the answer goes to callback. When this fails,
+/// the callback is not called.
+raftcore_status raftcore_group_add_learner_async(raftcore_group *group,
+                                                 uint64_t host,
+                                                 const char *address,
+                                                 uint32_t timeout_ms,
+                                                 raftcore_member_fn callback,
+                                                 void *user_data,
+                                                 raftcore_error *error);
+
+/// Removes a host from a group, also one that is gone for good. After RAFTCORE_OK the host may be
+/// switched off. RAFTCORE_ERR_REJECTED when it is no member, or when the live voters would be no
+/// majority without it. It waits for timeout_ms at most; 0 stands for the host's. Otherwise it
 /// fails as raftcore_group_propose does.
 raftcore_status raftcore_group_remove_member(raftcore_group *group,
                                              uint64_t host,
@@ -615,6 +892,47 @@ raftcore_status raftcore_group_remove_member_async(raftcore_group *group,
                                                    raftcore_answer_fn callback,
                                                    void *user_data,
                                                    raftcore_error *error);
+
+/// Waits until a host that was added votes, for timeout_ms at most; 0 stands for the host's.
+/// RAFTCORE_ERR_OUTCOME_UNKNOWN when it does not vote in time. The call can be repeated.
+raftcore_status raftcore_group_wait_until_voter(raftcore_group *group,
+                                                uint64_t host,
+                                                uint32_t timeout_ms,
+                                                raftcore_error *error);
+
+/// As raftcore_group_wait_until_voter, without waiting: the answer goes to callback. When this
+/// fails, the callback is not called.
+raftcore_status raftcore_group_wait_until_voter_async(raftcore_group *group,
+                                                      uint64_t host,
+                                                      uint32_t timeout_ms,
+                                                      raftcore_answer_fn callback,
+                                                      void *user_data,
+                                                      raftcore_error *error);
+
+/// Replaces the member old_host by new_host: adds it, waits until it votes, and removes old_host.
+/// If new_host takes over the address of old_host, the removal comes first. Both may be the same
+/// host, after its disk was lost. timeout_ms covers all steps, so give a large state the time to
+/// travel; 0 stands for the host's.
+///
+/// Fails as raftcore_group_add_member and raftcore_group_remove_member do. After
+/// RAFTCORE_ERR_OUTCOME_UNKNOWN the call can be repeated; it continues where it was.
+raftcore_status raftcore_group_replace_member(raftcore_group *group,
+                                              uint64_t old_host,
+                                              uint64_t new_host,
+                                              const char *address,
+                                              uint32_t timeout_ms,
+                                              raftcore_error *error);
+
+/// As raftcore_group_replace_member, without waiting: the answer goes to callback. When this fails,
+/// the callback is not called.
+raftcore_status raftcore_group_replace_member_async(raftcore_group *group,
+                                                    uint64_t old_host,
+                                                    uint64_t new_host,
+                                                    const char *address,
+                                                    uint32_t timeout_ms,
+                                                    raftcore_answer_fn callback,
+                                                    void *user_data,
+                                                    raftcore_error *error);
 
 /// Lets a host lead the group, and returns when it does. RAFTCORE_ERR_NOT_ACCEPTED when it does not
 /// vote, or has not taken over in time. It waits for timeout_ms at most; 0 stands for the host's.
@@ -633,6 +951,173 @@ raftcore_status raftcore_group_transfer_leadership_async(raftcore_group *group,
                                                          raftcore_error *error);
 
 /* ------------------------------------------------------------------------------------------------
+ * Work that only the leader does.
+ *
+ * A thread of the program watches the leadership, and works in steps while this member leads. The
+ * timeout of the watch is the pause between two steps:
+ *
+ *     uint64_t term = 0;
+ *     for (;;) {
+ *         raftcore_status status = raftcore_group_watch_leadership(group, term, 100, &term, NULL);
+ *         if (status == RAFTCORE_ERR_OUTCOME_UNKNOWN) term = 0;
+ *         else if (status != RAFTCORE_OK && status != RAFTCORE_ERR_NOT_ACCEPTED) break;
+ *         if (term != 0) do_one_step(term);
+ *     }
+ *
+ * The loop ends when the group or its host is closed. A member learns late that it leads no more,
+ * so two members can work at once for a moment. Pass the term to other systems as a fencing token:
+ * a later leader has a higher one.
+ * --------------------------------------------------------------------------------------------- */
+
+/// Writes to out the term in which this member leads with a current state, or 0 if it does not, as
+/// soon as that differs from known_term. It waits for timeout_ms at most; 0 stands for the host's.
+/// RAFTCORE_ERR_NOT_ACCEPTED when nothing changed in time: out stays as it is, and the call can be
+/// repeated.
+raftcore_status raftcore_group_watch_leadership(raftcore_group *group,
+                                                uint64_t known_term,
+                                                uint32_t timeout_ms,
+                                                uint64_t *out,
+                                                raftcore_error *error);
+
+/// As raftcore_group_watch_leadership, without waiting: the answer goes to callback. When this
+/// fails, the callback is not called.
+raftcore_status raftcore_group_watch_leadership_async(raftcore_group *group,
+                                                      uint64_t known_term,
+                                                      uint32_t timeout_ms,
+                                                      raftcore_number_fn callback,
+                                                      void *user_data,
+                                                      raftcore_error *error);
+
+/// Passes this member's leadership to another member that the host chooses, and returns when
+/// another member leads. It waits for timeout_ms at most; 0 stands for the host's.
+/// RAFTCORE_ERR_NOT_ACCEPTED when none has taken over in time.
+raftcore_status raftcore_group_hand_over(raftcore_group *group,
+                                         uint32_t timeout_ms,
+                                         raftcore_error *error);
+
+/// As raftcore_group_hand_over, without waiting: the answer goes to callback. When this fails, the
+/// callback is not called.
+raftcore_status raftcore_group_hand_over_async(raftcore_group *group,
+                                               uint32_t timeout_ms,
+                                               raftcore_answer_fn callback,
+                                               void *user_data,
+                                               raftcore_error *error);
+
+/* ------------------------------------------------------------------------------------------------
+ * Snapshots on request, and stopping a member.
+ * --------------------------------------------------------------------------------------------- */
+
+/// Stores a snapshot of this member's state, and writes the index of the last command in it to out,
+/// which may be NULL. It waits for timeout_ms at most; 0 stands for the host's.
+/// RAFTCORE_ERR_NOT_ACCEPTED when save or the disk fails, RAFTCORE_ERR_OUTCOME_UNKNOWN at the
+/// timeout.
+raftcore_status raftcore_group_snapshot(raftcore_group *group,
+                                        uint32_t timeout_ms,
+                                        uint64_t *out,
+                                        raftcore_error *error);
+
+/// As raftcore_group_snapshot, without waiting: the answer goes to callback. When this fails, the
+/// callback is not called.
+raftcore_status raftcore_group_snapshot_async(raftcore_group *group,
+                                              uint32_t timeout_ms,
+                                              raftcore_number_fn callback,
+                                              void *user_data,
+                                              raftcore_error *error);
+
+/// Waits until the other voters are a majority that is live and current, so that this member can
+/// stop without costing the group its quorum. It waits for timeout_ms at most; 0 stands for the
+/// host's. RAFTCORE_ERR_NOT_ACCEPTED when that is not so in time.
+raftcore_status raftcore_group_wait_until_safe_to_stop(raftcore_group *group,
+                                                       uint32_t timeout_ms,
+                                                       raftcore_error *error);
+
+/// As raftcore_group_wait_until_safe_to_stop, without waiting: the answer goes to callback. When
+/// this fails, the callback is not called.
+raftcore_status raftcore_group_wait_until_safe_to_stop_async(raftcore_group *group,
+                                                             uint32_t timeout_ms,
+                                                             raftcore_answer_fn callback,
+                                                             void *user_data,
+                                                             raftcore_error *error);
+
+/* ------------------------------------------------------------------------------------------------
+ * Many groups.
+ *
+ * A host opens many groups with one call, and closes or deletes each while the others go on.
+ * --------------------------------------------------------------------------------------------- */
+
+/// A group to open.
+typedef struct raftcore_new_group {
+    /// Its id, above zero.
+    uint64_t id;
+    /// Its state machine.
+    const raftcore_state_machine *machine;
+    /// Its own first members, the same on all its hosts.
+    const raftcore_address *members;
+    /// How many. 0: the first members are those of the host's options.
+    size_t member_count;
+#if defined(__arm__)
+    /// Fills the struct up, so that later fields are not in what an older program leaves unset.
+    uint32_t unused;
+#endif
+} raftcore_new_group;
+
+/// Groups to open.
+typedef struct raftcore_new_groups {
+    /// The first.
+    const raftcore_new_group *items;
+    /// How many.
+    size_t count;
+    /// The distance from one to the next in bytes: sizeof(raftcore_new_group).
+    size_t stride;
+} raftcore_new_groups;
+
+/// Opens groups as raftcore_group_open does, all or none. They share their syncs, so this is much
+/// faster than one call for each. out has room for groups->count handles, and gets them in the same
+/// order. The caller owns each and frees it with raftcore_group_destroy.
+///
+/// The finalizer of each state machine is called also when this fails, except when host, groups or
+/// its items are NULL or the stride is wrong, and except for a machine that is NULL or has a wrong
+/// struct_size.
+raftcore_status raftcore_group_open_many(raftcore_host *host,
+                                         const raftcore_new_groups *groups,
+                                         raftcore_group **out,
+                                         raftcore_error *error);
+
+/// Closes a group on this host, for all its handles, which are still to be freed. It hands
+/// leadership over, persists, and calls the finalizer of the state machine. Calls that wait, and
+/// later ones, are answered with errors. The host stays a member, and can open the group again.
+///
+/// It waits for timeout_ms at most; 0 stands for the host's. After RAFTCORE_ERR_OUTCOME_UNKNOWN the
+/// group closes when the running function of its state machine returns, and the call can be
+/// repeated.
+raftcore_status raftcore_group_close(raftcore_group *group,
+                                     uint32_t timeout_ms,
+                                     raftcore_error *error);
+
+/// As raftcore_group_close, without waiting: the answer goes to callback. When this fails, the
+/// callback is not called.
+raftcore_status raftcore_group_close_async(raftcore_group *group,
+                                           uint32_t timeout_ms,
+                                           raftcore_answer_fn callback,
+                                           void *user_data,
+                                           raftcore_error *error);
+
+/// As raftcore_group_close, and deletes this host's log and snapshot of the group for good. If the
+/// other members are to continue, remove this host first. This host never founds a group with this
+/// id again: if it opens one, it waits to be added.
+raftcore_status raftcore_group_delete(raftcore_group *group,
+                                      uint32_t timeout_ms,
+                                      raftcore_error *error);
+
+/// As raftcore_group_delete, without waiting: the answer goes to callback. When this fails, the
+/// callback is not called.
+raftcore_status raftcore_group_delete_async(raftcore_group *group,
+                                            uint32_t timeout_ms,
+                                            raftcore_answer_fn callback,
+                                            void *user_data,
+                                            raftcore_error *error);
+
+/* ------------------------------------------------------------------------------------------------
  * Looking at a group.
  * --------------------------------------------------------------------------------------------- */
 
@@ -644,14 +1129,25 @@ typedef struct raftcore_member {
     uint64_t number;
     /// Its replicated address.
     const char *address;
-    /// On the leader: how many entries it is behind. -1: not known here.
+    /// On the leader: how many entries it is behind. -1: not known here, or it is lost.
     int64_t lag;
     /// How many milliseconds ago this host last heard from it. -1: never, or it is this host.
     int64_t last_contact_ms;
-    /// 1: it votes. 0: it is catching up.
+    /// 1: it votes. 0: it is catching up, or never votes.
     uint32_t is_voter;
     /// Zero.
     uint32_t reserved;
+    /// 1: its host runs on another folder than this member's: it has lost its disk. It does not
+    /// count until it is added again.
+    uint32_t is_lost;
+    /// Zero.
+    uint32_t reserved2;
+    /// The metadata of its host's options.
+    raftcore_slice metadata;
+    /// 1: raftcore_group_add_learner has added it, so it does not become a voter by itself.
+    uint32_t never_votes;
+    /// Zero.
+    uint32_t reserved3;
 } raftcore_member;
 
 /// The members of a group, by their number.
@@ -692,6 +1188,10 @@ typedef struct raftcore_group_state {
     raftcore_ids waits_for;
     /// Why this host has stopped in this group; NULL: it has not.
     const char *stopped;
+    /// 1: this member has caught up and sees a leader, so it can serve clients.
+    uint32_t is_ready;
+    /// 1: the group has nothing to do, and sends nothing until a call or a fault wakes it.
+    uint32_t is_resting;
 } raftcore_group_state;
 
 /// Writes the address of the state of a group to out. It never waits. The caller owns it and frees
@@ -703,6 +1203,135 @@ raftcore_status raftcore_group_status(const raftcore_group *group,
 /// Frees what raftcore_group_status returned. NULL is allowed.
 void raftcore_group_state_destroy(raftcore_group_state *state);
 
+/// Writes the state of a group to out as a JSON object. It never waits. The caller owns the buffer
+/// and frees it with raftcore_buffer_free.
+raftcore_status raftcore_group_status_json(const raftcore_group *group,
+                                           raftcore_buffer *out,
+                                           raftcore_error *error);
+
+/* ------------------------------------------------------------------------------------------------
+ * Testing a state machine.
+ *
+ * A simulation runs a state machine on simulated hosts: the real engine with a simulated disk and
+ * network, in virtual time. After each command and each restore it compares the result, the state
+ * and the next deadline with those of the member that applied the command first.
+ *
+ * Time passes only in these functions, and in calls on the simulation's groups. Each call runs to
+ * its answer before the next one begins, so the same seed with the same calls gives the same run.
+ * raftcore_group_wait_for_newer and raftcore_group_watch_leadership let no time pass: use their
+ * asynchronous forms.
+ *
+ * One thread at a time may use a simulation. Its functions fail with RAFTCORE_ERR_MISUSE for a
+ * member that does not exist, and with RAFTCORE_ERR_REENTRY in a function that the host calls.
+ * --------------------------------------------------------------------------------------------- */
+
+/// Returns the state machine of a member as a new process would make it, or NULL if it cannot. It
+/// is called at each start of the member, on the thread of the test, after the finalizer of the
+/// member's last state machine. The table is copied at once, so it can be a static variable.
+typedef const raftcore_state_machine *(*raftcore_make_machine_fn)(void *user_data, uint64_t member);
+
+/// Makes a call or a few on group, which is valid until it returns. number is a random number from
+/// which to choose them. Calls may fail, because there are faults.
+typedef void (*raftcore_client_fn)(void *user_data, raftcore_group *group, uint64_t number);
+
+/// How a simulation is set up. Begin with RAFTCORE_SIMULATION_OPTIONS_INIT.
+typedef struct raftcore_simulation_options {
+    /// sizeof(raftcore_simulation_options), set by the caller.
+    size_t struct_size;
+    /// Passed to make_machine.
+    void *user_data;
+    /// Makes the state machines. It must be there.
+    raftcore_make_machine_fn make_machine;
+    /// Writes bytes that are equal for equal states, best a text. It gets the user_data of a state
+    /// machine. NULL: the members are compared by what save writes.
+    raftcore_save_fn digest;
+    /// Decides the timing, the elections and the faults.
+    uint64_t seed;
+    /// The number of members, at most 9. Their ids count from one. 0: three.
+    uint32_t members;
+    /// 1: the bytes of results and rejections are not compared.
+    uint32_t ignore_results;
+} raftcore_simulation_options;
+
+/// A group whose members are simulated hosts.
+typedef struct raftcore_simulation raftcore_simulation;
+
+/// Starts the members of a simulation, runs until they have a leader, and writes its address to
+/// out. The caller owns it and frees it with raftcore_simulation_destroy.
+raftcore_status raftcore_simulation_create(const raftcore_simulation_options *options,
+                                           raftcore_simulation **out,
+                                           raftcore_error *error);
+
+/// Ends a simulation, and calls the finalizers of its state machines. The handles of its groups
+/// answer with errors, and are still to be freed. NULL is allowed.
+void raftcore_simulation_destroy(raftcore_simulation *simulation);
+
+/// Lets the seed make so many steps as raftcore_simulation_step does, calls client after each, and
+/// ends with raftcore_simulation_check. RAFTCORE_ERR_CANNOT_CONTINUE when the members differ or one
+/// has stopped: raftcore_simulation_report says where.
+raftcore_status raftcore_simulation_run(raftcore_simulation *simulation,
+                                        uint64_t steps,
+                                        raftcore_client_fn client,
+                                        void *user_data,
+                                        raftcore_error *error);
+
+/// Lets the seed cut, heal, crash, snapshot or restart a member, or do nothing, and lets some time
+/// pass. It writes a member that runs to member, and a random number for the next command to
+/// number. It fails as raftcore_simulation_run does.
+raftcore_status raftcore_simulation_step(raftcore_simulation *simulation,
+                                         uint64_t *member,
+                                         uint64_t *number,
+                                         raftcore_error *error);
+
+/// Heals all cuts, restarts the members that are down, and lets all catch up. Then each member
+/// makes a snapshot and is restarted from it. It fails as raftcore_simulation_run does, about the
+/// whole simulation, and after steps without any command.
+raftcore_status raftcore_simulation_check(raftcore_simulation *simulation, raftcore_error *error);
+
+/// Writes to out the whole report of a run, step or check that has failed, or nothing. It writes to
+/// index, which may be NULL, the first command after which the members differ, or 0. The caller
+/// owns the buffer and frees it with raftcore_buffer_free.
+raftcore_status raftcore_simulation_report(raftcore_simulation *simulation,
+                                           uint64_t *index,
+                                           raftcore_buffer *out,
+                                           raftcore_error *error);
+
+/// Writes to out a handle of the group on a member. It answers with errors once the member has
+/// crashed or restarted. The caller owns it and frees it with raftcore_group_destroy.
+raftcore_status raftcore_simulation_group(raftcore_simulation *simulation,
+                                          uint64_t member,
+                                          raftcore_group **out,
+                                          raftcore_error *error);
+
+/// Writes to out the member that leads in the latest term, or 0.
+raftcore_status raftcore_simulation_leader(raftcore_simulation *simulation,
+                                           uint64_t *out,
+                                           raftcore_error *error);
+
+/// Lets virtual time pass, a week at most.
+raftcore_status raftcore_simulation_advance(raftcore_simulation *simulation,
+                                            uint64_t time_ms,
+                                            raftcore_error *error);
+
+/// Cuts a member off from all others, until raftcore_simulation_heal.
+raftcore_status raftcore_simulation_cut(raftcore_simulation *simulation,
+                                        uint64_t member,
+                                        raftcore_error *error);
+
+/// Ends all cuts.
+raftcore_status raftcore_simulation_heal(raftcore_simulation *simulation, raftcore_error *error);
+
+/// Cuts the power of a member: its state machine is finalized, and its disk loses what was not
+/// synced.
+raftcore_status raftcore_simulation_crash(raftcore_simulation *simulation,
+                                          uint64_t member,
+                                          raftcore_error *error);
+
+/// Starts a member again with a new state machine. A member that runs is crashed first.
+raftcore_status raftcore_simulation_restart(raftcore_simulation *simulation,
+                                            uint64_t member,
+                                            raftcore_error *error);
+
 /* ------------------------------------------------------------------------------------------------
  * Initialisers and arrays of a host.
  *
@@ -711,10 +1340,15 @@ void raftcore_group_state_destroy(raftcore_group_state *state);
 
 #define RAFTCORE_STATE_MACHINE_INIT \
     {sizeof(raftcore_state_machine), NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, \
-     NULL, NULL}
+     NULL, NULL, NULL, NULL}
 #define RAFTCORE_HOST_OPTIONS_INIT \
     {sizeof(raftcore_host_options), 0, NULL, 0, NULL, NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0, NULL, NULL, \
-     NULL, 0, 0, NULL, NULL, NULL}
+     NULL, 0, 0, NULL, NULL, NULL, 0, 0, NULL RAFTCORE_UNUSED, RAFTCORE_SLICE_INIT, 0, 0, 0, 0}
+#define RAFTCORE_NEW_GROUP_INIT {0, NULL, NULL, 0 RAFTCORE_UNUSED}
+#define RAFTCORE_SIMULATION_OPTIONS_INIT \
+    {sizeof(raftcore_simulation_options), NULL, NULL, NULL, 0, 0, 0}
+#define RAFTCORE_METRIC_VALUES_INIT \
+    {sizeof(raftcore_metric_values), 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}
 
 static inline const raftcore_command *
 raftcore_command_at(const raftcore_commands *array, size_t i)

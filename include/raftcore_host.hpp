@@ -15,6 +15,9 @@
 
 #include <raftcore/group.hpp>
 #include <raftcore/host.hpp>
+#include <raftcore/leader_task.hpp>
+#include <raftcore/simulation.hpp>
 #include <raftcore/state_machine.hpp>
+#include <raftcore/typed.hpp>
 
 #endif

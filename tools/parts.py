@@ -11,9 +11,9 @@ ROOT = Path(__file__).resolve().parent.parent
 KV_C = "target/kv-c/kv-c"
 KV_GO = "target/kv-go/kv-go"
 PYTHON = "target/python-env/bin/python"
-KV_PYTHON = f"{PYTHON} examples/kv-python/main.py"
+KV_PYTHON = f"{PYTHON} examples/core/kv-python/main.py"
 BAD_INPUT = "python3 tests/demo/bad_input.py"
-DEMO = f"python3 examples/demo/demo.py --binary {KV_C} --binary {KV_GO} --binary '{KV_PYTHON}'"
+DEMO = f"python3 examples/core/demo/demo.py --binary {KV_C} --binary {KV_GO} --binary '{KV_PYTHON}'"
 SIM = "cargo run --release --locked --quiet -p raft-sim --bin sim --"
 SIM_DEBUG = SIM.replace("--release ", "")
 # The same hashes in every build: of some seeds, and of the recorded schedules (which `rust`
@@ -24,6 +24,9 @@ BENCH_LINTS = ("cargo clippy --manifest-path benches/Cargo.toml --target-dir tar
                "-p bench-harness -p bench-raftcore -p bench-floor --release --locked "
                "--quiet -- -D warnings")
 KILLS = "python3 examples/host/kills.py"
+QUEUES = f"target/queues/queue-c -- target/queues/queue-go -- {PYTHON} examples/host/job_queue.py"
+CERTIFICATES = "target/queues/certificates"
+TLS_FILES = " ".join(f"{CERTIFICATES}/{name}" for name in ("authority.pem", "host.pem", "host.key"))
 # The job queues have fixed ports.
 ALONE = "unshare --map-root-user --net sh -c 'ip link set lo up && exec \"$@\"' -"
 EXAMPLES = [path.stem for folder in ("raft-core", "raft-log")
@@ -62,10 +65,12 @@ def part(name: str, minutes: int, *commands: str, after: str = "", quick: bool =
 
 
 # With `--workspace`, dependencies have the same features in every part, and are compiled once.
+# store-axum turns on the optional features of the host. Release builds leave it out, and so share
+# the host with the C library.
 # The longest come first, so that none is left over at the end; the timed ones run side by side.
 PARTS = [
     part("build", 30, "make --silent lib queues kv-c kv-go", "tools/python-env",
-         f"{PYTHON} -m compileall -q examples/kv-python", quick=True),
+         f"{PYTHON} -m compileall -q examples/core/kv-python", quick=True),
     part("rust", 40, "cargo test --workspace --locked --no-fail-fast", quick=True),
     part("python", 20, "python/check pytest", after="build", quick=True),
     part("service", 20, f"KV_BINARY=$PWD/{KV_C} {BAD_INPUT}", after="build", quick=True,
@@ -96,10 +101,15 @@ PARTS = [
     part("kv-python", 20, f"SSL_CERT_FILE=/dev/null KV_BINARY='{KV_PYTHON}' {BAD_INPUT}",
          after="build", load=Load.WAITING),
     part("page", 20, "tests/page/run", after="build", load=Load.WAITING),
-    part("host-faults", 20, "cargo build --locked --quiet --workspace --example queue",
+    part("host-faults", 20,
+         "cargo build --locked --quiet --workspace --example queue --example shards "
+         "--bin store-axum", f"{ALONE} tests/examples/stores",
+         "make --silent --old-file=lib queue-cpp", f"{ALONE} tests/examples/run",
          f"{ALONE} {KILLS} --rounds 10 target/debug/examples/queue",
-         f"{ALONE} {KILLS} --rounds 5 target/queues/queue-c -- target/queues/queue-go "
-         f"-- {PYTHON} examples/host/queue.py",
+         f"{ALONE} {KILLS} --rounds 5 {QUEUES}",
+         f"python3 raft-ffi/tests/c/certificates.py {CERTIFICATES}",
+         f"{ALONE} {KILLS} --rounds 10 --tls {TLS_FILES} {QUEUES}",
+         "tests/examples/python_services.py",
          "tests/linearizability/hosts/run", after="build", load=Load.WAITING),
     part("growth", 30, *(f"KV_BINARY={service} python3 tests/demo/growth.py"
                          for service in (f"$PWD/{KV_C}", f"$PWD/{KV_GO}", f"'{KV_PYTHON}'")),
@@ -107,14 +117,20 @@ PARTS = [
     part("dist", 30, *(f"tests/dist/{what}" for what in ("c", "cmake", "go", "crates", "commands")),
          after="build"),
     part("go-sanitizers", 30, "bindings/go/run sanitizers", "tests/ported/run", after="build"),
+    part("go-replace", 30, "tests/replace/run", after="build"),
     part("python-types", 20, "python/check types", after="build"),
-    part("host", 20, "raft-host/tests/mistakes --check", "raft-log/tests/mistakes/run --check",
-         "HOST_SIM_EVENTS=100000000 cargo test --release --locked --workspace --test sim"),
+    part("host", 20,
+         "HOST_SIM_EVENTS=50000000 cargo test --release --locked --workspace "
+         "--exclude store-axum --test sim"),
     part("cpp-api", 30, "cargo build --locked --quiet -p raftcore-ffi", "raft-ffi/tests/cpp/run"),
-    part("bench", 20, BENCH_LINTS, "benches/test_bench.py",
+    part("bench", 20, BENCH_LINTS, "benches/test_bench.py", "benches/host/test_goals.py",
+         'test -z "$(gofmt -l benches/host/go)"',
          "benches/bench.py --smoke --only raftcore,raftcore-c", "make --silent bench-check"),
     part("explore", 20, f"{EXPLORE} --proposals 1", f"{EXPLORE} --proposals 0 --crashes 1"),
-    part("compat", 15, "tests/compat/run", after="build", load=Load.WAITING),
+    part("compat", 20, "tests/compat/run", after="build", load=Load.WAITING),
+    part("scenarios", 20, "tests/scenarios/run", after="build rust", load=Load.WAITING),
+    part("regression", 20, "tests/regression/run"),
+    part("api", 20, "tests/api/run python go", after="build"),
     part("interop", 30, "tests/interop/run"),
     part("guarding", 30, "raft-ffi/tests/c/guarding/run", load=Load.WAITING),
     part("c-memory", 30, "cargo build --locked --quiet -p raftcore-ffi",

@@ -1,20 +1,22 @@
 #!/usr/bin/env python3
 """Does with the snippets of README and guide what a reader would do: compiles and runs them.
 
-README's program runs in three processes. The program in `loop.md` is compiled and run by the very
-commands that the page prints below it. The guide's own files in docs/snippets, and the samples in
-examples/c, are compiled as C99 with all warnings as errors, linked with the library that
-`cargo build` makes, and run. The Rust snippets are files of raft-core/examples, which the tests
-build and run anyway.
+README's Python program runs in three processes. The C programs in README and `loop.md` are compiled
+and run by the commands printed below them. The durable state machine is killed and restarted.
+The C files in docs/snippets and examples/core/c are compiled as C99 with all warnings as errors,
+linked with the library that `cargo build` makes, and run. The Rust snippets are files of
+raft-core/examples, which the tests build and run anyway.
 """
 
-import os
 import re
+import sqlite3
 import subprocess
 import sys
 import tempfile
-import threading
+from contextlib import ExitStack, closing
 from pathlib import Path
+
+from processes import PATIENCE_SECONDS, answer, running, with_free_ports
 
 ROOT = Path(__file__).resolve().parent.parent
 FLAGS = ["-std=c99", "-Wall", "-Wextra", "-Wpedantic", "-Werror", "-Iinclude"]
@@ -36,42 +38,66 @@ def find(page, pattern):
     return found
 
 
-def ask(member, line):
-    member.stdin.write(line + "\n")
-    member.stdin.flush()
-    return member.stdout.readline().strip()
-
-
 def play_readme(folder):
     """README's program: what one member acknowledged, another one has."""
     program = Path(folder) / "first.py"
     code = find("README.md", r"```python\n(.*?)```\n\n```sh\n")[1]
-    # Another one may run on this machine.
-    program.write_text(code.replace("127.0.0.1:71", f"127.0.0.1:{100 + os.getpid() % 200}"))
+    program.write_text(with_free_ports(code))
     print("$ first.py 1, 2 and 3", flush=True)
-    members = [subprocess.Popen([PYTHON, program, number], cwd=folder, text=True,
-                                stdin=subprocess.PIPE, stdout=subprocess.PIPE) for number in "123"]
-    watchdog = threading.Timer(300, lambda: [member.kill() for member in members])
-    watchdog.start()
-    try:
-        answers = [ask(members[0], "coffee"), ask(members[1], "tea")]
-    finally:
-        watchdog.cancel()
-        for member in members:
-            member.kill()
-            member.wait()
+    with ExitStack() as stack:
+        members = [stack.enter_context(running(PYTHON, program, number, folder=folder, stderr=None))
+                   for number in "123"]
+        answers = [answer(members[0], "coffee"), answer(members[1], "tea")]
     if answers != ["1 ['coffee']", "2 ['coffee', 'tea']"]:
         raise SystemExit(f"README.md: its program answers {answers}")
 
 
-def play_loop():
-    """The whole program in the page about the loop, as printed."""
-    commands = find("docs/src/loop.md", r"int main.*?```\n.*?```sh\n(.*?)```")[1]
+def play_quickstart(page):
+    """The whole C program of a page, with the commands that are printed below it."""
+    commands = find(page, r"int main.*?```\n.*?```sh\n(.*?)```")[1]
     output = run(["bash", "-ec", commands], stdout=subprocess.PIPE, text=True).stdout
     print(output, end="")
     for member in (1, 2, 3):
         if f"member {member} applies: hello" not in output:
-            raise SystemExit(f"loop.md: member {member} of its program applied nothing")
+            raise SystemExit(f"{page}: member {member} of its program applied nothing")
+
+
+def build_queues() -> None:
+    """Runs the compilers of first-programs.md. Other parts build the library and run the queues."""
+    page = (ROOT / "docs/src/first-programs.md").read_text().replace("\\\n", "")
+    commands = re.findall(r"^(?:go build|c\+\+|cc) .*", page, re.MULTILINE)
+    if len(commands) != 3:
+        raise SystemExit(f"first-programs.md: expected three compilers, found {commands}")
+    for command in commands:
+        run(["bash", "-ec", command])
+
+
+def add_tea(data: Path, times: int, *, is_killed: bool) -> str:
+    """Runs the durable state machine for some commands, and returns the last answer."""
+    program = ROOT / "docs/snippets/stock.py"
+    with running(PYTHON, program, data, folder=ROOT, stderr=None) as member:
+        answers = [answer(member, "tea 1") for _ in range(times)]
+        if not is_killed:
+            member.communicate(timeout=PATIENCE_SECONDS)
+    return answers[-1]
+
+
+def play_durable(data: Path) -> None:
+    """The guide's durable state machine neither loses nor repeats a command."""
+    def expect(what: str, got: object, wanted: object) -> None:
+        if got != wanted:
+            raise SystemExit(f"docs/snippets/stock.py, {what}: expected {wanted}, got {got}")
+
+    print("$ stock.py", flush=True)
+    expect("first run", add_tea(data, 150, is_killed=True), "150")
+    with closing(sqlite3.connect(data / "stock.sqlite")) as database:
+        expect("rows after a kill", database.execute("SELECT item FROM stock").fetchall(),
+               [("tea",)])
+    expect("after a kill between two snapshots", add_tea(data, 150, is_killed=False), "300")
+    expect("after a close", add_tea(data, 1, is_killed=False), "301")
+    for file in data.glob("stock.sqlite*"):
+        file.unlink()
+    expect("without its database", add_tea(data, 1, is_killed=False), "302")
 
 
 def play_file(source, folder):
@@ -83,17 +109,20 @@ def play_file(source, folder):
 
 def main():
     try:
-        play_loop()
+        play_quickstart("README.md")
+        play_quickstart("docs/src/loop.md")
+        build_queues()
         run(["cargo", "build", "--locked", "--quiet", "-p", "raftcore-ffi"])
-        sources = [*ROOT.glob("docs/snippets/*.c"), *ROOT.glob("examples/c/*.c")]
+        sources = [*ROOT.glob("docs/snippets/*.c"), *ROOT.glob("examples/core/c/*.c")]
         with tempfile.TemporaryDirectory() as folder:
             play_readme(folder)
+            play_durable(Path(folder) / "stock")
             for source in sorted(sources):
                 play_file(source, folder)
     except (subprocess.CalledProcessError, subprocess.TimeoutExpired) as problem:
         print(problem, file=sys.stderr)
         return 1
-    print(f"README's program and {len(sources)} files compile and run")
+    print(f"README's programs and {len(sources)} files compile and run")
     return 0
 
 

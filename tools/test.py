@@ -6,6 +6,7 @@
     tools/test.py --rest       what `make test` leaves out
     tools/test.py c-api demo   these parts, and those that build what they need
     tools/test.py --jobs 1 …   on one core
+    tools/test.py --setup …    first installs what these parts need, with tools/setup
 
 What a part prints goes to target/test-logs/<part>.log; the end of it is shown when the part fails.
 A part that fails stops no other, except those that need it. The last lines say again which parts
@@ -96,11 +97,12 @@ def report(one: Running, code: int, cpu_seconds: float) -> None:
 
 
 def reasons(part: Part) -> list[str]:
-    """The last few lines of a part's log that seem to say why it failed."""
+    """The first and last few lines of a part's log that seem to say why it failed."""
     log = LOGS / f"{part.name}.log"
     lines = log.read_text(errors="replace").splitlines() if log.exists() else []
     printed = (line.strip()[:200] for line in lines if not line.startswith("$ "))
-    return [line for line in printed if REASON.search(line)][-4:]
+    found = [line for line in printed if REASON.search(line)]
+    return found[:6] + found[6:][-4:]
 
 
 def has_room(part: Part, running: list[Running], jobs: int) -> bool:
@@ -160,11 +162,19 @@ def select(options: argparse.Namespace) -> list[Part]:
     return PARTS if options.all else quick
 
 
+def setup_purpose(parts: list[Part]) -> str:
+    """The smallest purpose of tools/setup that covers these parts."""
+    if any(part.name == "page" for part in parts):
+        return "test-all"
+    return "test" if all(part.is_quick for part in parts) else "parts"
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(usage=__doc__)
     parser.add_argument("names", nargs="*")
     parser.add_argument("--all", action="store_true")
     parser.add_argument("--rest", action="store_true")
+    parser.add_argument("--setup", action="store_true")
     parser.add_argument("--jobs", type=int, default=2)
     options = parser.parse_args()
     unknown = set(options.names) - {part.name for part in PARTS}
@@ -172,9 +182,12 @@ def main() -> int:
         print(f"no such part: {', '.join(sorted(unknown))}; the parts are "
               f"{', '.join(part.name for part in PARTS)}", file=sys.stderr)
         return 2
+    parts = select(options)
+    if options.setup and subprocess.call([ROOT / "tools/setup", setup_purpose(parts)]):
+        return 1
     LOGS.mkdir(parents=True, exist_ok=True)
     started = time.monotonic()
-    results = list(run(select(options), max(1, options.jobs)))
+    results = list(run(parts, max(1, options.jobs)))
     failed = [part for part, passed in results if not passed]
     print(f"  {'':<16} {'':<6} {time.monotonic() - started:8.1f} s in all")
     names = {part.name for part in failed}

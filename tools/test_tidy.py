@@ -58,7 +58,7 @@ class Checks(unittest.TestCase):
 
     def test_long_files(self):
         self.check(tidy.check_length("x.py", "\n" * 801), "801 lines")
-        self.check(tidy.check_length("README.md", "\n" * 131), "130 is the limit")
+        self.check(tidy.check_length("README.md", "\n" * 191), "190 is the limit")
         self.check(tidy.check_length("x.py", "\n" * 800))
 
     def test_white_space(self):
@@ -96,6 +96,19 @@ class Checks(unittest.TestCase):
         self.check(tidy.check_links("README.md", "[a](nowhere.md)"), "does not exist")
         self.check(tidy.check_links("README.md", "[a](#nowhere)"), "no heading")
         self.check(tidy.check_links("README.md", "[a](LICENSE) [b](https://x.y/z)"))
+
+    def test_reference_tables(self):
+        def reference(text, source):
+            return tidy.check_reference("x.md", text, source, r"pub (\w+):")
+        self.check(reference("| `id` |", "pub id: u64"))
+        self.check(reference("| `id` |\n`tls`", "pub id: u64, pub tls: Tls"), "`tls` has no row")
+        self.check(reference("| `id` |", ""), "no longer found")
+
+    def test_headline_figures(self):
+        readme = "**The host**, three processes\n| writes/s | 1,200 |\n"
+        self.check(tidy.check_headline(readme, "| ours | 1,200 |"))
+        self.check(tidy.check_headline(readme, "| ours | 1,300 |"), "1,200 is not in")
+        self.check(tidy.check_headline("", ""), "no figures")
 
     def test_names(self):
         def names(text):

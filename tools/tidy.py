@@ -18,8 +18,9 @@ ROOT = Path(__file__).resolve().parent.parent
 
 COLUMNS = 100
 LINES = 800
-LINES_OF = {"README.md": 130, "ARCHITECTURE.md": 200}
-GENERATED = {"include/raftcore.h", "raft-ffi/tests/c/first_release/raftcore.h"}
+LINES_OF = {"README.md": 190, "ARCHITECTURE.md": 200}
+GENERATED = {"include/raftcore.h", "include/raftcore_host.h",
+             "raft-ffi/tests/c/first_release/raftcore.h"}
 CODE = {".rs", ".c", ".h", ".hpp", ".py", ".go", ".sh"}
 PROSE = {".md"}
 # Files whose content is not ours to shape.
@@ -49,9 +50,17 @@ ABSENT = [
 PATH_BASES = ["raft-core/src", "raft-core/examples", "raft-ffi/src", "raft-sim/src", "include"]
 PATH_SUFFIXES = ("rs", "c", "h", "hpp", "py", "go", "md", "toml", "proto", "txt")
 # Prose about another project's code: its names are not looked up here.
-OTHERS_NAMES = {"docs/src/coming-from-etcd-raft.md", "docs/src/coming-from-c-rafts.md"}
+OTHERS_NAMES = {"docs/src/coming-from-etcd-raft.md", "docs/src/coming-from-c-rafts.md",
+                "docs/src/coming-from-hashicorp-dragonboat.md"}
 # Names in backticks that are nobody's identifier here.
 WORDS = {"situation_outcome"}
+# Reference pages: the page, the source, and the names in the source that the page must list.
+REFERENCES = [
+    ("docs/src/host-options.md", "raft-host/src/options.rs", r"^    pub (\w+): "),
+    ("docs/src/host-monitoring.md", "raft-host/src/metrics.rs",
+     r'(?:\(f, |^ +\()"(\w+)", '),
+    ("docs/src/host-monitoring.md", "raft-host/src/event.rs", r"^    ([A-Z]\w+) \{"),
+]
 
 
 def read(path):
@@ -202,7 +211,7 @@ def problem_with(quoted, name, known):
     constant = re.fullmatch(r"(raftcore_|RAFTCORE_)\w*", quoted)
     if constant and not re.search(rf"\b{quoted}" + (r"" if quoted[-1] == "_" else r"\b"),
                                   known.header):
-        return "not in include/raftcore.h"
+        return "not in include/raftcore.h or raftcore_host.h"
     if re.fullmatch(r"[A-Za-z_]\w*(::\w+)+(\(\))?", quoted):
         words = re.findall(r"\w+", quoted)
         missing = [word for word in words if word not in known.words]
@@ -225,7 +234,8 @@ class Known:
     """What names in prose may mean."""
 
     def __init__(self, files):
-        self.header = read("include/raftcore.h") if "include/raftcore.h" in files else ""
+        headers = ("include/raftcore.h", "include/raftcore_host.h")
+        self.header = "".join(read(name) for name in headers if name in files)
         makefile = read("Makefile")
         self.targets = set(re.findall(r"^([a-z-]+):", makefile, re.MULTILINE))
         self.words = set()
@@ -303,26 +313,26 @@ def check_architecture(architecture, files):
 
 
 def check_service_files(readme, texts):
-    """The three services have the same files, and each opens with the sentence that README has.
+    """The three services have the same files, and each opens with the sentence in SERVICES.md.
 
-    `texts` has the text of each file below examples/.
+    `texts` has the text of each file below examples/core/.
     """
     files = re.findall(r"^\| `(\w+)` \| (.*) \|$", readme, re.MULTILINE)
     if not files:
-        yield "examples/README.md: no table of files"
+        yield "examples/core/SERVICES.md: no table of files"
     folders = {"kv-c": "c", "kv-go": "go", "kv-python": "py"}
     for folder, suffix in folders.items():
         for file, sentence in files:
             text = texts.get(f"{folder}/{file}.{suffix}")
             if text is None:
-                yield f"examples/{folder}: there is no file {file}.{suffix}"
+                yield f"examples/core/{folder}: there is no file {file}.{suffix}"
             elif not opens_with(text, sentence):
-                yield f"examples/{folder}/{file}.{suffix}: does not open with `{sentence}`"
+                yield f"examples/core/{folder}/{file}.{suffix}: does not open with `{sentence}`"
         listed = {f"{folder}/{file}.{suffix}" for file, _ in files} | {"kv-c/bytes.c"}
         for name in sorted(texts):
             if name.startswith(f"{folder}/") and name.endswith(f".{suffix}") \
                     and name not in listed and not name.endswith("_test.go"):
-                yield f"examples/{name}: examples/README.md does not list this file"
+                yield f"examples/core/{name}: examples/core/SERVICES.md does not list this file"
 
 
 def check_service_pages(texts):
@@ -330,7 +340,7 @@ def check_service_pages(texts):
     first = texts.get("kv-c/page.html")
     for name in ("kv-go/page.html", "kv-python/page.html"):
         if texts.get(name) != first:
-            yield f"examples/{name}: differs from examples/kv-c/page.html: copy the newer one"
+            yield f"examples/core/{name}: differs from kv-c/page.html: copy the newer one"
 
 
 def opens_with(text, sentence):
@@ -355,6 +365,28 @@ def check_promises(behaviour, tests):
     for stem, test in re.findall(r"`(\w+)::(\w+)`", behaviour):
         if f"fn {test}(" not in tests.get(stem, ""):
             yield f"docs/src/behaviour.md: there is no test {stem}::{test}"
+
+
+def check_reference(page, text, source, pattern):
+    """A table of the guide has a row for each name that the pattern finds in the source."""
+    names = re.findall(pattern, source, re.MULTILINE)
+    if not names:
+        yield f"{page}: its names are no longer found in the source: correct REFERENCES"
+    rows = "".join(line for line in text.splitlines() if line.startswith("|"))
+    for name in names:
+        if f"`{name}`" not in rows:
+            yield f"{page}: `{name}` has no row"
+
+
+def check_headline(readme, results):
+    """README's figures of the host are those of the benchmark's page."""
+    table = readme.partition("**The host**, three processes")[2].partition("\n## ")[0]
+    figures = re.findall(r"(?<=\| )[\d.,]+(?= \|)", table)
+    if not figures:
+        yield "README.md: no figures of the host"
+    for figure in figures:
+        if f"| {figure} |" not in results:
+            yield f"README.md: {figure} is not in benches/RESULTS-groups.md"
 
 
 def check_symlink(name, target):
@@ -384,12 +416,15 @@ def problems():
     yield from check_versions(read("CHANGELOG.md"), read("Cargo.toml"), known.header)
     yield from check_license(read("LICENSE"))
     yield from check_parts(read("CONTRIBUTING.md"), [part.name for part in parts.PARTS])
-    services = {name.removeprefix("examples/"): read(name) for name in files
-                if name.startswith("examples/kv-")}
-    yield from check_service_files(read("examples/README.md"), services)
+    services = {name.removeprefix("examples/core/"): read(name) for name in files
+                if name.startswith("examples/core/kv-")}
+    yield from check_service_files(read("examples/core/SERVICES.md"), services)
     yield from check_service_pages(services)
     tests = {path.stem: path.read_text() for path in (ROOT / "raft-core/tests/it").glob("*.rs")}
     yield from check_promises(read("docs/src/behaviour.md"), tests)
+    for page, source, pattern in REFERENCES:
+        yield from check_reference(page, read(page), read(source), pattern)
+    yield from check_headline(read("README.md"), read("benches/RESULTS-groups.md"))
     yield from check_architecture(read("ARCHITECTURE.md"), files)
 
 

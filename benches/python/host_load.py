@@ -107,7 +107,7 @@ async def main():
                 case [("write" | "read"), flight, *rest]:
                     command = bytes([7]) * int(rest[0]) if len(rest) == 2 else None
                     if flight == "1":
-                        one(group._native, command, float(rest[-1]))
+                        one(group._waiting, command, float(rest[-1]))
                     else:
                         await many(group, int(flight), command, float(rest[-1]))
                 case _:

@@ -60,7 +60,8 @@ type Config struct {
 	// whose membership change it contains, or that the application rejected. Store it together with
 	// the membership. Later changes up to Applied are taken from the log. Nil: the index of the
 	// MemoryStorage's snapshot, or the one that a DurableStorage has stored. Without one, the node
-	// refuses to start from a membership that lacks a change up to Applied.
+	// refuses to start from a membership that is not the result of the changes up to Applied or a
+	// later committed entry.
 	MembershipIndex *uint64
 	// VotesWaitForSync makes a candidate request votes only after its log is synced. Without it,
 	// as in upstream, a candidate that crashes before that can count votes for entries that it has
@@ -145,7 +146,7 @@ func (c *Config) toLibrary() capi.Config {
 		}
 	}
 	return capi.Config{
-		MembershipIndex: c.MembershipIndex,
+		MembershipIndex: c.membershipIndex(),
 		ID:              c.ID, Seed: c.Seed, Applied: c.Applied, AsyncWrites: c.AsyncStorageWrites,
 		MaxMessageBytes: c.MaxSizePerMsg, MaxCommittedBytes: c.MaxCommittedSizePerReady,
 		MaxUncommittedBytes: c.MaxUncommittedEntriesSize,

@@ -27,7 +27,7 @@ type Diagnostics interface {
 // [Diagnostics]) returns the error.
 func StartNode(c *Config, peers []Peer) Node {
 	if len(peers) == 0 {
-		return stoppedNode(errors.New("no peers given; use RestartNode instead"))
+		return stoppedNode(cannotStart(errors.New("no peers given; use RestartNode instead")))
 	}
 	rn, err := NewRawNode(c)
 	if err != nil {
@@ -183,6 +183,7 @@ func (n *node) fail(err error) {
 	n.err = translate(err)
 	n.mu.Unlock()
 	n.raw.logger.Errorf("raft.node: stopped: %v", n.err)
+	n.raw.cannotContinue(n.err)
 }
 
 // watchLeader accepts proposals only while there is a leader.
@@ -247,10 +248,14 @@ func (l *loop) wait() bool {
 
 func (l *loop) propose(p proposal) {
 	var err error
-	if p.outcome != nil {
+	switch to := p.message.GetTo(); {
+	case p.outcome != nil:
 		e := p.message.GetEntries()[0]
 		*p.outcome, err = l.raw.proposeConfChange(e.GetType(), e.GetData())
-	} else {
+	case to == None || to == l.raw.id:
+		// As in upstream, a peer's proposal is forwarded in this node's name.
+		err = l.raw.proposeEntries(p.message.GetEntries())
+	default:
 		err = l.raw.step(p.message)
 	}
 	if p.result != nil {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"maps"
 	"sync"
+	"sync/atomic"
 
 	"github.com/raftcore/raftcore/bindings/go/internal/capi"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -21,6 +22,7 @@ import (
 // Where upstream panics, a method returns an error. If it has no result it does nothing, and Err
 // returns the error. The methods may be called from any goroutine; a lock serializes them.
 type RawNode struct {
+	id     uint64
 	node   *capi.Node
 	logger Logger
 	async  bool
@@ -33,6 +35,8 @@ type RawNode struct {
 	err error
 	// With asynchronous storage writes: the numbers of the responses that the node waits for.
 	awaited map[*pb.Message]uint64
+	// In a replacement, after Bootstrap: the first entries of the log.
+	first atomic.Pointer[firstEntries]
 }
 
 // limits are the arguments of tracker.NewInflights.
@@ -45,11 +49,11 @@ type limits struct {
 // where upstream panics.
 func NewRawNode(config *Config) (*RawNode, error) {
 	if err := config.validate(); err != nil {
-		return nil, err
+		return nil, cannotStart(err)
 	}
 	storage, err := open(config.Storage)
 	if err != nil {
-		return nil, err
+		return nil, cannotStart(err)
 	}
 	level := int32(capi.LevelDebug)
 	if _, isDefault := config.Logger.(*DefaultLogger); isDefault {
@@ -57,10 +61,10 @@ func NewRawNode(config *Config) (*RawNode, error) {
 	}
 	node, err := capi.NewNode(config.toLibrary(), storage, logTo(config.Logger), level)
 	if err != nil {
-		return nil, translateStored(err)
+		return nil, cannotStart(translateStored(err))
 	}
 	rn := &RawNode{
-		node: node, logger: config.Logger, async: config.AsyncStorageWrites,
+		id: config.ID, node: node, logger: config.Logger, async: config.AsyncStorageWrites,
 		limits: limits{messages: config.MaxInflightMsgs, bytes: config.MaxInflightBytes},
 	}
 	rn.memory, _ = config.Storage.(*MemoryStorage)
@@ -94,7 +98,7 @@ func (rn *RawNode) note(err error) error {
 	if err == nil {
 		return nil
 	}
-	err = translate(err)
+	err = rn.translate(err)
 	rn.mu.Lock()
 	defer rn.mu.Unlock()
 	rn.err = err
@@ -110,7 +114,12 @@ func (rn *RawNode) Bootstrap(peers []Peer) error {
 	for i, peer := range peers {
 		ids[i], contexts[i] = peer.ID, peer.Context
 	}
-	return translate(rn.node.Bootstrap(ids, contexts))
+	if err := rn.node.Bootstrap(ids, contexts); err != nil || !isReplacement {
+		return rn.translate(err)
+	}
+	first, err := newFirstEntries(peers)
+	rn.first.Store(&first)
+	return err
 }
 
 // RecoverLostQuorum makes this node the only member of its group, after the quorum was lost
@@ -120,10 +129,10 @@ func (rn *RawNode) Bootstrap(peers []Peer) error {
 //
 // Acknowledged entries that this node does not have are lost, and the removed members must never
 // run again.
-func (rn *RawNode) RecoverLostQuorum() error { return translate(rn.node.RecoverLostQuorum()) }
+func (rn *RawNode) RecoverLostQuorum() error { return rn.translate(rn.node.RecoverLostQuorum()) }
 
 // Tick reports that one tick has passed.
-func (rn *RawNode) Tick() { _ = rn.note(rn.node.Tick()) }
+func (rn *RawNode) Tick() { rn.cannotContinue(rn.note(rn.node.Tick())) }
 
 // TickQuiesced reports that one tick has passed, without heartbeats and elections.
 //
@@ -131,19 +140,19 @@ func (rn *RawNode) Tick() { _ = rn.note(rn.node.Tick()) }
 func (rn *RawNode) TickQuiesced() { _ = rn.note(rn.node.TickQuiesced()) }
 
 // Campaign starts an election now.
-func (rn *RawNode) Campaign() error { return translate(rn.node.Campaign()) }
+func (rn *RawNode) Campaign() error { return rn.translate(rn.node.Campaign()) }
 
 // Propose proposes data for the log. It returns a [DroppedError] with the reason if the proposal
 // was dropped.
 func (rn *RawNode) Propose(data []byte) error {
 	_, err := rn.node.Propose(data)
-	return translate(err)
+	return rn.translate(err)
 }
 
 // ProposeMany proposes payloads. Either all of them become consecutive entries, or none.
 func (rn *RawNode) ProposeMany(payloads [][]byte) error {
 	_, err := rn.node.ProposeMany(payloads)
-	return translate(err)
+	return rn.translate(err)
 }
 
 // ProposeConfChange proposes a membership change. As in upstream, it returns no error for a change
@@ -165,7 +174,7 @@ func (rn *RawNode) ProposeConfChangeOutcome(cc pb.ConfChangeI) (ConfChangeOutcom
 func (rn *RawNode) proposeConfChange(kind pb.EntryType, data []byte) (ConfChangeOutcome, error) {
 	proposed, err := rn.node.ProposeConfChange(kind, data)
 	if err != nil {
-		return ConfChangeOutcome{}, translate(err)
+		return ConfChangeOutcome{}, rn.translate(err)
 	}
 	return ConfChangeOutcome{
 		Index: proposed.Last, Term: proposed.Term,
@@ -240,12 +249,26 @@ func (rn *RawNode) takeResponse(m *pb.Message) uint64 {
 	}
 	var oldest *pb.Message
 	for candidate, place := range rn.awaited {
-		if (number == 0 || place < number) && proto.Equal(candidate, m) {
+		if (number == 0 || place < number) && isSameResponse(candidate, m) {
 			oldest, number = candidate, place
 		}
 	}
 	delete(rn.awaited, oldest)
 	return number
+}
+
+// isSameResponse compares two responses of storage threads. A copy need not have the same fields
+// present as the original.
+func isSameResponse(a, b *pb.Message) bool {
+	identify := func(m *pb.Message) [8]uint64 {
+		var last uint64
+		if count := len(m.GetEntries()); count > 0 {
+			last = m.GetEntries()[count-1].GetIndex()
+		}
+		return [...]uint64{uint64(m.GetType()), m.GetFrom(), m.GetTo(), m.GetTerm(), m.GetLogTerm(),
+			m.GetIndex(), m.GetSnapshot().GetMetadata().GetIndex(), last}
+	}
+	return identify(a) == identify(b) && a.GetReject() == b.GetReject()
 }
 
 // StepMany takes messages from peers. It returns an error for each message, or nil if there was
@@ -263,7 +286,7 @@ func (rn *RawNode) StepMany(messages []*pb.Message) []error {
 		}
 	}
 	for i, m := range messages {
-		if m == nil || rn.async || m.GetFrom() == None || IsLocalMsg(m.GetType()) || lacksTerm(m) {
+		if m == nil || rn.async || rn.isOwn(m) || IsLocalMsg(m.GetType()) || lacksTerm(m) {
 			fail(i, rn.Step(m))
 			continue
 		}
@@ -275,9 +298,9 @@ func (rn *RawNode) StepMany(messages []*pb.Message) []error {
 	failed, err := rn.node.StepMany(batch)
 	for i, place := range places {
 		if err != nil {
-			fail(place, translate(err))
+			fail(place, rn.translate(err))
 		} else if failed != nil {
-			fail(place, translate(failed[i]))
+			fail(place, rn.translate(failed[i]))
 		}
 	}
 	return results
@@ -286,7 +309,7 @@ func (rn *RawNode) StepMany(messages []*pb.Message) []error {
 // take steps a storage thread's response or any other message.
 func (rn *RawNode) take(m *pb.Message) error {
 	if number := rn.takeResponse(m); number != 0 {
-		return translate(rn.node.Respond(number))
+		return rn.translate(rn.node.Respond(number))
 	}
 	return rn.step(m)
 }
@@ -295,11 +318,11 @@ func (rn *RawNode) take(m *pb.Message) error {
 func (rn *RawNode) step(m *pb.Message) error {
 	switch m.GetType() {
 	case pb.MsgProp:
-		if m.GetFrom() == None {
+		if rn.isOwn(m) {
 			return rn.proposeEntries(m.GetEntries())
 		}
 	case pb.MsgReadIndex:
-		if m.GetFrom() == None && len(m.GetEntries()) == 1 {
+		if rn.isOwn(m) && len(m.GetEntries()) == 1 {
 			_ = rn.node.ReadIndex(m.GetEntries()[0].GetData())
 			return nil
 		}
@@ -309,11 +332,11 @@ func (rn *RawNode) step(m *pb.Message) error {
 			return nil
 		}
 	case pb.MsgForgetLeader:
-		return translate(rn.node.ForgetLeader())
+		return rn.translate(rn.node.ForgetLeader())
 	case pb.MsgHup:
-		return translate(rn.node.Campaign())
+		return rn.translate(rn.node.Campaign())
 	case pb.MsgUnreachable:
-		return translate(rn.node.ReportUnreachable(m.GetFrom()))
+		return rn.translate(rn.node.ReportUnreachable(m.GetFrom()))
 	case pb.MsgSnapStatus:
 		status := SnapshotFinish
 		if m.GetReject() {
@@ -325,7 +348,22 @@ func (rn *RawNode) step(m *pb.Message) error {
 	if lacksTerm(m) {
 		m = rn.withTerm(m)
 	}
-	return translate(rn.node.Step(m))
+	return rn.translate(rn.node.Step(m))
+}
+
+// isOwn reports whether a message is from this node: the application made it, or a peer has
+// forwarded it back.
+func (rn *RawNode) isOwn(m *pb.Message) bool {
+	return m.GetFrom() == None || m.GetFrom() == rn.id
+}
+
+// anotherID returns a sender for a message whose sender makes no difference. The library requires
+// one that is not this node.
+func (rn *RawNode) anotherID() *uint64 {
+	if rn.id == 1 {
+		return ref(uint64(2))
+	}
+	return ref(uint64(1))
 }
 
 // lacksTerm reports whether the application made a message itself: members send these types with a
@@ -352,11 +390,7 @@ func (rn *RawNode) withTerm(m *pb.Message) *pb.Message {
 	m = proto.Clone(m).(*pb.Message)
 	m.Term = ref(max(state.Term, 1))
 	if m.GetType() == pb.MsgTimeoutNow && m.GetFrom() == None {
-		// The sender makes no difference, but the library requires one that is not this node.
-		m.From = ref(uint64(1))
-		if state.ID == 1 {
-			m.From = ref(uint64(2))
-		}
+		m.From = rn.anotherID()
 	}
 	return m
 }
@@ -370,11 +404,27 @@ func (rn *RawNode) proposeEntries(entries []*pb.Entry) error {
 	payloads := make([][]byte, len(entries))
 	for i, e := range entries {
 		if e.GetType() != pb.EntryNormal {
-			return errors.New("raft: a membership change must be proposed alone")
+			return rn.proposeMixed(entries)
 		}
 		payloads[i] = e.GetData()
 	}
 	return rn.ProposeMany(payloads)
+}
+
+// proposeMixed proposes several entries among which is a membership change. The library takes them
+// together only from a peer, and a follower would forward them in that peer's name.
+func (rn *RawNode) proposeMixed(entries []*pb.Entry) error {
+	if rn.BasicStatus().RaftState == StateLeader {
+		return rn.translate(rn.node.Step(&pb.Message{
+			Type: pb.MsgProp.Enum(), From: rn.anotherID(), Entries: entries,
+		}))
+	}
+	for i := range entries {
+		if err := rn.proposeEntries(entries[i : i+1]); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // HasReady reports whether there is a Ready. It makes no C call.
@@ -385,8 +435,13 @@ func (rn *RawNode) HasReady() bool { return rn.node.HasReady() }
 func (rn *RawNode) Ready() Ready {
 	var rd capi.Ready
 	if _, err := rn.node.Ready(&rd); err != nil {
-		rn.logger.Errorf("raft: no Ready: %v", rn.note(err))
+		err = rn.note(err)
+		rn.logger.Errorf("raft: no Ready: %v", err)
+		rn.cannotContinue(err)
 		return Ready{}
+	}
+	if first := rn.first.Load(); first != nil {
+		first.putInto(&rd.Ready)
 	}
 	switch {
 	case rn.async:
@@ -401,11 +456,13 @@ func (rn *RawNode) Ready() Ready {
 // stays outstanding, and Err returns an error.
 func (rn *RawNode) Advance(_ Ready) {
 	if rn.async {
-		_ = rn.note(errors.New("raft: Advance must not be called with AsyncStorageWrites"))
+		misuse := errors.New("raft: Advance must not be called with AsyncStorageWrites")
+		rn.cannotContinue(rn.note(misuse))
 		return
 	}
 	if err := rn.note(rn.node.Advance()); err != nil {
 		rn.logger.Errorf("raft: the Ready stays outstanding: %v", err)
+		rn.cannotContinue(err)
 		return
 	}
 	if rn.memory != nil && rn.memory.node.Load() == rn.node {
@@ -439,11 +496,15 @@ func (rn *RawNode) Status() Status {
 	return status
 }
 
-// WithProgress calls visitor for each member if the node is the leader, by ascending id.
+// WithProgress calls visitor for each member, by ascending id. Only a leader knows the progress of
+// other members: on any other node they are probed and match nothing.
 func (rn *RawNode) WithProgress(visitor func(id uint64, typ ProgressType, pr tracker.Progress)) {
-	_, all, err := rn.node.Details()
+	conf, all, err := rn.node.Details()
 	if err != nil {
 		return
+	}
+	if len(all) == 0 {
+		all = rn.initialProgress(conf)
 	}
 	for i := range all {
 		kind := ProgressTypePeer
@@ -470,7 +531,7 @@ func (rn *RawNode) ReportSnapshot(id uint64, status SnapshotStatus) {
 func (rn *RawNode) TransferLeader(transferee uint64) { _ = rn.node.TransferLeader(transferee) }
 
 // ForgetLeader makes a follower forget who leads.
-func (rn *RawNode) ForgetLeader() error { return translate(rn.node.ForgetLeader()) }
+func (rn *RawNode) ForgetLeader() error { return rn.translate(rn.node.ForgetLeader()) }
 
 // ReadIndex requests an index at which a read is linearizable. A Ready's ReadStates returns it
 // with the same rctx. The request can be lost: repeat it after a while. Never use an rctx twice,

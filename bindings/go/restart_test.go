@@ -1,6 +1,8 @@
 package raft
 
 import (
+	"log"
+	"strings"
 	"testing"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -36,11 +38,40 @@ func TestRestartFindsTheMembershipAfterApplied(t *testing.T) {
 	}
 }
 
+func TestRestartWarnsOfChangesFromTheLog(t *testing.T) {
+	storage, applied := founder(t)
+	var lines strings.Builder
+	c := testConfig(1, storage)
+	c.Applied, c.MembershipIndex = applied, ref(uint64(0))
+	c.Logger = &DefaultLogger{Logger: log.New(&lines, "", 0)}
+	node, err := NewRawNode(c)
+	must(t, err)
+	node.Close()
+	if !strings.Contains(lines.String(), "took the membership changes at index 1, 2 from the log") {
+		t.Errorf("the log is %q", lines.String())
+	}
+}
+
 func TestRestartRefusesAMembershipThatMayBeOld(t *testing.T) {
 	storage, applied := founder(t)
 	c := testConfig(1, storage)
 	c.Applied = applied
 	if node, err := NewRawNode(c); err == nil {
 		t.Errorf("it starts with %v", node.Status().Config.Voters)
+	}
+}
+
+func TestSnapshotWithoutAMembershipHasTheChangesOfTheLog(t *testing.T) {
+	storage, applied := founder(t)
+	made, err := storage.MemoryStorage.CreateSnapshot(applied, nil, nil)
+	must(t, err)
+	read, err := storage.MemoryStorage.Snapshot()
+	must(t, err)
+	_, initial, err := storage.MemoryStorage.InitialState()
+	must(t, err)
+	for _, cs := range []*pb.ConfState{made.Metadata.ConfState, read.Metadata.ConfState, initial} {
+		if len(cs.Voters) != 3 {
+			t.Errorf("the voters are %v", cs.Voters)
+		}
 	}
 }

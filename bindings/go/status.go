@@ -1,6 +1,8 @@
 package raft
 
 import (
+	"slices"
+
 	"github.com/raftcore/raftcore/bindings/go/internal/capi"
 	"go.etcd.io/raft/v3/quorum"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -74,6 +76,28 @@ func set(ids []uint64) map[uint64]struct{} {
 		members[id] = struct{}{}
 	}
 	return members
+}
+
+// initialProgress returns the progress of each member before this node has led, by ascending id.
+func (rn *RawNode) initialProgress(cs *pb.ConfState) []capi.Progress {
+	state, err := rn.node.State()
+	if err != nil {
+		return nil
+	}
+	ids := slices.Concat(cs.GetVoters(), cs.GetVotersOutgoing(), cs.GetLearners())
+	slices.Sort(ids)
+	var all []capi.Progress
+	for _, id := range slices.Compact(ids) {
+		p := capi.Progress{
+			ID: id, Next: state.LastIndex + 1, State: capi.ProgressProbe,
+			IsLearner: slices.Contains(cs.GetLearners(), id),
+		}
+		if id == rn.id {
+			p.Match = state.LastIndex
+		}
+		all = append(all, p)
+	}
+	return all
 }
 
 // progress returns a member's progress in upstream's form. The numbers of messages and bytes in

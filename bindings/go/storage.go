@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftcore/raftcore/bindings/go/internal/capi"
 	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 )
 
 // MemoryStorage is a [Storage] in memory. It is implemented in the library, so that a node reads it
@@ -24,6 +25,11 @@ type MemoryStorage struct {
 	// The node of this storage while it has an outstanding Ready. The library has the contents of
 	// that Ready already, so the node can store them without copying.
 	node atomic.Pointer[capi.Node]
+
+	// Held while the snapshot is read or changed.
+	snapshotMu sync.Mutex
+	// The membership of the snapshot as it was given, or nil. The library sorts the ids.
+	members *pb.ConfState
 }
 
 var _ Storage = (*MemoryStorage)(nil)
@@ -66,8 +72,24 @@ func (ms *MemoryStorage) InitialState() (*pb.HardState, *pb.ConfState, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	ms.snapshotMu.Lock()
+	defer ms.snapshotMu.Unlock()
 	hard, conf, err := s.InitialState()
-	return hard, conf, translate(err)
+	if err != nil {
+		return nil, nil, translate(err)
+	}
+	if isReplacement && IsEmptyHardState(hard) {
+		hard = nil
+	}
+	return hard, ms.asGiven(conf), nil
+}
+
+// asGiven returns a copy of the snapshot's membership as it was given, or else the library's.
+func (ms *MemoryStorage) asGiven(sorted *pb.ConfState) *pb.ConfState {
+	if ms.members == nil {
+		return sorted
+	}
+	return proto.CloneOf(ms.members)
 }
 
 // SetHardState saves the hard state.
@@ -82,14 +104,31 @@ func (ms *MemoryStorage) SetHardState(st *pb.HardState) error {
 	return translate(s.SetHardState(st))
 }
 
-// Entries implements [Storage]. A range that ends beyond the log is ErrUnavailable.
+// Entries implements [Storage]. A range that ends beyond the log is ErrUnavailable, and so is any
+// range of a log without entries that is not compacted.
 func (ms *MemoryStorage) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 	s, err := ms.settled()
 	if err != nil {
 		return nil, err
 	}
 	entries, err := s.Entries(lo, hi, maxSize)
-	return entries, translate(err)
+	if err != nil || len(entries) > 0 {
+		return entries, translate(err)
+	}
+	first, err := s.FirstIndex()
+	if err != nil {
+		return nil, translate(err)
+	}
+	last, err := s.LastIndex()
+	switch {
+	case err != nil:
+		return nil, translate(err)
+	case lo < first:
+		return nil, ErrCompacted
+	case last < first:
+		return nil, ErrUnavailable
+	}
+	return nil, nil
 }
 
 // Term implements [Storage].
@@ -128,13 +167,32 @@ func (ms *MemoryStorage) Snapshot() (*pb.Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
+	ms.snapshotMu.Lock()
+	defer ms.snapshotMu.Unlock()
 	snap, err := s.Snapshot()
-	return snap, translate(err)
+	if err != nil {
+		return nil, translate(err)
+	}
+	snap.Metadata.ConfState = ms.asGiven(snap.Metadata.ConfState)
+	return snap, nil
 }
 
 // ApplySnapshot replaces the log by a snapshot. A snapshot without an index sets the membership of
 // an empty storage.
 func (ms *MemoryStorage) ApplySnapshot(snap *pb.Snapshot) error {
+	if _, err := ms.library(); err != nil {
+		return err
+	}
+	ms.snapshotMu.Lock()
+	defer ms.snapshotMu.Unlock()
+	if err := ms.applySnapshot(snap); err != nil {
+		return err
+	}
+	ms.members = pb.EnsureConfState(proto.CloneOf(snap.GetMetadata().GetConfState()))
+	return nil
+}
+
+func (ms *MemoryStorage) applySnapshot(snap *pb.Snapshot) error {
 	if node := ms.handing(); node != nil && node.StoreSnapshot(snap) {
 		return nil
 	}
@@ -156,15 +214,32 @@ func (ms *MemoryStorage) ApplySnapshot(snap *pb.Snapshot) error {
 }
 
 // CreateSnapshot makes a snapshot of the application's state after index i. A nil cs is the
-// membership of the last snapshot. An index beyond the log is ErrUnavailable.
+// membership of the last snapshot with the later changes in the log, of which the node's logger
+// warns: an application that vetoes changes passes cs. An index beyond the log is ErrUnavailable.
 func (ms *MemoryStorage) CreateSnapshot(i uint64, cs *pb.ConfState, data []byte) (*pb.Snapshot,
 	error) {
 	s, err := ms.settled()
 	if err != nil {
 		return nil, err
 	}
+	ms.snapshotMu.Lock()
+	defer ms.snapshotMu.Unlock()
+	if cs == nil && isReplacement { // Upstream takes no changes from the log.
+		cs = ms.members
+	}
 	snap, err := s.CreateSnapshot(i, cs, data)
-	return snap, translate(err)
+	if err != nil {
+		return nil, translate(err)
+	}
+	if cs == nil && ms.members != nil && ms.members.Equivalent(snap.Metadata.ConfState) == nil {
+		cs = ms.members
+	}
+	ms.members = nil
+	if cs != nil {
+		snap.Metadata.ConfState = proto.CloneOf(cs)
+		ms.members = pb.EnsureConfState(proto.CloneOf(cs))
+	}
+	return snap, nil
 }
 
 // Compact removes the entries up to compactIndex. An index beyond the log is ErrUnavailable.

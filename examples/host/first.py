@@ -1,6 +1,7 @@
 """A replicated list: three processes, each of which takes items from standard input."""
 
 import sys
+from contextlib import suppress
 
 import raftcore
 
@@ -20,10 +21,15 @@ class List(raftcore.StateMachine):
         self.items = items
 
 
+if len(sys.argv) < 2 or not sys.argv[1].isdecimal():
+    sys.exit("usage: first.py ID")
 id = int(sys.argv[1])
 members = {1: "127.0.0.1:7101", 2: "127.0.0.1:7102", 3: "127.0.0.1:7103"}
-with raftcore.Host(f"list-{id}", id=id, members=members) as host:
+with suppress(KeyboardInterrupt), raftcore.Host(f"list-{id}", id=id, members=members) as host:
     group = host.group(List())
-    for line in sys.stdin:
-        number = group.propose(line.strip())  # durable on two of them, or an error
-        print(number, group.read(lambda list: list.items), flush=True)
+    for line in filter(str.strip, sys.stdin):
+        try:
+            print(group.propose(line.strip()), end=" ")  # returns when two members have it on disk
+            print(group.read(lambda list: list.items), flush=True)
+        except raftcore.RaftError as error:  # for example, the others have not started yet
+            print(error, flush=True)

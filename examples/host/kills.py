@@ -1,18 +1,22 @@
 #!/usr/bin/env python3
 """Kills members of the job queue in rounds, and looks for lost jobs.
 
-usage: kills.py [--rounds N] [--seed S] COMMAND... [-- COMMAND... [-- COMMAND...]]
+usage: kills.py [--rounds N] [--seed S] [--tls AUTHORITY CERTIFICATE KEY]
+                COMMAND... [-- COMMAND... [-- COMMAND...]]
 
 COMMAND is the queue of any language; it gets the number of the member as one more argument. Three
 of them run in a new folder; with several commands the members take turns. In each round some or all
 are killed with SIGKILL while clients push and pop, and started again. At the end every job whose
 push was answered must be in the list, unless a pop has returned it, or a pop was killed before its
-answer came.
+answer came. No member may end by itself. With --tls the three files follow the number, and each
+member must answer a TLS handshake.
 """
 
 import argparse
 import random
 import shutil
+import socket
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -21,6 +25,8 @@ import time
 from pathlib import Path
 
 MEMBERS = (1, 2, 3)
+# Member N of the queues listens on this port plus N.
+BASE_PORT = 7100
 # So long a member may take to answer: an election, or two.
 PATIENCE = 60
 
@@ -36,13 +42,26 @@ class Member:
     def start(self) -> None:
         with (self.folder / f"log-{self.number}").open("ab") as errors:
             self.process = subprocess.Popen(
-                [*self.command, str(self.number)], cwd=self.folder, text=True,
+                self.command, cwd=self.folder, text=True,
                 stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors)
 
     def kill(self) -> None:
         assert self.process
+        if (code := self.process.poll()) is not None:
+            self.log.errors.append(f"member {self.number} ended by itself with {code}")
         self.process.kill()
         self.process.wait()
+
+    def check_tls(self, authority: str, certificate: str, key: str) -> None:
+        """Notes an error unless the member proves who it is with a certificate."""
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.load_verify_locations(authority)
+        context.load_cert_chain(certificate, key)
+        try:
+            with socket.create_connection(("127.0.0.1", BASE_PORT + self.number), PATIENCE) as raw:
+                context.wrap_socket(raw, server_hostname="127.0.0.1").close()
+        except OSError as error:
+            self.log.errors.append(f"member {self.number} does not speak TLS: {error}")
 
     def ask(self, command: str) -> list[str] | None:
         """The lines of the answer; none if the process was killed."""
@@ -144,6 +163,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=100)
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 30))
+    parser.add_argument("--tls", nargs=3, type=Path, default=[])
     parser.add_argument("command", nargs=argparse.REMAINDER)
     options = parser.parse_args()
     choose = random.Random(options.seed)
@@ -156,7 +176,10 @@ def main() -> int:
             commands[-1].append(str(Path(word).absolute()) if Path(word).exists() else word)
     folder = Path(tempfile.mkdtemp(prefix="queue-"))
     log = Log()
-    members = [Member(number, commands[number % len(commands)], folder, log) for number in MEMBERS]
+    tls = [str(path.absolute()) for path in options.tls]
+    members = [
+        Member(number, [*commands[number % len(commands)], str(number), *tls], folder, log)
+        for number in MEMBERS]
     try:
         for _ in range(options.rounds):
             run_round(members, log, choose)
@@ -168,6 +191,10 @@ def main() -> int:
             answer = members[0].ask("list")
         pairs = (line.split(" ", 1) for line in answer or [] if line[:1].isdecimal())
         log.check({int(number): job for number, job in pairs})
+        for member in members if tls else []:
+            # It listens once it has answered.
+            member.ask("list")
+            member.check_tls(*tls)
     finally:
         for member in members:
             member.kill()

@@ -1,4 +1,5 @@
-//! Measures a group of three hosts: `load ID FOLDER`, three times.
+//! Measures a group of three hosts: `load ID FOLDER [PORT]`, three times. Host N listens at
+//! PORT + N; the default PORT is 7200.
 //!
 //! It takes orders from standard input, as the drivers of other libraries do: `leader`,
 //! `write FLIGHT BYTES SECONDS`, `read FLIGHT SECONDS`, `fill COUNT` and `quit`. Calls are started
@@ -132,8 +133,12 @@ fn say(line: &str) {
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let arguments: Vec<String> = std::env::args().collect();
-    let [_, id, folder] = &arguments[..] else { return Err("usage: load ID FOLDER".into()) };
-    let members = (1..=3).map(|id| (id, format!("127.0.0.1:{}", 7200 + id)));
+    let (id, folder, port) = match &arguments[1..] {
+        [id, folder] => (id, folder, 7200),
+        [id, folder, port] => (id, folder, port.parse()?),
+        _ => return Err("usage: load ID FOLDER [PORT]".into()),
+    };
+    let members = (1..=3).map(|id| (id, format!("127.0.0.1:{}", port + id)));
     let host = Host::open(folder, &Options::new(id.parse()?, members))?;
     let group = host.group(1, Box::new(Counter::default()))?;
     say(r#"{"up": true}"#);

@@ -1,7 +1,8 @@
 /* A replicated job queue: three processes, each of which takes commands from standard input.
  *
  * `queue 1`, `queue 2` and `queue 3` in one folder form the group. `push JOB` prints the number of
- * the job, `pop` takes the oldest one, and `list` shows what is left. */
+ * the job, `pop` takes the oldest one, and `list` shows what is left. Three more arguments name the
+ * files for TLS: authority, certificate and key. */
 #include <raftcore_host.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,6 +33,8 @@ static raftcore_status apply(void *user_data, const raftcore_command *command,
             sprintf(line, "%llu %.*s\n", (unsigned long long)command->index, len, text + 5);
         return raftcore_output_write(answer, line, strcspn(line, " "), NULL);
     }
+    if (command->data.len != 3 || memcmp(text, "pop", 3) != 0)
+        return reject(answer, "the commands are: push JOB, pop, list");
     if (jobs->len == 0) return reject(answer, "no job");
     size_t first = strcspn(jobs->text, "\n");
     raftcore_output_write(answer, jobs->text, first, NULL);
@@ -67,6 +70,11 @@ int main(int argc, char **argv)
     options.id = argc > 1 ? strtoull(argv[1], NULL, 10) : 0;
     options.members = members;
     options.member_count = 3;
+    if (argc == 5) {
+        options.tls_authority = argv[2];
+        options.tls_certificate = argv[3];
+        options.tls_key = argv[4];
+    }
     raftcore_state_machine machine = RAFTCORE_STATE_MACHINE_INIT;
     machine.user_data = &jobs;
     machine.apply = apply;
@@ -85,6 +93,12 @@ int main(int argc, char **argv)
     }
     while (fgets(line, sizeof line, stdin) != NULL) {
         raftcore_buffer answer = RAFTCORE_BUFFER_INIT;
+        if (strchr(line, '\n') == NULL && !feof(stdin)) { /* Its rest is no command. */
+            while (fgets(line, sizeof line, stdin) != NULL && strchr(line, '\n') == NULL) continue;
+            puts("the line is too long");
+            fflush(stdout);
+            continue;
+        }
         line[strcspn(line, "\n")] = '\0';
         raftcore_status status =
             strcmp(line, "list") == 0

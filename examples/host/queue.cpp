@@ -2,8 +2,10 @@
 //
 // `queue 1`, `queue 2` and `queue 3` in one folder form the group. `push JOB` prints the number of
 // the job, `pop` takes the oldest one, and `list` shows what is left.
+#include <cstdlib>
 #include <iostream>
 #include <raftcore_host.hpp>
+#include <stdexcept>
 
 using raftcore::applied;
 
@@ -17,6 +19,7 @@ class queue : public raftcore::state_machine
             jobs[at.index] = command.substr(5);
             return std::to_string(at.index);
         }
+        if (command != "pop") return applied::rejected("the commands are: push JOB, pop, list");
         if (jobs.empty()) return applied::rejected("no job");
         auto first = jobs.extract(jobs.begin());
         return std::to_string(first.key()) + " " + first.mapped();
@@ -38,9 +41,10 @@ class queue : public raftcore::state_machine
 };
 
 int main(int argc, char **argv)
-{
-    const std::string id = argc > 1 ? argv[1] : "0";
-    raftcore::host_options options{std::stoull(id)};
+try {
+    const std::string id = argc > 1 ? argv[1] : "";
+    raftcore::host_options options{std::strtoull(id.c_str(), nullptr, 10)};
+    if (options.id == 0) throw std::invalid_argument("usage: queue ID");
     options.members = {{1, "127.0.0.1:7101"}, {2, "127.0.0.1:7102"}, {3, "127.0.0.1:7103"}};
     auto host = raftcore::host::open("queue-" + id, options).value();
     auto group = host.open_group(1, std::make_shared<queue>()).value();
@@ -48,4 +52,7 @@ int main(int argc, char **argv)
         auto answer = line == "list" ? group.read() : group.propose(line);
         std::cout << (answer ? *answer : answer.error().message()) << std::endl;
     }
+} catch (const std::exception &error) { // for example, the port is taken
+    std::cerr << error.what() << '\n';
+    return 1;
 }

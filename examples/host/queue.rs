@@ -5,7 +5,7 @@
 
 use raftcore_host::{ApplyError, At, Host, Options, StateMachine};
 use std::collections::BTreeMap;
-use std::io::{self, Read, Write};
+use std::io::{self, BufRead, Read, Write};
 
 #[derive(Default)]
 struct Queue(BTreeMap<u64, String>);
@@ -15,6 +15,9 @@ impl StateMachine for Queue {
         if let Some(job) = command.strip_prefix(b"push ") {
             self.0.insert(at.index, String::from_utf8_lossy(job).into());
             return Ok(at.index.to_string().into());
+        }
+        if command != b"pop" {
+            return Err(ApplyError::rejected("the commands are: push JOB, pop, list"));
         }
         let (number, job) = self.0.pop_first().ok_or(ApplyError::rejected("no job"))?;
         Ok(format!("{number} {job}").into())
@@ -40,9 +43,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let members = (1..=3).map(|id| (id, format!("127.0.0.1:{}", 7100 + id)));
     let host = Host::open(format!("queue-{id}"), &Options::new(id, members))?;
     let queue = host.group(1, Box::new(Queue::default()))?;
-    for line in io::stdin().lines() {
-        let answer = match line?.as_str() {
-            "list" => queue.read(""),
+    for line in io::stdin().lock().split(b'\n') {
+        let answer = match line?.trim_ascii() {
+            b"list" => queue.read(""),
             command => queue.propose(command),
         };
         let text = answer.unwrap_or_else(|error| error.to_string().into());

@@ -2,97 +2,12 @@
 #ifndef RAFTCORE_GROUP_HPP
 #define RAFTCORE_GROUP_HPP
 
-#include <raftcore/state_machine.hpp>
-
-#include <future>
+#include <raftcore/calls.hpp>
+#include <raftcore/leader_task.hpp>
 
 namespace raftcore {
 
 using member = raftcore_member;
-
-/// What a state machine answered, or why it did not.
-using answer = result<std::string>;
-/// Receives an answer, on a thread of the host: it must not wait, and no exception may leave it.
-using answer_function = std::function<void(answer)>;
-/// How long a call waits at most; 0: as long as the host's options say.
-using timeout = std::chrono::milliseconds;
-
-namespace detail {
-inline uint32_t milliseconds(timeout time) noexcept
-{
-    const auto count = time.count();
-    return count < 0 ? 1U : count > UINT32_MAX ? UINT32_MAX : static_cast<uint32_t>(count);
-}
-
-/// Gives C's answer to the answer_function behind a pointer, and frees that.
-inline void call_answer(void *it, const raftcore_answer *got) noexcept
-{
-    const std::unique_ptr<answer_function> receive(static_cast<answer_function *>(it));
-    if (got->status == RAFTCORE_OK)
-        (*receive)(std::string(text(got->data)));
-    else
-        (*receive)(error(got->status, got->message));
-}
-
-/// Calls a function of C that gives its answer to a callback: F(arguments..., callback, ...).
-template <auto F, class... A> void start(answer_function receive, A... arguments)
-{
-    auto box = std::make_unique<answer_function>(std::move(receive));
-    void *user_data = box.get();
-    const result<> started = act<F>(arguments..., call_answer, user_data);
-    if (started)
-        static_cast<void>(box.release());
-    else
-        (*box)(started.error());
-}
-
-/// A future, and the function that fulfils it.
-inline std::pair<std::future<answer>, answer_function> promise()
-{
-    auto promised = std::make_shared<std::promise<answer>>();
-    auto future = promised->get_future();
-    return {std::move(future), [promised](answer got) { promised->set_value(std::move(got)); }};
-}
-
-/// Gives C's answer, and its value if it has one, to the promise behind a pointer, and frees that.
-template <class T, class... V>
-void fulfil(void *it, const raftcore_answer *got, V... value) noexcept
-{
-    using promised = std::promise<result<T>>;
-    const std::unique_ptr<promised> box(static_cast<promised *>(it));
-    if (got->status == RAFTCORE_OK)
-        box->set_value(result<T>{T(value)...});
-    else
-        box->set_value(error(got->status, got->message));
-}
-
-/// The future of a function of C whose callback takes V, if anything, after the answer.
-template <auto F, class T, class... V, class... A> std::future<result<T>> later(A... arguments)
-{
-    auto box = std::make_unique<std::promise<result<T>>>();
-    auto future = box->get_future();
-    void (*callback)(void *, const raftcore_answer *, V...) = fulfil<T, V...>;
-    const result<> started = act<F>(arguments..., callback, static_cast<void *>(box.get()));
-    if (started)
-        static_cast<void>(box.release());
-    else
-        box->set_value(started.error());
-    return future;
-}
-
-/// Calls a function of C that waits for an answer: F(arguments..., buffer, error).
-template <auto F, class... A> answer wait(std::string *rejection, A... arguments)
-{
-    raftcore_error why;
-    why.struct_size = sizeof why;
-    raftcore_buffer raw{};
-    const status done = F(arguments..., &raw, &why);
-    const buffer got(raw);
-    if (done == RAFTCORE_OK) return got.size() == 0 ? std::string() : std::string(got.text());
-    if (done == RAFTCORE_ERR_REJECTED && rejection != nullptr) *rejection = got.text();
-    return error(why);
-}
-} // namespace detail
 
 /// The state of a group as a host sees it.
 class group_state {
@@ -121,10 +36,8 @@ public:
     }
     std::future<answer> propose_async(bytes_view command, uint64_t *number = nullptr)
     {
-        auto [future, receive] = detail::promise();
-        detail::start<raftcore_session_propose_async>(std::move(receive), raw(), command.data(),
-                                                      command.size(), number);
-        return std::move(future);
+        return detail::later<raftcore_session_propose_async, std::string>(raw(), command.data(),
+                                                                          command.size(), number);
     }
     /// Sends a command again whose outcome was unknown. It must be the same command.
     answer repeat(uint64_t number, bytes_view command)
@@ -134,10 +47,8 @@ public:
     }
     std::future<answer> repeat_async(uint64_t number, bytes_view command)
     {
-        auto [future, receive] = detail::promise();
-        detail::start<raftcore_session_repeat_async>(std::move(receive), raw(), number,
-                                                     command.data(), command.size());
-        return std::move(future);
+        return detail::later<raftcore_session_repeat_async, std::string>(
+            raw(), number, command.data(), command.size());
     }
 
 private:
@@ -160,14 +71,36 @@ public:
     }
     std::future<answer> propose_async(bytes_view command, timeout time = {})
     {
-        auto [future, receive] = detail::promise();
-        propose_with(command, std::move(receive), time);
-        return std::move(future);
+        return detail::later<raftcore_group_propose_async, std::string>(
+            raw(), command.data(), command.size(), detail::milliseconds(time));
     }
     void propose_with(bytes_view command, answer_function receive, timeout time = {})
     {
-        detail::start<raftcore_group_propose_async>(std::move(receive), raw(), command.data(),
-                                                    command.size(), detail::milliseconds(time));
+        detail::start<raftcore_group_propose_async, std::string>(
+            std::move(receive), raw(), command.data(), command.size(), detail::milliseconds(time));
+    }
+
+    /// As propose, exactly once for an id of 1 to 128 bytes that the client chose. A repetition on
+    /// any member returns the first result.
+    answer propose_once(bytes_view request_id, bytes_view command, timeout time = {},
+                        std::string *rejection = nullptr)
+    {
+        return detail::wait<raftcore_group_propose_once>(
+            rejection, raw(), request_id.data(), request_id.size(), command.data(),
+            command.size(), detail::milliseconds(time));
+    }
+    std::future<answer> propose_once_async(bytes_view request_id, bytes_view command,
+                                           timeout time = {})
+    {
+        return detail::promise_of<std::string>(
+            [&](auto receive) { propose_once_with(request_id, command, receive, time); });
+    }
+    void propose_once_with(bytes_view request_id, bytes_view command, answer_function receive,
+                           timeout time = {})
+    {
+        detail::start<raftcore_group_propose_once_async, std::string>(
+            std::move(receive), raw(), request_id.data(), request_id.size(), command.data(),
+            command.size(), detail::milliseconds(time));
     }
 
     /// Lets the state machine of this host answer a query; linearizable.
@@ -178,14 +111,75 @@ public:
     }
     std::future<answer> read_async(bytes_view query = {}, timeout time = {})
     {
-        auto [future, receive] = detail::promise();
-        read_with(query, std::move(receive), time);
-        return std::move(future);
+        return detail::later<raftcore_group_read_async, std::string>(
+            raw(), query.data(), query.size(), detail::milliseconds(time));
     }
     void read_with(bytes_view query, answer_function receive, timeout time = {})
     {
-        detail::start<raftcore_group_read_async>(std::move(receive), raw(), query.data(),
-                                                 query.size(), detail::milliseconds(time));
+        detail::start<raftcore_group_read_async, std::string>(
+            std::move(receive), raw(), query.data(), query.size(), detail::milliseconds(time));
+    }
+
+    /// As read: runs `function` on a thread of the host while no function of the state machine
+    /// runs, and returns its result. It may run after this call has ended at its timeout, so it
+    /// must capture by value. The text of its exception comes back as RAFTCORE_ERR_REJECTED.
+    template <class F> result<detail::read_value<F>> read_fn(F function, timeout time = {})
+    {
+        using reader = detail::reader<F>;
+        const auto out = std::make_shared<typename reader::slot>();
+        // C frees the reader, also when the call fails.
+        const answer done = detail::wait<raftcore_group_read_fn>(
+            nullptr, raw(), reader::run, new reader{std::move(function), out}, reader::release,
+            detail::milliseconds(time));
+        return reader::take(done, *out);
+    }
+    template <class F>
+    std::future<result<detail::read_value<F>>> read_fn_async(F function, timeout time = {})
+    {
+        return detail::promise_of<detail::read_value<F>>(
+            [&](auto receive) { read_fn_with(std::move(function), receive, time); });
+    }
+    template <class F>
+    void read_fn_with(F function, std::function<void(result<detail::read_value<F>>)> receive,
+                      timeout time = {})
+    {
+        using reader = detail::reader<F>;
+        const auto out = std::make_shared<typename reader::slot>();
+        answer_function take = [out, to = std::move(receive)](const answer &done) {
+            detail::deliver(to, reader::take(done, *out));
+        };
+        detail::start<raftcore_group_read_fn_async, std::string>(
+            std::move(take), raw(), reader::run, new reader{std::move(function), out},
+            reader::release, detail::milliseconds(time));
+    }
+
+    /// Another handle, whose reads need no quorum. They wait until `min_index` is applied here.
+    result<group> local(uint64_t min_index = 0) const
+    {
+        return detail::make<raftcore_group_local, group>(raw(), min_index);
+    }
+    /// The index of the last command that was applied here. It never waits.
+    result<uint64_t> index() const { return detail::get<raftcore_group_index>(uint64_t(), raw()); }
+    /// Returns the index once everything that any member has acknowledged is applied here.
+    result<uint64_t> barrier(timeout time = {})
+    {
+        return detail::get<raftcore_group_barrier>(uint64_t(), raw(), detail::milliseconds(time));
+    }
+    std::future<result<uint64_t>> barrier_async(timeout time = {})
+    {
+        return detail::later<raftcore_group_barrier_async, uint64_t, uint64_t>(
+            raw(), detail::milliseconds(time));
+    }
+    /// Returns the index once it is above `known_index`.
+    result<uint64_t> wait_for_newer(uint64_t known_index, timeout time = {})
+    {
+        return detail::get<raftcore_group_wait_for_newer>(
+            uint64_t(), raw(), known_index, detail::milliseconds(time));
+    }
+    std::future<result<uint64_t>> wait_for_newer_async(uint64_t known_index, timeout time = {})
+    {
+        return detail::later<raftcore_group_wait_for_newer_async, uint64_t, uint64_t>(
+            raw(), known_index, detail::milliseconds(time));
     }
 
     /// A session, whose calls wait so long at most.
@@ -212,6 +206,18 @@ public:
         return detail::later<raftcore_group_add_member_async, uint64_t, uint64_t>(
             raw(), host, address.c_str(), detail::milliseconds(time));
     }
+    /// Adds a host that never votes; returns its member number. add_member promotes it.
+    result<uint64_t> add_learner(uint64_t host, const std::string &address, timeout time = {})
+    {
+        return detail::get<raftcore_group_add_learner>(
+            uint64_t(), raw(), host, address.c_str(), detail::milliseconds(time));
+    }
+    std::future<result<uint64_t>> add_learner_async(
+        uint64_t host, const std::string &address, timeout time = {})
+    {
+        return detail::later<raftcore_group_add_learner_async, uint64_t, uint64_t>(
+            raw(), host, address.c_str(), detail::milliseconds(time));
+    }
     result<> remove_member(uint64_t host, timeout time = {})
     {
         return detail::act<raftcore_group_remove_member>(raw(), host, detail::milliseconds(time));
@@ -220,6 +226,30 @@ public:
     {
         return detail::later<raftcore_group_remove_member_async, void>(raw(), host,
                                                                        detail::milliseconds(time));
+    }
+    /// Waits until a host that was added votes.
+    result<> wait_until_voter(uint64_t host, timeout time = {})
+    {
+        return detail::act<raftcore_group_wait_until_voter>(raw(), host,
+                                                            detail::milliseconds(time));
+    }
+    std::future<result<>> wait_until_voter_async(uint64_t host, timeout time = {})
+    {
+        return detail::later<raftcore_group_wait_until_voter_async, void>(
+            raw(), host, detail::milliseconds(time));
+    }
+    /// Adds `new_host`, waits until it votes, and removes `old_host`. `time` covers all steps.
+    result<> replace_member(uint64_t old_host, uint64_t new_host, const std::string &address,
+                            timeout time = {})
+    {
+        return detail::act<raftcore_group_replace_member>(
+            raw(), old_host, new_host, address.c_str(), detail::milliseconds(time));
+    }
+    std::future<result<>> replace_member_async(uint64_t old_host, uint64_t new_host,
+                                               const std::string &address, timeout time = {})
+    {
+        return detail::later<raftcore_group_replace_member_async, void>(
+            raw(), old_host, new_host, address.c_str(), detail::milliseconds(time));
     }
     result<> transfer_leadership(uint64_t host, timeout time = {})
     {
@@ -231,13 +261,87 @@ public:
         return detail::later<raftcore_group_transfer_leadership_async, void>(
             raw(), host, detail::milliseconds(time));
     }
+    /// Passes this member's leadership on, and returns when another member leads.
+    result<> hand_over(timeout time = {})
+    {
+        return detail::act<raftcore_group_hand_over>(raw(), detail::milliseconds(time));
+    }
+    std::future<result<>> hand_over_async(timeout time = {})
+    {
+        return detail::later<raftcore_group_hand_over_async, void>(
+            raw(), detail::milliseconds(time));
+    }
+    /// Returns the term in which this member leads with a current state, or 0, as soon as that
+    /// differs from `known_term`.
+    result<uint64_t> watch_leadership(uint64_t known_term, timeout time = {})
+    {
+        return detail::get<raftcore_group_watch_leadership>(
+            uint64_t(), raw(), known_term, detail::milliseconds(time));
+    }
+    std::future<result<uint64_t>> watch_leadership_async(uint64_t known_term, timeout time = {})
+    {
+        return detail::later<raftcore_group_watch_leadership_async, uint64_t, uint64_t>(
+            raw(), known_term, detail::milliseconds(time));
+    }
+    /// Runs `work` on a thread of its own each time that this member begins to lead, and signals it
+    /// to stop when that ends. This goes on until the result is destroyed or the group ends.
+    result<leader_task> lead(leader_function work) const
+    {
+        if (!work) return error(RAFTCORE_ERR_NULL, "the function for lead is empty");
+        result<group> own = local();
+        if (!own) return own.error();
+        return leader_task(std::move(own->raw_), std::move(work));
+    }
+
+    /// Stores a snapshot, and returns the index of the last command in it.
+    result<uint64_t> snapshot(timeout time = {})
+    {
+        return detail::get<raftcore_group_snapshot>(uint64_t(), raw(), detail::milliseconds(time));
+    }
+    std::future<result<uint64_t>> snapshot_async(timeout time = {})
+    {
+        return detail::later<raftcore_group_snapshot_async, uint64_t, uint64_t>(
+            raw(), detail::milliseconds(time));
+    }
+    /// Waits until the other voters are a live and current majority.
+    result<> wait_until_safe_to_stop(timeout time = {})
+    {
+        return detail::act<raftcore_group_wait_until_safe_to_stop>(
+            raw(), detail::milliseconds(time));
+    }
+    std::future<result<>> wait_until_safe_to_stop_async(timeout time = {})
+    {
+        return detail::later<raftcore_group_wait_until_safe_to_stop_async, void>(
+            raw(), detail::milliseconds(time));
+    }
+    /// Closes the group on this host, which releases its state machine. It can be opened again.
+    result<> close(timeout time = {})
+    {
+        return detail::act<raftcore_group_close>(raw(), detail::milliseconds(time));
+    }
+    std::future<result<>> close_async(timeout time = {})
+    {
+        return detail::later<raftcore_group_close_async, void>(raw(), detail::milliseconds(time));
+    }
+    /// Closes the group, and deletes this host's data of it for good.
+    result<> delete_data(timeout time = {})
+    {
+        return detail::act<raftcore_group_delete>(raw(), detail::milliseconds(time));
+    }
+    std::future<result<>> delete_data_async(timeout time = {})
+    {
+        return detail::later<raftcore_group_delete_async, void>(raw(), detail::milliseconds(time));
+    }
+
+    /// The state of the group as a JSON object.
+    result<buffer> state_json() const { return detail::fill<raftcore_group_status_json>(raw()); }
     result<group_state> state() const
     {
         return detail::make<raftcore_group_status, group_state>(raw());
     }
 
 private:
-    std::unique_ptr<raftcore_group, detail::deleter<raftcore_group_destroy>> raw_;
+    detail::group_handle raw_;
 };
 
 } // namespace raftcore

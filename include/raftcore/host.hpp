@@ -11,22 +11,24 @@ namespace raftcore {
 
 /// Something that an operator should know; valid during the call.
 using event = raftcore_event;
-/// Receives events, on a thread of the host.
+/// Receives events, on a thread of the host. An exception that leaves it is written to standard
+/// error.
 using event_function = std::function<void(const event &)>;
 
 namespace detail {
 inline void call_event(void *it, const event *happened) noexcept
 {
-#ifndef RAFTCORE_NO_EXCEPTIONS
-    try {
-#endif
-        (*static_cast<event_function *>(it))(*happened);
-#ifndef RAFTCORE_NO_EXCEPTIONS
-    } catch (...) {
-    }
-#endif
+    notify("on_event", [=] { (*static_cast<event_function *>(it))(*happened); });
 }
 inline void free_event(void *it) noexcept { delete static_cast<event_function *>(it); }
+
+/// C's form of first members. It points into `members`.
+inline std::vector<raftcore_address> addresses(const std::map<uint64_t, std::string> &members)
+{
+    std::vector<raftcore_address> list;
+    for (const auto &[id, address] : members) list.push_back({id, address.c_str()});
+    return list;
+}
 } // namespace detail
 
 /// How a host is set up; 0 and empty are the defaults. What the fields mean stands at
@@ -42,11 +44,27 @@ struct host_options {
     /// Three files in PEM form.
     std::string tls_authority = {}, tls_certificate = {}, tls_key = {};
     bool allow_unencrypted_network = false;
+    /// Without it, warnings are written to standard error.
     event_function on_event = {};
+    raftcore_first_start first_start = RAFTCORE_FIRST_START_AUTO;
+    std::string cluster = {};
+    std::string metadata = {};
+    std::chrono::milliseconds request_window = {}, persist_interval = {};
+    uint64_t max_request_bytes = 0;
+    bool balance_leaders = false;
 };
 
+/// One of many groups to open.
+template <class Machine> struct basic_new_group {
+    uint64_t id = 0;
+    std::shared_ptr<Machine> machine = {};
+    /// Its own first members. Empty: those of the host's options.
+    std::map<uint64_t, std::string> members = {};
+};
+using new_group = basic_new_group<state_machine>;
+
 /// A process of a replicated service: one folder, one address, any number of groups. It is closed
-/// when it is destroyed.
+/// when it is destroyed; inside a callback that happens in the background.
 class host {
 public:
     using pointer = raftcore_host *;
@@ -56,14 +74,15 @@ public:
     /// Opens a host on a folder, which is created if it does not exist, and starts its threads.
     static result<host> open(const std::string &path, const host_options &options)
     {
-        std::vector<raftcore_address> members;
-        for (const auto &[id, address] : options.members) members.push_back({id, address.c_str()});
+        const std::vector<raftcore_address> members = detail::addresses(options.members);
         const auto text = [](const std::string &it) { return it.empty() ? nullptr : it.c_str(); };
         raftcore_host_options raw{};
         raw.struct_size = sizeof raw;
         raw.id = options.id;
         raw.members = members.data();
         raw.member_count = members.size();
+        raw.first_start = options.first_start;
+        raw.cluster = text(options.cluster);
         raw.listen = text(options.listen);
         raw.address = text(options.address);
         raw.timeout_ms = detail::milliseconds(options.call_timeout);
@@ -79,6 +98,12 @@ public:
         raw.tls_certificate = text(options.tls_certificate);
         raw.tls_key = text(options.tls_key);
         raw.allow_unencrypted_network = options.allow_unencrypted_network ? 1U : 0U;
+        raw.metadata = bytes_view(options.metadata);
+        const auto window = options.request_window.count();
+        raw.request_window_ms = window < 0 ? 1 : static_cast<uint64_t>(window);
+        raw.max_request_bytes = options.max_request_bytes;
+        raw.persist_interval_ms = detail::milliseconds(options.persist_interval);
+        raw.balance_leaders = options.balance_leaders ? 1U : 0U;
         if (options.on_event) {
             // C frees it, also when opening fails.
             raw.event_user_data = new event_function(options.on_event);
@@ -89,28 +114,72 @@ public:
         return detail::make<raftcore_host_open, host>(path.c_str(), given);
     }
 
-    /// Opens a group with its state machine, which is let go of when the host is closed.
+    /// Opens a group with its state machine, which is released when the group or the host closes.
     result<group> open_group(uint64_t id, std::shared_ptr<state_machine> machine)
     {
         if (raw() == nullptr || machine == nullptr) return error(RAFTCORE_ERR_NULL);
+        auto adapter = std::make_unique<detail::machine_adapter>(std::move(machine));
+        const raftcore_state_machine table = detail::machine_adapter::table(adapter.get());
         // C frees it, also when opening fails.
-        auto *adapter = new detail::machine_adapter(std::move(machine));
-        const raftcore_state_machine table = detail::machine_adapter::table(adapter);
+        static_cast<void>(adapter.release());
         return detail::make<raftcore_group_open, group>(raw(), id, &table);
     }
 
-    /// Hands leadership over, and closes the host.
-    result<> close() { return detail::act<raftcore_host_close>(raw_.release()); }
+    /// Opens many groups, all or none, and returns them in the same order. They share their syncs.
+    result<std::vector<group>> open_groups(const std::vector<new_group> &wanted)
+    {
+        if (raw() == nullptr) return error(RAFTCORE_ERR_NULL);
+        const size_t count = wanted.size();
+        std::vector<std::unique_ptr<detail::machine_adapter>> adapters(count);
+        std::vector<raftcore_state_machine> tables(count);
+        std::vector<std::vector<raftcore_address>> members(count);
+        std::vector<raftcore_new_group> items(count);
+        for (size_t i = 0; i < count; i++) {
+            if (wanted[i].machine == nullptr) return error(RAFTCORE_ERR_NULL);
+            adapters[i] = std::make_unique<detail::machine_adapter>(wanted[i].machine);
+            tables[i] = detail::machine_adapter::table(adapters[i].get());
+            members[i] = detail::addresses(wanted[i].members);
+            items[i].id = wanted[i].id;
+            items[i].machine = &tables[i];
+            items[i].members = members[i].data();
+            items[i].member_count = members[i].size();
+        }
+        std::vector<group::pointer> handles(count);
+        std::vector<group> groups;
+        groups.reserve(count);
+        // C frees them, also when opening fails.
+        for (auto &adapter : adapters) static_cast<void>(adapter.release());
+        const raftcore_new_groups list{items.data(), count, sizeof(raftcore_new_group)};
+        const result<> opened = detail::act<raftcore_group_open_many>(raw(), &list, handles.data());
+        if (!opened) return opened.error();
+        for (const group::pointer handle : handles) groups.emplace_back(handle);
+        return result<std::vector<group>>(std::move(groups));
+    }
+
+    /// Hands leadership over, and closes the host; see raftcore_host_close. After success no
+    /// callback runs any more. Inside a callback it is refused, and the host stays open.
+    /// No other thread may use this object meanwhile, not even to close it. A later call fails.
+    result<> close()
+    {
+        // Ask without the pointer: another thread may be using this object during a callback.
+        result<> asked = detail::act<raftcore_host_close>(pointer());
+        if (asked.error().status() == RAFTCORE_ERR_REENTRY) return asked;
+        return detail::act<raftcore_host_close>(raw_.release());
+    }
     /// Where it listens, as address:port.
     result<buffer> address() const { return detail::fill<raftcore_host_address>(raw()); }
     /// Counters and the state of its groups, in the text format of Prometheus.
     result<buffer> metrics() const { return detail::fill<raftcore_host_metrics>(raw()); }
+    /// The counters as numbers. group::state has those of a group.
+    result<raftcore_metric_values> metric_values() const
+    {
+        raftcore_metric_values out{};
+        out.struct_size = sizeof out;
+        return detail::get<raftcore_host_metric_values>(out, raw());
+    }
 
 private:
-    struct closer {
-        void operator()(raftcore_host *it) const noexcept { raftcore_host_close(it, nullptr); }
-    };
-    std::unique_ptr<raftcore_host, closer> raw_;
+    std::unique_ptr<raftcore_host, detail::deleter<raftcore_host_destroy>> raw_;
 };
 
 /// Lets groups go on that have lost more members than they can; see

@@ -6,12 +6,14 @@
 #include <raftcore_host.h>
 
 #include <chrono>
+#include <cstdio>
 #include <functional>
 #include <istream>
 #include <memory>
 #include <ostream>
 #include <streambuf>
 #include <string>
+#include <vector>
 
 namespace raftcore {
 
@@ -21,6 +23,12 @@ struct position {
     uint64_t index;
     /// When the leader took it, since 1970. It never goes back.
     std::chrono::microseconds time;
+};
+
+/// A command of a batch. Its data is valid during the call.
+struct committed_command {
+    std::string_view data;
+    position at;
 };
 
 /// What became of a command: a text is the answer to its caller.
@@ -42,15 +50,49 @@ private:
     std::string data_;
 };
 
+namespace detail {
+/// Runs a function of the program. The text of an exception goes to `report`.
+template <class Act, class Report>
+void catching(Act act, [[maybe_unused]] Report report) noexcept
+{
+#ifdef RAFTCORE_NO_EXCEPTIONS
+    act();
+#else
+    try {
+        act();
+    } catch (const std::exception &e) {
+        report(e.what());
+    } catch (...) {
+        report("an exception that is no std::exception");
+    }
+#endif
+}
+} // namespace detail
+
 /// The replicated part of a program. All members apply the same commands in the same order, so
-/// apply must depend on nothing else. The functions are called one at a time, on threads of the
-/// host; an exception that leaves one stops this member, and one that leaves `save` has it tried
-/// again later.
+/// apply must depend on nothing else. The functions are called one at a time, on any thread of the
+/// host. Those of different groups can run at the same time.
+///
+/// The text of an exception is reported. One that leaves `read` goes to the caller, as
+/// RAFTCORE_ERR_REJECTED. After one from `save`, `freeze` or its function, the snapshot is tried
+/// again later. Any other exception stops this member.
 class state_machine {
 public:
     virtual ~state_machine() = default;
     /// Applies a command.
     virtual applied apply(std::string_view command, position at) = 0;
+    /// Applies commands that were committed together, and appends a result for each, in order, to
+    /// the empty `results`. It may stop after one that has failed. Override it where a batch is
+    /// cheaper, such as one transaction; the host never calls `apply` itself.
+    virtual void apply_many(const std::vector<committed_command> &commands,
+                            std::vector<applied> &results)
+    {
+        for (const committed_command &next : commands) {
+            detail::catching([&] { results.push_back(apply(next.data, next.at)); },
+                             [&](const char *why) { results.push_back(applied::failed(why)); });
+            if (results.back().status() == RAFTCORE_ERR_STORAGE) return;
+        }
+    }
     /// Answers a query.
     virtual std::string read([[maybe_unused]] std::string_view query) const { return {}; }
     /// Writes the whole state.
@@ -58,9 +100,15 @@ public:
     /// Replaces the whole state by one that was saved, on this member or another.
     virtual void restore(std::istream &in) = 0;
 
-    /// Takes a picture of the state: a function that writes what `save` would, on another thread,
-    /// while commands go on. An empty one: there is no quick way to take it.
+    /// Returns a point-in-time copy of the state: a function that writes what `save` would, on
+    /// another thread, while commands go on. Return an empty one if there is no cheap copy.
     virtual std::function<void(std::ostream &)> freeze() const { return {}; }
+
+    /// When `on_deadline` is to be called next, since 1970. It must depend on the state alone.
+    virtual std::optional<std::chrono::microseconds> next_deadline() const noexcept { return {}; }
+    /// Handles everything that is due at `at.time`, so that the next deadline is later. All members
+    /// call it at the same place among the commands, and it has an index of its own.
+    virtual void on_deadline([[maybe_unused]] position at) {}
 
     /// Whether it has a durable state of its own, and the next two functions.
     virtual bool is_durable() const { return false; }
@@ -71,6 +119,14 @@ public:
 };
 
 namespace detail {
+/// Runs a receiver of the program. Nobody waits for it, so an exception goes to standard error.
+template <class Act> void notify(const char *receiver, Act act) noexcept
+{
+    catching(act, [receiver](const char *why) {
+        std::fprintf(stderr, "raftcore: %s threw an exception: %s\n", receiver, why);
+    });
+}
+
 /// Writes to an output of C's.
 class output_buffer : public std::streambuf {
 public:
@@ -103,18 +159,17 @@ private:
 class input_buffer : public std::streambuf {
 public:
     explicit input_buffer(raftcore_input *in) : in_(in) {}
-    bool has_failed() const noexcept { return has_failed_; }
 
 private:
     int_type underflow() override
     {
         size_t size = 0;
-        has_failed_ |= raftcore_input_read(in_, room_, sizeof room_, &size, nullptr) != RAFTCORE_OK;
+        // After an error the size stays zero, and the library fails the restore.
+        raftcore_input_read(in_, room_, sizeof room_, &size, nullptr);
         setg(room_, room_, room_ + size);
         return size == 0 ? traits_type::eof() : traits_type::to_int_type(room_[0]);
     }
     raftcore_input *in_;
-    bool has_failed_ = false;
     char room_[4096];
 };
 
@@ -130,7 +185,7 @@ public:
         raftcore_state_machine out{};
         out.struct_size = sizeof out;
         out.user_data = self;
-        out.apply = apply;
+        out.apply_many = apply_many;
         out.read = read;
         out.save = save;
         out.restore = restore;
@@ -138,6 +193,8 @@ public:
         out.freeze = freeze;
         out.save_frozen = save_frozen;
         out.free_frozen = [](void *it) noexcept { delete static_cast<picture *>(it); };
+        out.next_deadline = next_deadline;
+        out.on_deadline = on_deadline;
         if (self->machine_->is_durable()) {
             out.persist = persist;
             out.persisted = persisted;
@@ -152,22 +209,17 @@ private:
     {
         return *static_cast<machine_adapter *>(it)->machine_;
     }
-    /// Runs what belongs to the program; its exception becomes a status and, for a command, a text.
-    template <class Act> static status guarded(Act act, raftcore_output *why = nullptr) noexcept
+    static position position_of(const raftcore_command &command) noexcept
     {
-#ifdef RAFTCORE_NO_EXCEPTIONS
-        static_cast<void>(why);
-        return act();
-#else
-        try {
-            return act();
-        } catch (const std::exception &e) {
-            if (why != nullptr) write(why, e.what());
-        } catch (...) {
-            if (why != nullptr) write(why, "an exception that is no std::exception");
-        }
-        return RAFTCORE_ERR_STORAGE;
-#endif
+        return {command.index, std::chrono::microseconds(command.time_us)};
+    }
+    static void fail(const char *why) noexcept { raftcore_state_machine_fail(why, nullptr); }
+    /// Runs a function of the program, and fails the call of C with the text of its exception.
+    template <class Act> static status guarded(Act act) noexcept
+    {
+        status done = RAFTCORE_ERR_STORAGE;
+        catching([&] { act(), done = RAFTCORE_OK; }, fail);
+        return done;
     }
     static status write(raftcore_output *to, std::string_view text) noexcept
     {
@@ -179,25 +231,54 @@ private:
             output_buffer buffer(to);
             std::ostream out(&buffer);
             save(out);
-            return out.flush() ? RAFTCORE_OK : RAFTCORE_ERR_STORAGE;
+            if (!out.flush()) fail("it left its stream in a failed state");
         });
     }
 
-    static status apply(void *it, const raftcore_command *command, raftcore_output *answer) noexcept
+    /// With a wrong number of results, a caller could get the result of another command.
+    static void check_count(std::vector<applied> &results, size_t commands)
     {
-        return guarded(
-            [=] {
-                const position at{command->index, std::chrono::microseconds(command->time_us)};
-                const applied done = of(it).apply(text(command->data), at);
-                write(answer, done.data());
-                return done.status();
+        const size_t count = results.size();
+        if (count == commands) return;
+        for (const applied &one : results)
+            if (count < commands && one.status() == RAFTCORE_ERR_STORAGE) return;
+        results.assign(1, applied::failed("apply_many gave " + std::to_string(count) +
+                                          " results for " + std::to_string(commands) +
+                                          " commands, so no result counts"));
+    }
+    static void apply_many(void *it, const raftcore_commands *batch, raftcore_applied *out) noexcept
+    {
+        machine_adapter &self = *static_cast<machine_adapter *>(it);
+        std::vector<applied> &results = self.results_;
+        results.clear();
+        catching(
+            [&] {
+                self.commands_.clear();
+                for (const raftcore_command &next : view<raftcore_command>(*batch))
+                    self.commands_.push_back({text(next.data), position_of(next)});
+                self.machine_->apply_many(self.commands_, results);
+                check_count(results, batch->count);
             },
-            answer);
+            // The exception may have undone the whole batch, so none of its results counts.
+            [&](const char *why) { results.assign(1, applied::failed(why)); });
+        for (size_t i = 0; i < batch->count && i < results.size(); i++) {
+            out[i].status = results[i].status();
+            out[i].data = bytes_view(results[i].data());
+        }
     }
     static void read(void *it, raftcore_slice query, raftcore_output *answer) noexcept
     {
-        // It cannot fail for want of anything but memory.
-        write(answer, of(it).read(text(query)));
+        guarded([=] { write(answer, of(it).read(text(query))); });
+    }
+    static uint64_t next_deadline(void *it) noexcept
+    {
+        const auto time = of(it).next_deadline();
+        // For C, 0 means that there is none.
+        return !time ? 0 : time->count() < 1 ? 1 : static_cast<uint64_t>(time->count());
+    }
+    static status on_deadline(void *it, const raftcore_command *at) noexcept
+    {
+        return guarded([=] { of(it).on_deadline(position_of(*at)); });
     }
     static status save(void *it, raftcore_output *to) noexcept
     {
@@ -209,13 +290,15 @@ private:
             input_buffer buffer(from);
             std::istream in(&buffer);
             of(it).restore(in);
-            return buffer.has_failed() ? RAFTCORE_ERR_STORAGE : RAFTCORE_OK;
         });
     }
     static void *freeze(void *it) noexcept
     {
-        picture taken = of(it).freeze();
-        return taken ? new picture(std::move(taken)) : nullptr;
+        picture *kept = nullptr;
+        guarded([&] {
+            if (picture taken = of(it).freeze()) kept = new picture(std::move(taken));
+        });
+        return kept;
     }
     static status save_frozen(void *it, raftcore_output *to) noexcept
     {
@@ -223,14 +306,16 @@ private:
     }
     static status persist(void *it, raftcore_slice mark) noexcept
     {
-        return guarded([=] { return of(it).persist(text(mark)), RAFTCORE_OK; });
+        return guarded([=] { of(it).persist(text(mark)); });
     }
     static status persisted(void *it, raftcore_output *mark) noexcept
     {
-        return guarded([=] { return write(mark, of(it).persisted()); });
+        return guarded([=] { write(mark, of(it).persisted()); });
     }
 
     std::shared_ptr<state_machine> machine_;
+    std::vector<committed_command> commands_;
+    std::vector<applied> results_;
 };
 } // namespace detail
 

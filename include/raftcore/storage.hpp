@@ -246,7 +246,8 @@ public:
     {
         return detail::act<raftcore_storage_apply_snapshot>(raw(), &from);
     }
-    /// Makes a snapshot of the application's state after `index`, with the members of the last.
+    /// Makes a snapshot of the application's state after `index`, with the stored members and the
+    /// later changes in the log. After a veto, pass the members or set them first.
     result<owned_snapshot> create_snapshot(uint64_t index, bytes_view data)
     {
         return snapshot_of(index, nullptr, data);

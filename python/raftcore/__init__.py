@@ -11,6 +11,7 @@ whole clusters.
 import os
 from collections.abc import Sequence
 
+from ._codec import Codec
 from ._enums import (
     ConfChangeKind,
     ConfChangeRefusal,
@@ -52,7 +53,18 @@ from ._errors import (
     UsageError,
 )
 from ._host import Host
-from ._host_native import At, Group, GroupStatus, HostEvent, MemberStatus, Session, Tls
+from ._host_native import (
+    At,
+    Group,
+    GroupStatus,
+    HostEvent,
+    MemberStatus,
+    MetricValues,
+    Recovered,
+    Session,
+    Tls,
+    recover_lost_quorum,
+)
 from ._raftcore import (
     AppliedConfChange,
     ConfChange,
@@ -89,12 +101,14 @@ from ._state_machine import StateMachine
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
+    from ._lead import LeaderWork
     from ._protocols import Storage
 
 __all__ = [
     "AppliedConfChange",
     "At",
     "ClosedError",
+    "Codec",
     "Compacted",
     "ConfChange",
     "ConfChangeKind",
@@ -122,10 +136,12 @@ __all__ = [
     "Host",
     "HostEvent",
     "InvalidMessage",
+    "LeaderWork",
     "MemberStatus",
     "MemoryStorage",
     "Message",
     "MessageKind",
+    "MetricValues",
     "NotAccepted",
     "NotLeader",
     "OutcomeUnknown",
@@ -140,6 +156,7 @@ __all__ = [
     "ReadState",
     "Ready",
     "ReadyOrderError",
+    "Recovered",
     "ReentryError",
     "RefusalReason",
     "Rejected",
@@ -167,6 +184,7 @@ __all__ = [
     "Unavailable",
     "UsageError",
     "__version__",
+    "recover_lost_quorum",
     "replicated",
 ]
 
@@ -191,4 +209,8 @@ def __getattr__(name: str) -> object:
         from ._protocols import Storage  # noqa: PLC0415
 
         return Storage
+    if name == "LeaderWork":
+        from ._lead import LeaderWork  # noqa: PLC0415
+
+        return LeaderWork
     raise AttributeError(f"module 'raftcore' has no attribute {name!r}")

@@ -4,27 +4,81 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
-from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, Self, TypeVar
+from os import PathLike
+from typing import (
+    TYPE_CHECKING,
+    Any,
+    Concatenate,
+    Generic,
+    Literal,
+    ParamSpec,
+    Required,
+    Self,
+    TypedDict,
+    Unpack,
+)
+from uuid import UUID
 
 from . import _host
-from ._errors import OutcomeUnknown, UsageError
-from ._host_native import _Mailbox
+from ._errors import NotAccepted, OutcomeUnknown, RaftError, UsageError
+from ._host_native import HostEvent, Tls, _Mailbox
+from ._lead import FAILED, PAUSE_SECONDS, WATCH_SECONDS
+from ._openings import check_arguments
 from ._replicated import ReplicatedObject
 from ._replicated import replicated as _replicated
+from ._state_machine import StateMachine, log_failure
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable
-    from os import PathLike
     from types import TracebackType
 
-    from . import GroupStatus, StateMachine
-    from ._host_native import Group as _Group
-    from ._host_native import Session as _Session
+    from typing_extensions import TypeVar
 
+    from . import GroupStatus, MetricValues
+    from ._host_native import Group as _Group
+    from ._host_native import _Applies
+
+    _Machine_co = TypeVar("_Machine_co", covariant=True, default=Any)
+else:
+    from typing import TypeVar
+
+    # Python 3.11 has no defaults.
+    _Machine_co = TypeVar("_Machine_co", covariant=True)
+
+_Command = TypeVar("_Command")
+_Machine = TypeVar("_Machine", bound=StateMachine)
 _Object = TypeVar("_Object", bound=ReplicatedObject)
 _Parameters = ParamSpec("_Parameters")
 _Result = TypeVar("_Result")
+
+
+class _Options(TypedDict, total=False):
+    """The options of `raftcore.Host`. A test compares the two."""
+
+    first_start: Literal["auto", "found", "join"]
+    cluster: str | None
+    listen: str | None
+    address: str | None
+    timeout: float | None
+    election_timeout: float | None
+    tls: Tls | None
+    allow_unencrypted_network: bool
+    snapshot_bytes: int | None
+    snapshot_entries: int | None
+    snapshot_bytes_per_second: int | None
+    max_waiting_bytes: int | None
+    balance_leaders: bool
+    metadata: bytes | str | None
+    persist_interval: float | None
+    request_window: float | None
+    max_request_bytes: int | None
+    segment_bytes: int | None
+    reserve_bytes: int | None
+    memory_bytes: int | None
+    on_event: Callable[[HostEvent], object] | None
+    id: Required[int]
+    members: Required[Mapping[int, str]]
 
 
 async def _to_the_end(call: Callable[[], _Result]) -> tuple[_Result, bool]:
@@ -47,85 +101,193 @@ def replicated(
     return _replicated(untyped)
 
 
-class Session:
+class Session(Generic[_Machine_co]):
     """Commands that are applied once, however often they are sent: see `raftcore.Session`."""
 
-    def __init__(self, group: Group, native: _Session) -> None:
-        self._group = group
+    def __init__(self, native: Any) -> None:
+        # Its calls return futures.
         self._native = native
 
-    async def propose(self, command: Any) -> Any:
+    async def propose(self: Session[_Applies[_Command, _Result]], command: _Command) -> _Result:
         """Replicate a command, as `Group.propose` does."""
-        return await self._send(None, command)
+        result: _Result = await self._native.propose(command)
+        return result
 
-    async def repeat(self, number: int, command: Any) -> Any:
+    async def repeat(
+        self: Session[_Applies[_Command, _Result]], number: int, command: _Command
+    ) -> _Result:
         """Send a command again whose outcome was unknown. It must be the same command."""
-        return await self._send(number, command)
-
-    async def _send(self, number: int | None, command: Any) -> Any:
-        future = self._group._loop.create_future()
-        number = self._native._start(number, command, self._group._mailbox, future)
-        try:
-            return await future
-        except OutcomeUnknown as error:
-            error.number = number
-            raise
+        result: _Result = await self._native.repeat(number, command)
+        return result
 
 
-class Group:
+class Group(Generic[_Machine_co]):
     """A replicated state machine, as `Host.group` returns it: see `raftcore.Group`.
 
     A call that is cancelled may still take effect, as after OutcomeUnknown. So it is with a
     time-out from `asyncio.timeout`; the `timeout` of a call says more.
     """
 
-    def __init__(self, native: _Group, mailbox: _Mailbox, loop: asyncio.AbstractEventLoop) -> None:
-        self._native = native
-        self._mailbox = mailbox
-        self._loop = loop
+    def __init__(
+        self, native: _Group[_Machine_co], mailbox: _Mailbox, loop: asyncio.AbstractEventLoop
+    ) -> None:
+        self._waiting, self._mailbox, self._loop = native, mailbox, loop
+        # The same calls, which return futures.
+        self._native = native._with_futures(mailbox, loop.create_future)
 
     @property
     def id(self) -> int:
         """The number of the group."""
-        return self._native.id
+        return self._waiting.id
 
-    async def propose(self, command: Any, *, timeout: float | None = None) -> Any:
+    async def propose(
+        self: Group[_Applies[_Command, _Result]], command: _Command, *, timeout: float | None = None
+    ) -> _Result:
         """Replicate a command, and return what `apply` returned for it on this member."""
-        future = self._loop.create_future()
-        self._native._start_propose(command, timeout, self._mailbox, future)
-        return await future
+        result: _Result = await self._native.propose(command, timeout=timeout)
+        return result
 
-    async def read(self, function: Callable[[Any], Any], *, timeout: float | None = None) -> Any:
+    async def propose_once(
+        self: Group[_Applies[_Command, _Result]],
+        request_id: bytes | str | UUID,
+        command: _Command,
+        *,
+        timeout: float | None = None,
+    ) -> _Result:
+        """Replicate a command exactly once for an id. A repetition returns the first result."""
+        result: _Result = await self._native.propose_once(request_id, command, timeout=timeout)
+        return result
+
+    async def read(
+        self, function: Callable[[_Machine_co], _Result], *, timeout: float | None = None
+    ) -> _Result:
         """Call a function with the state machine of this member, and return what it returned.
 
         It sees everything that was acknowledged anywhere before this call, and must change nothing.
-        It runs in a thread of the host.
+        It runs in a thread of the host. Its exception is raised here, StopIteration as the cause of
+        a RuntimeError.
         """
-        future = self._loop.create_future()
-        self._native._start_read(function, timeout, self._mailbox, future)
-        return await future
+        result: _Result = await self._native.read(function, timeout=timeout)
+        return result
 
-    async def session(self, *, timeout: float | None = None) -> Session:
+    def local(self, min_index: int | None = None) -> Group[_Machine_co]:
+        """Return a handle whose `read` needs no quorum, and waits until `min_index` is applied."""
+        return Group(self._waiting.local(min_index), self._mailbox, self._loop)
+
+    def index(self) -> int:
+        """Return the `at.index` of the last command that this member has applied."""
+        return self._waiting.index()
+
+    async def barrier(self, *, timeout: float | None = None) -> int:
+        """Wait until all that was acknowledged anywhere is applied here, and return the index."""
+        answer: int = await self._native.barrier(timeout=timeout)
+        return answer
+
+    async def wait_for_newer(self, index: int, *, timeout: float | None = None) -> int:
+        """Return the index once it is above `index`. Raise NotAccepted if it is not in time."""
+        answer: int = await self._native.wait_for_newer(index, timeout=timeout)
+        return answer
+
+    async def watch_leadership(self, known_term: int, *, timeout: float | None = None) -> int:
+        """Return the term in which this member leads, or 0, once that is not `known_term`."""
+        answer: int = await self._native.watch_leadership(known_term, timeout=timeout)
+        return answer
+
+    async def lead(self, work: Callable[[int], Awaitable[object]]) -> None:
+        """Run `work(term)` as a task whenever this member begins to lead with a current state.
+
+        The task is cancelled when that ends, and has ended before the next one starts. Its
+        exception is logged. This returns when the group is closed or has stopped, so run it as a
+        task of its own.
+        """
+        given: Any = work
+        if not callable(given):
+            raise TypeError(f"argument 'work' must be callable, not {type(given).__name__}")
+
+        async def run(term: int) -> None:
+            try:
+                await work(term)
+            except Exception as error:
+                log_failure(error, f"group {self.id}: {FAILED}")
+
+        while term := await self._next_term(0):
+            async with asyncio.TaskGroup() as tasks:
+                task = tasks.create_task(run(term))
+                has_ended = await self._next_term(term) is None
+                task.cancel()
+            if has_ended:
+                return
+
+    async def _next_term(self, known: int) -> int | None:
+        """Wait until the term differs from `known`. Return None if the group has ended."""
+        while True:
+            try:
+                return await self.watch_leadership(known, timeout=WATCH_SECONDS)
+            except NotAccepted:
+                await asyncio.sleep(PAUSE_SECONDS)
+            except OutcomeUnknown:
+                # A host that does not answer counts as not leading.
+                if known:
+                    return 0
+            except RaftError:
+                return None
+
+    async def session(self, *, timeout: float | None = None) -> Session[_Machine_co]:
         """Open a session: commands that are applied once, however often they are sent."""
-        native = await asyncio.to_thread(partial(self._native.session, timeout=timeout))
-        return Session(self, native)
+        return Session(await self._native.session(timeout=timeout))
 
     async def add_member(self, host: int, address: str, *, timeout: float | None = None) -> int:
         """Add a host to the group, and return its member number."""
-        call = partial(self._native.add_member, host, address, timeout=timeout)
-        return await asyncio.to_thread(call)
+        number: int = await self._native.add_member(host, address, timeout=timeout)
+        return number
+
+    async def add_learner(self, host: int, address: str, *, timeout: float | None = None) -> int:
+        """Add a host that never votes, and return its member number."""
+        answer: int = await self._native.add_learner(host, address, timeout=timeout)
+        return answer
 
     async def remove_member(self, host: int, *, timeout: float | None = None) -> None:
         """Remove a host from the group, also one that is gone for good."""
-        await asyncio.to_thread(partial(self._native.remove_member, host, timeout=timeout))
+        await self._native.remove_member(host, timeout=timeout)
+
+    async def wait_until_voter(self, host: int, *, timeout: float | None = None) -> None:
+        """Wait until a host that was added votes."""
+        await self._native.wait_until_voter(host, timeout=timeout)
+
+    async def replace_member(
+        self, old: int, new: int, address: str, *, timeout: float | None = None
+    ) -> None:
+        """Add the host `new`, wait until it votes, and remove the member `old`."""
+        await self._native.replace_member(old, new, address, timeout=timeout)
 
     async def transfer_leadership(self, host: int, *, timeout: float | None = None) -> None:
         """Let a host lead the group, and return when it does."""
-        await asyncio.to_thread(partial(self._native.transfer_leadership, host, timeout=timeout))
+        await self._native.transfer_leadership(host, timeout=timeout)
+
+    async def hand_over(self, *, timeout: float | None = None) -> None:
+        """Give up leadership, and return when another member leads."""
+        await self._native.hand_over(timeout=timeout)
+
+    async def snapshot(self, *, timeout: float | None = None) -> int:
+        """Make a snapshot, and return the index that the stored snapshot contains."""
+        answer: int = await self._native.snapshot(timeout=timeout)
+        return answer
+
+    async def wait_until_safe_to_stop(self, *, timeout: float | None = None) -> None:
+        """Wait until the other voters are a live, current majority."""
+        await self._native.wait_until_safe_to_stop(timeout=timeout)
+
+    async def close(self, *, timeout: float | None = None) -> None:
+        """Hand leadership over, persist, and release the state machine."""
+        await self._native.close(timeout=timeout)
+
+    async def delete(self, *, timeout: float | None = None) -> None:
+        """Close the group, and delete this host's data of it for good."""
+        await self._native.delete(timeout=timeout)
 
     def status(self) -> GroupStatus:
         """Return the state of the group as this host sees it."""
-        return self._native.status()
+        return self._waiting.status()
 
     def __repr__(self) -> str:
         return f"<aio.Group {self.id}>"
@@ -138,7 +300,7 @@ class Host:
     ordinary functions, called in threads of the host.
     """
 
-    def __init__(self, path: str | PathLike[str], **options: Any) -> None:
+    def __init__(self, path: str | PathLike[str], **options: Unpack[_Options]) -> None:
         self._open = partial(_host.Host, path, **options)
         self._host: _host.Host | None = None
         self._loop: asyncio.AbstractEventLoop | None = None
@@ -149,6 +311,9 @@ class Host:
         if is_cancelled:
             await _to_the_end(host.close)
             raise asyncio.CancelledError
+        if self._loop is not None:
+            # The mailbox of an earlier `async with` belongs to the loop of that time.
+            self._mailbox = _Mailbox()
         self._host = host
         self._loop = asyncio.get_running_loop()
         try:
@@ -171,36 +336,69 @@ class Host:
         """Where this host listens, as `address:port`."""
         return self._get().address
 
-    async def group(self, machine: StateMachine, *, id: int = 1) -> Group:
-        """Open a group with its state machine, whose state is restored first."""
-        host = self._get()
-        native = await asyncio.to_thread(partial(host.group, machine, id=id))
+    async def group(
+        self, machine: _Machine, *, id: int = 1, members: Mapping[int, str] | None = None
+    ) -> Group[_Machine]:
+        """Open a group with its state machine, whose state is restored first.
+
+        If the call is cancelled, the group opens nevertheless. Repeat the call with the same state
+        machine to get it.
+        """
+        own = None if members is None else {id: members}
+        return (await self.groups({id: machine}, members=own))[id]
+
+    async def groups(
+        self,
+        machines: Mapping[int, _Machine],
+        *,
+        members: Mapping[int, Mapping[int, str]] | None = None,
+    ) -> dict[int, Group[_Machine]]:
+        """Open many groups, all or none: see `raftcore.Host.groups`."""
+        check_arguments(machines, members)
+        host, machines = self._get(), dict(machines)
         assert self._loop
-        group = Group(native, self._mailbox, self._loop)
-        if isinstance(machine, ReplicatedObject):
-            machine._group = group
-        return group
+        futures = (self._mailbox, self._loop.create_future)
+        for earlier in host._openings.abandoned(machines):
+            with contextlib.suppress(RaftError):
+                await earlier.wait(host, futures)
+        opening = host._openings.begin(machines, members)
+        try:
+            natives: list[_Group[_Machine]] = await opening.wait(host, futures)
+        except BaseException as error:
+            host._openings.abandon(opening, machines, error)
+            raise
+        groups = {native.id: Group(native, self._mailbox, self._loop) for native in natives}
+        for id, machine in machines.items():
+            if isinstance(machine, ReplicatedObject):
+                machine._group = groups[id]
+        return groups
 
     def metrics(self) -> str:
         """Return counters and the state of all groups, in the text format of Prometheus."""
         return self._get().metrics()
 
+    def metric_values(self) -> MetricValues:
+        """Return the host's counters as numbers. `Group.status` has those of a group."""
+        return self._get().metric_values()
+
     async def close(self) -> None:
         """Hand leadership over and close the host, also when this task is cancelled."""
         if self._host is None or self._loop is None:
             return
-        _, is_cancelled = await _to_the_end(self._host.close)
-        # The last answers are in the mailbox, and later calls are answered, too.
-        self._stop_watching()
-        self._mailbox.deliver()
-        with contextlib.suppress(NotImplementedError):
-            self._loop.remove_reader(self._mailbox.fileno())
+        try:
+            _, is_cancelled = await _to_the_end(self._host.close)
+        finally:
+            # The last answers are in the mailbox, and later calls are answered, too.
+            self._stop_watching()
+            with contextlib.suppress(NotImplementedError):
+                self._loop.remove_reader(self._mailbox.fileno())
+            self._mailbox.deliver()
         if is_cancelled:
             raise asyncio.CancelledError
 
     def _stop_watching(self) -> None:
         assert self._loop
-        self._mailbox.wake_by(partial(self._loop.call_soon_threadsafe, self._mailbox.deliver))
+        self._mailbox.wake_by(self._loop.call_soon_threadsafe)
 
     def _get(self) -> _host.Host:
         if self._host is None:

@@ -119,7 +119,8 @@ class FolderErrorReason(IntEnum):
     STOPPED = 1
     # The disk is full, and nothing was written. Free some space and call again.
     FULL = 2
-    # Stored data is not what was written. Restore the folder from a copy, or replace this member.
+    # Stored data is not what was written. Replace this member. Restore a backup only if the group
+    # has no other member.
     DAMAGED = 3
     MISSING_FILE = 4
     # Another process, or another StorageFolder of this one, has the folder open.

@@ -6,11 +6,13 @@ import atexit
 import contextlib
 import os
 import sys
+import time
 
 from ._errors import RaftError
-from ._host_native import _Host
+from ._host_native import _before_exit, _Host
+from ._openings import Openings, check_arguments
 from ._replicated import ReplicatedObject
-from ._state_machine import StateMachine, check, log_failure
+from ._state_machine import StateMachine, check_not_async, log_failure, log_warning
 
 # typing takes longer to import than everything else here.
 TYPE_CHECKING = False
@@ -18,16 +20,41 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
     from os import PathLike
     from types import TracebackType
-    from typing import Self
+    from typing import Literal, Self, TypeVar
 
-    from ._host_native import Group, HostEvent, Tls
+    from ._host_native import Group, HostEvent, MetricValues, Tls
+
+    _Machine = TypeVar("_Machine", bound=StateMachine)
 
 
 def _receiver(id: int, on_event: Callable[[HostEvent], object] | None) -> Callable[..., None]:
     """Make the function that gets a host's events. It does not refer to the host."""
+    if on_event is not None and not callable(on_event):
+        raise TypeError(f"argument 'on_event' must be callable, not {type(on_event).__name__}")
+    if on_event is not None:
+        try:
+            check_not_async("argument 'on_event'", on_event)
+        except TypeError as error:
+            log_warning(str(error))
+    # When each class of exception from `on_event` was last logged.
+    logged: dict[type, float] = {}
+
+    # When a first start was last reported to wait for these hosts.
+    reported: dict[tuple[int, ...], float] = {}
+
+    def is_news(hosts: tuple[int, ...]) -> bool:
+        """Thousands of groups can wait for the same hosts: one warning in 10 seconds suffices."""
+        now = time.monotonic()
+        if hosts in reported and now < reported[hosts] + 10:
+            return False
+        reported[hosts] = now
+        return True
 
     def receive(event: HostEvent) -> None:
         levels = {"warning": 30, "stopped": 40}
+        if event.kind == "waits" and event.voters and is_news(event.voters):
+            # Without this line a first start that lacks a member looks like a hang.
+            levels["waits"] = 30
         # Importing logging takes longer than importing raftcore. A program that did not import it
         # has not configured it either, and would see nothing below a warning.
         if event.kind in levels or "logging" in sys.modules:
@@ -40,7 +67,10 @@ def _receiver(id: int, on_event: Callable[[HostEvent], object] | None) -> Callab
         try:
             on_event(event)
         except Exception as error:
-            log_failure(error, "on_event failed")
+            now = time.monotonic()
+            if type(error) not in logged or now >= logged[type(error)] + 60:
+                logged[type(error)] = now
+                log_failure(error, "on_event failed; this exception is logged once a minute")
 
     return receive
 
@@ -60,6 +90,7 @@ def _close_all() -> None:
             sys.stdout.flush()
             sys.stderr.flush()
             os._exit(1)
+    _before_exit()
 
 
 atexit.register(_close_all)
@@ -76,6 +107,20 @@ class Host:
     `allow_unencrypted_network` is set. `on_event` gets a HostEvent in a thread of the host; the
     logger "raftcore" gets the same.
 
+    `first_start` matters only for a group that the folder has never been a member of. "found"
+    founds it at once: pass that for the cluster's very first start only. "join" waits to be added,
+    and is the safe choice afterwards. "auto" founds it if `members` names this host, unless members
+    of an earlier group connect within 2.5 election timeouts. Hosts with different `cluster` names
+    refuse each other.
+
+    `balance_leaders` spreads the leaders of the groups over the hosts. `metadata`, 1024 bytes at
+    most, is shown in the status of this member everywhere. `persist_interval` is how many seconds a
+    durable state machine goes without `persist` at most. The ids of `propose_once` are remembered
+    for `request_window` seconds (600), in a table of `max_request_bytes` (64 MiB).
+
+    The log has files of `segment_bytes` (16 MiB), keeps `reserve_bytes` (16 MiB) ready for a full
+    disk, and holds `memory_bytes` (64 MiB) of recent entries in memory.
+
     Raises StoppedError when the folder cannot be used or the address is taken, and UsageError when
     the options make no sense. Use it in a `with` statement, or call `close`.
     """
@@ -86,6 +131,8 @@ class Host:
         *,
         id: int,
         members: Mapping[int, str],
+        first_start: Literal["auto", "found", "join"] = "auto",
+        cluster: str | None = None,
         listen: str | None = None,
         address: str | None = None,
         timeout: float | None = None,
@@ -96,25 +143,26 @@ class Host:
         snapshot_entries: int | None = None,
         snapshot_bytes_per_second: int | None = None,
         max_waiting_bytes: int | None = None,
+        balance_leaders: bool = False,
+        metadata: bytes | str | None = None,
+        persist_interval: float | None = None,
+        request_window: float | None = None,
+        max_request_bytes: int | None = None,
+        segment_bytes: int | None = None,
+        reserve_bytes: int | None = None,
+        memory_bytes: int | None = None,
         on_event: Callable[[HostEvent], object] | None = None,
     ) -> None:
-        options = {
-            "listen": listen,
-            "address": address,
-            "timeout": timeout,
-            "election_timeout": election_timeout,
-            "tls": tls,
-            "allow_unencrypted_network": allow_unencrypted_network,
-            "snapshot_bytes": snapshot_bytes,
-            "snapshot_entries": snapshot_entries,
-            "snapshot_bytes_per_second": snapshot_bytes_per_second,
-            "max_waiting_bytes": max_waiting_bytes,
-        }
-        given = {name: value for name, value in options.items() if value is not None}
+        # The signature is the only list of the options, so that none can be left out here.
+        # Under a debugger, Python 3.12 changes the result of `locals` while it is iterated.
+        given = {name: value for name, value in locals().copy().items() if value is not None}
+        for name in ("self", "path", "id", "members", "on_event"):
+            given.pop(name, None)
         self.id: int = id
         self._path = path
         self._native: _Host | None = None
-        self._native = _Host(path, id, dict(members), _receiver(id, on_event), given)
+        self._native = _Host(path, id, members, _receiver(id, on_event), given)
+        self._openings = Openings(self._native)
         _open.add(self._native)
 
     @property
@@ -122,29 +170,61 @@ class Host:
         """Where this host listens, as `address:port`."""
         return self._get().address
 
-    def group(self, machine: StateMachine, *, id: int = 1) -> Group:
+    def group(
+        self, machine: _Machine, *, id: int = 1, members: Mapping[int, str] | None = None
+    ) -> Group[_Machine]:
         """Open a group with its state machine, whose state is restored first.
 
-        Raises StoppedError when what is stored cannot be used.
+        Each opening needs a new state machine: the log is applied to it.
+
+        `members` are the first members of this group, if they are not those of the host. Raises
+        StoppedError when what is stored cannot be used. After a KeyboardInterrupt the group opens
+        nevertheless: repeat the call with the same state machine to get it.
         """
-        check(machine)
-        if isinstance(machine, ReplicatedObject):
-            machine._check()
-        group = self._get().group(machine, id, self)
-        if isinstance(machine, ReplicatedObject):
-            machine._group = group
-        return group
+        return self.groups({id: machine}, members=None if members is None else {id: members})[id]
+
+    def groups(
+        self,
+        machines: Mapping[int, _Machine],
+        *,
+        members: Mapping[int, Mapping[int, str]] | None = None,
+    ) -> dict[int, Group[_Machine]]:
+        """Open many groups, all or none, much faster than `group` for each would.
+
+        The keys of `machines`, of `members` and of the result are the ids of the groups.
+        """
+        check_arguments(machines, members)
+        for earlier in self._openings.abandoned(machines):
+            with contextlib.suppress(RaftError):
+                earlier.wait(self)
+        opening = self._openings.begin(machines, members)
+        try:
+            groups: dict[int, Group[_Machine]] = {it.id: it for it in opening.wait(self)}
+            for id, machine in machines.items():
+                if isinstance(machine, ReplicatedObject):
+                    machine._group = groups[id]
+            return groups
+        except BaseException as error:
+            self._openings.abandon(opening, machines, error)
+            raise
 
     def metrics(self) -> str:
         """Return counters and the state of all groups, in the text format of Prometheus."""
         return self._get().metrics()
 
+    def metric_values(self) -> MetricValues:
+        """Return the host's counters as numbers. `Group.status` has those of a group."""
+        return self._get().metric_values()
+
     def close(self) -> None:
         """Hand leadership over and close the host. Calls that wait raise OutcomeUnknown.
 
-        It takes some seconds at most. Raises StoppedError when a state machine does not return.
+        Afterwards no method of a state machine and no `on_event` runs any more, and the folder is
+        free. Raises StoppedError when one of them, or the disk, hangs for five seconds; call it
+        again to wait longer. Any thread and any signal handler may call it.
         """
         self._get().close()
+        self._openings.clear()
         _open.discard(self._get())
 
     def _get(self) -> _Host:

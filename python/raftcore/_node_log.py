@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+import errno
 import logging
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import TYPE_CHECKING, Any
 
 from . import (
     Config,
+    ConfState,
     DurableStorage,
     FolderError,
     FolderErrorReason,
@@ -23,11 +25,23 @@ from . import (
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from typing_extensions import Buffer
+
     from .aio import Storage
 
 _log = logging.getLogger("raftcore")
 
 _FULL_DISK_SECONDS = 1.0
+
+
+def _is_retryable(error: FolderError) -> bool:
+    """Whether the disk is full, or the process is out of file descriptors or memory."""
+    cause = error.__cause__
+    return error.reason is FolderErrorReason.FULL or (
+        error.reason is FolderErrorReason.IO
+        and isinstance(cause, OSError)
+        and cause.errno in (errno.EMFILE, errno.ENFILE, errno.ENOMEM)
+    )
 
 
 class NodeLog:
@@ -52,6 +66,9 @@ class NodeLog:
         self._waits_for_space = False
         self._began = 0
         self._now = 0
+        # The applied index at the start, and each later change with the membership before it.
+        self._started_at = 0
+        self._changes: list[tuple[int, ConfState]] = []
 
     @property
     def read(self) -> MemoryStorage | DurableStorage:
@@ -73,6 +90,7 @@ class NodeLog:
             if restores and snapshot.index > config.applied:
                 config = config.replace(applied=snapshot.index)
             raw = RawNode(config, self.read)
+            self._started_at = config.applied
             if recover_lost_quorum:
                 raw.recover_lost_quorum()
             return raw, snapshot
@@ -89,7 +107,7 @@ class NodeLog:
                 return ready
 
     async def persist(self, ready: Ready) -> None:
-        """Write what a Ready wants persisted. Where the disk is full, wait: nothing is lost."""
+        """Write what a Ready wants persisted. Without space or descriptors, wait and retry."""
         if self._own is not None:
             await self._in_thread(self._own.persist, ready)
         log, folder = self.read, self._folder
@@ -109,15 +127,37 @@ class NodeLog:
             try:
                 await self._in_thread(write_and_sync)
             except FolderError as error:
-                if error.reason is not FolderErrorReason.FULL:
+                if not _is_retryable(error):
                     raise
                 if not self._waits_for_space:
-                    _log.error("node %d: waits until the disk has space", self._config.id)
+                    is_full = error.reason is FolderErrorReason.FULL
+                    what = "the disk has space" if is_full else "it can create files"
+                    _log.error("node %d: waits until %s: %s", self._config.id, what, error)
                 self._waits_for_space = True
                 await asyncio.sleep(_FULL_DISK_SECONDS)
             else:
                 self._waits_for_space = False
                 return
+
+    def note_change(self, index: int, before: ConfState) -> None:
+        """Remember the membership before a change, for a snapshot of an earlier state."""
+        self._changes.append((index, before))
+
+    def create_snapshot(self, index: int, data: Buffer, present: ConfState) -> Snapshot:
+        """Store a snapshot with the membership after `index`, which need not be the present one."""
+        later = [change for change in self._changes if change[0] > index]
+        snapshot = self.read.create_snapshot(index, data, later[0][1] if later else present)
+        self._changes = later
+        if index < self._started_at:
+            unseen = self.read.entries(index + 1, self._started_at + 1)
+            if any(entry.conf_change() is not None for entry in unseen):
+                _log.warning(
+                    "node %d: the snapshot at index %d may contain a later membership change: "
+                    "make one at the applied index",
+                    self._config.id,
+                    index,
+                )
+        return snapshot
 
     async def encode_snapshot(self, message: Message) -> bytes:
         """Encode a message with the contents of its snapshot, not with a reference to them."""

@@ -11,8 +11,6 @@ import secrets
 from collections import deque
 from typing import TYPE_CHECKING
 
-from . import DropReason, ProposalDropped
-
 if TYPE_CHECKING:
     from collections.abc import Callable
 
@@ -26,18 +24,17 @@ class Reads:
     after `retry_ticks`. An answer that comes late still counts for every read before its request.
     """
 
-    def __init__(self, send: Callable[[bytes], None], retry_ticks: int, limit_ticks: int) -> None:
+    def __init__(self, send: Callable[[bytes], None], retry_ticks: int) -> None:
         self._send = send
         self._retry_ticks = retry_ticks
-        self._limit_ticks = limit_ticks
         # Answers to an earlier run of this node may still arrive, so its contexts must differ.
         self._prefix = secrets.token_bytes(16)
         self._last_request = 0
         self._last_request_tick = 0
         self._now = 0
         self._new: Batch = []
-        # (number of the request, tick, reads), by rising number.
-        self._requested: deque[tuple[int, int, Batch]] = deque()
+        # (number of the request, reads), by rising number.
+        self._requested: deque[tuple[int, Batch]] = deque()
         # (index to apply first, reads)
         self._confirmed: list[tuple[int, Batch]] = []
 
@@ -51,8 +48,9 @@ class Reads:
         """Send a read request for all reads that have no answer."""
         self._last_request += 1
         self._last_request_tick = self._now
-        self._requested.append((self._last_request, self._now, self._new))
-        self._new = []
+        if self._new:
+            self._requested.append((self._last_request, self._new))
+            self._new = []
         self._send(self._prefix + self._last_request.to_bytes(8, "big"))
 
     def retry(self) -> None:
@@ -66,7 +64,7 @@ class Reads:
         if context[:16] != self._prefix or number > self._last_request:
             return
         while self._requested and self._requested[0][0] <= number:
-            self._confirmed.append((index, self._requested.popleft()[2]))
+            self._confirmed.append((index, self._requested.popleft()[1]))
         if self._new and not self._requested:
             self.request()
 
@@ -82,26 +80,21 @@ class Reads:
                     read.set_result(needed)
         self._confirmed = pending
 
-    def tick(self, *, may_expire: bool) -> None:
-        """Repeat a lost request, and fail the reads that have waited too long for a leader."""
+    def tick(self) -> None:
+        """Repeat a lost request, as long as a caller waits for its answer."""
         self._now += 1
-        while may_expire and self._requested:
-            _, began, reads = self._requested[0]
-            if self._now - began < self._limit_ticks:
-                break
-            self._requested.popleft()
-            _fail(reads, self._no_leader)
-        is_due = self._now - self._last_request_tick >= self._retry_ticks
-        if is_due and (self._requested or self._new):
+        if not self._requested or self._now - self._last_request_tick < self._retry_ticks:
+            return
+        # Reads wait without a limit, so those that were cancelled must not pile up.
+        batches = ((number, _waiting(reads)) for number, reads in self._requested)
+        self._requested = deque(batch for batch in batches if batch[1])
+        self._new = _waiting(self._new)
+        if self._requested or self._new:
             self.request()
-
-    def _no_leader(self) -> ProposalDropped:
-        text = f"no leader confirmed the read within {self._limit_ticks} ticks"
-        return ProposalDropped(DropReason.NO_LEADER, text)
 
     def fail_all(self, error: Callable[[], Exception]) -> None:
         """Fail every pending read."""
-        for _, _, reads in self._requested:
+        for _, reads in self._requested:
             _fail(reads, error)
         for _, reads in self._confirmed:
             _fail(reads, error)
@@ -109,6 +102,10 @@ class Reads:
         self._requested.clear()
         self._confirmed.clear()
         self._new = []
+
+
+def _waiting(reads: Batch) -> Batch:
+    return [read for read in reads if not read.done()]
 
 
 def _fail(reads: Batch, error: Callable[[], Exception]) -> None:

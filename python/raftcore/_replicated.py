@@ -6,7 +6,7 @@ from _thread import get_ident
 from functools import update_wrapper
 
 from ._errors import UsageError
-from ._host_native import _encode
+from ._host_native import _encode_state
 from ._state_machine import StateMachine
 
 # typing takes longer to import than everything else here.
@@ -85,7 +85,7 @@ class ReplicatedObject(StateMachine):
     __slots__ = ("_applier", "_at", "_group")
 
     _applier: int | None
-    _group: Group | AioGroup | None
+    _group: Group[Any] | AioGroup[Any] | None
     _at: At
 
     def __new__(cls, *arguments: object, **named: object) -> Self:
@@ -110,6 +110,13 @@ class ReplicatedObject(StateMachine):
         finally:
             self._applier = None
 
+    def _raftcore_on_deadline(self, at: At) -> None:
+        self._applier, self._at = get_ident(), at
+        try:
+            self.on_deadline(at)
+        finally:
+            self._applier = None
+
     def save(self) -> Any:
         """Return all attributes."""
         return vars(self)
@@ -123,6 +130,6 @@ class ReplicatedObject(StateMachine):
         """Refuse a state that could not be saved."""
         for name, value in vars(self).items():
             try:
-                _encode(value)
+                _encode_state(value, codec=self._raftcore_codec)
             except TypeError as error:
                 raise TypeError(f"{type(self).__qualname__}.{name}: {error}") from None

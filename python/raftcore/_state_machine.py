@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import io
+from types import CodeType
 
-from ._host_native import _decode, _encode
+from ._codec import Codec
+from ._host_native import _decode, _encode_state
 
 # typing takes longer to import than everything else here.
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Callable
-    from typing import Any, BinaryIO
+    from typing import Any, BinaryIO, ClassVar
 
     from typing_extensions import Buffer
 
@@ -26,8 +28,22 @@ class StateMachine:
 
     Commands, results and snapshots are plain values: None, bool, int, float, str, bytes, and lists,
     tuples, dicts and sets of them. Both sides have a copy. `bytes` stay as they are, so that
-    members in other languages read them.
+    members in other languages read them. A list, dict or set that occurs twice in the state is
+    still one object after `restore`.
+
+    A Codec adds other types: `class Machine(raftcore.StateMachine, codec=MsgspecCodec(Order))`.
     """
+
+    # Programs choose the names of their attributes, so ours have a prefix.
+    _raftcore_codec: ClassVar[Codec | None] = None
+
+    def __init_subclass__(cls, codec: Codec | None = None, **others: Any) -> None:
+        super().__init_subclass__(**others)
+        given: object = codec
+        if isinstance(given, Codec):
+            cls._raftcore_codec = given
+        elif given is not None:
+            raise TypeError(f"codec must be an instance of raftcore.Codec, not {given!r}")
 
     def apply(self, command: Any, at: At) -> Any:
         """Apply a command, and return what the caller of `propose` gets.
@@ -47,17 +63,23 @@ class StateMachine:
 
     def save_to(self, file: BinaryIO) -> None:
         """Write the whole state to a file object, in the place of `save`."""
-        file.write(_encode(self.save()))
+        state = self.save()
+        data, copied = _encode_state(state, codec=self._raftcore_codec)
+        if copied is not None:
+            _warn_of_copy(self, copied)
+        if self._raftcore_codec is not None:
+            _warn_of_typed_copy(self, state)
+        file.write(data)
 
     def restore_from(self, file: BinaryIO) -> None:
         """Read what `save_to` wrote, in the place of `restore`."""
-        self.restore(_decode(file.read()))
+        self.restore(_decode(file.read(), codec=self._raftcore_codec))
 
     def freeze(self) -> Callable[[BinaryIO], object] | None:
-        """Take a picture of the state that is written while commands go on.
+        """Return a point-in-time copy of the state, which is written while commands go on.
 
-        Return a function that writes it as `save_to` would. None: there is no quick way to take
-        one.
+        The copy is a function that writes the state as `save_to` would. Return None if there is no
+        cheap copy.
         """
         return None
 
@@ -73,6 +95,35 @@ class StateMachine:
         """Return the mark of the last `persist`. Commands after it are applied again."""
         return None
 
+    def next_deadline(self) -> float | None:
+        """Return when `on_deadline` is due, in seconds since 1970 like `at.time`, or None.
+
+        It must follow from the state alone. The host asks after each batch of commands.
+        """
+        return None
+
+    def on_deadline(self, at: At) -> None:
+        """Do what is due at `at.time`, so that `next_deadline` returns a later time or None.
+
+        It counts as a command: all members run it at the same place in the log. An exception stops
+        this member.
+        """
+
+    def _raftcore_on_deadline(self, at: At) -> None:
+        self.on_deadline(at)
+
+
+def has_timers(machine: StateMachine) -> bool:
+    """Return whether the class has both methods. An older program may use one of their names."""
+    kind, names = type(machine), ("next_deadline", "on_deadline")
+    missing = [name for name in names if getattr(kind, name) is getattr(StateMachine, name)]
+    if len(missing) == 1:
+        import logging  # noqa: PLC0415
+
+        text = "%s has no timers, because it has no method %s"
+        logging.getLogger("raftcore").warning(text, kind.__qualname__, missing[0])
+    return not missing
+
 
 def log_failure(error: BaseException, text: str = "the state machine failed") -> None:
     """Log what a function of the program raised, with its traceback."""
@@ -81,14 +132,81 @@ def log_failure(error: BaseException, text: str = "the state machine failed") ->
     logging.getLogger("raftcore").error(text, exc_info=error)
 
 
+def log_warning(text: str) -> None:
+    """Log a mistake that earlier releases have accepted, and that must therefore not raise."""
+    import logging  # noqa: PLC0415
+
+    logging.getLogger("raftcore").warning("%s", text)
+
+
+def _warn_of_copy(machine: StateMachine, container: object) -> None:
+    """Say that a snapshot in the first format has lost a shared container."""
+    import logging  # noqa: PLC0415
+
+    logging.getLogger("raftcore").warning(
+        "the state of %s has one %s in several places, and this snapshot stores copies of it: "
+        "a member that restores it diverges when a command changes one of them. Snapshots keep "
+        "shared containers once the leader has seen all members run this release or a later one: "
+        "start those that are down, and upgrade older ones",
+        type(machine).__qualname__,
+        type(container).__name__,
+    )
+
+
+def _warn_of_typed_copy(machine: StateMachine, state: object) -> None:
+    """Say so if the codec has stored a shared object twice."""
+    import logging  # noqa: PLC0415
+
+    from ._parts import copied_part  # noqa: PLC0415
+
+    if (copied := copied_part(state)) is not None:
+        logging.getLogger("raftcore").warning(
+            "the state of %s has one %s inside a typed value and in another place, and snapshots "
+            "store copies of it: a member that restores one diverges when a command changes it. "
+            "Keep it in one place, and refer to it by a key",
+            type(machine).__qualname__,
+            type(copied).__name__,
+        )
+
+
+_TIMERS = {"next_deadline", "on_deadline"}
+_REPLACED_BY = {"save": "save_to", "restore": "restore_from"}
+_METHODS = _TIMERS.union(
+    ("apply", "freeze", "persist", "persisted"), _REPLACED_BY, _REPLACED_BY.values()
+)
+
+
 def check(machine: object) -> None:
     """Refuse a state machine that would fail with its first command or snapshot."""
     kind = type(machine)
+    if isinstance(machine, type):
+        name = machine.__qualname__
+        raise TypeError(f"a state machine is an object, not a class: pass {name}(), not {name}")
     if not isinstance(machine, StateMachine):
         raise TypeError(f"{kind.__qualname__} is not derived from raftcore.StateMachine")
     for names in (("apply",), ("save", "save_to"), ("restore", "restore_from")):
         if all(getattr(kind, name) is getattr(StateMachine, name) for name in names):
             raise TypeError(f"{kind.__qualname__} has no method {names[0]}")
+    # A program may use the name of a method that the host does not call.
+    own = {it for it in _METHODS if getattr(kind, it) is not getattr(StateMachine, it)}
+    own -= {name for name, other in _REPLACED_BY.items() if other in own}
+    if not own >= _TIMERS:
+        own -= _TIMERS
+    for name in sorted(own):
+        check_not_async(f"{kind.__qualname__}.{name}", getattr(machine, name))
+
+
+_CO_COROUTINE = 0x80
+
+
+def check_not_async(name: str, function: object, cure: str = "use `def`") -> None:
+    """Refuse a coroutine function where a thread calls it: its body would never run."""
+    # Not inspect.iscoroutinefunction: that module is slow to import, and a program that has dropped
+    # its privileges may no longer be able to.
+    function = getattr(function, "func", function)  # Of a functools.partial.
+    codes = (getattr(it, "__code__", None) for it in (function, type(function).__call__))
+    if any(isinstance(code, CodeType) and code.co_flags & _CO_COROUTINE for code in codes):
+        raise TypeError(f"{name} runs in a thread, so it cannot be `async def`: {cure}")
 
 
 class _Input(io.RawIOBase):

@@ -202,7 +202,8 @@ class Node:
     application's state with that of a snapshot. Without `apply`, your program drives the node with
     `async for ready in node`.
 
-    `apply` and `restore` must not wait for the node: the node waits for them.
+    `apply` and `restore` must not wait for the node: the node waits for them. A call that would
+    have to wait raises ReentryError there; `wait_for_leader` returns a leader that is known.
 
     `recover_lost_quorum` makes this node the only member of its group when it starts, after the
     quorum was lost for good: see `RawNode.recover_lost_quorum`.
@@ -240,9 +241,7 @@ class Node:
         self._waiters: dict[int, _Waiter] = {}
         election_ticks = config.election_timeout_ticks
         self._limit_ticks = _LIMIT_ELECTIONS * election_ticks
-        self._reads = Reads(
-            self._request_read, _RETRY_ELECTIONS * election_ticks, self._limit_ticks
-        )
+        self._reads = Reads(self._request_read, _RETRY_ELECTIONS * election_ticks)
         self._subscribers: set[asyncio.Queue[Event | None]] = set()
         self._results: dict[int, object] = {}
         self._applied = config.applied
@@ -418,7 +417,8 @@ class Node:
         Raises TransferFailed when the leader gives the transfer up, which it does after an election
         timeout, or when `to` does not lead within three election timeouts.
         """
-        self._open_to_wait().transfer_leader(to)
+        raw = self._open() if self.leader == to else self._open_to_wait()
+        raw.transfer_leader(to)
         self._wake.set()
         limit_ticks = _TRANSFER_ELECTIONS * self._config.election_timeout_ticks
         end = self._ticks + limit_ticks
@@ -434,7 +434,7 @@ class Node:
     async def read_index(self) -> int:
         """Wait until a read of the local state is linearizable; return the index it reflects.
 
-        Raises ProposalDropped when no leader confirms it within ten election timeouts.
+        It asks again while nobody leads or the answer was lost: use asyncio.timeout for a limit.
         """
         self._open_to_wait()
         read: asyncio.Future[int] = asyncio.get_running_loop().create_future()
@@ -443,8 +443,8 @@ class Node:
 
     async def wait_for_leader(self) -> int:
         """Wait until this node knows a leader and return it. Use asyncio.timeout for a limit."""
-        self._open_to_wait()
         while (leader := self.leader) is None:
+            self._open_to_wait()
             await self._changed.wait()
         return leader
 
@@ -466,7 +466,7 @@ class Node:
         DurableStorage writes the snapshot to the disk meanwhile, so a large state is better written
         in another thread, with `DurableStorage.write_snapshot`.
         """
-        snapshot = self.storage.create_snapshot(index, data, self.status().conf_state)
+        snapshot = self._log.create_snapshot(index, data, self.status().conf_state)
         if index - keep >= self.storage.first_index():
             self.storage.compact(index - keep)
         return snapshot
@@ -525,6 +525,7 @@ class Node:
         for entry in ready.committed:
             change = entry.conf_change()
             if change is not None:
+                self._log.note_change(entry.index, self._open().status().conf_state)
                 applied = self._open().apply_conf_change(entry)
                 self._results[entry.index] = applied
                 self._emit(MembersChanged(applied.conf_state, change, entry.index))
@@ -619,7 +620,7 @@ class Node:
         """As `_open_to_wait`, for a call that makes the log grow."""
         raw = self._open_to_wait()
         if self._log.is_space_short and self.is_leader:
-            text = "the disk is almost full: nothing was proposed"
+            text = f"{self._log.read!r}: the disk is almost full: nothing was proposed"
             raise FolderError(FolderErrorReason.FULL, text)
         return raw
 
@@ -649,6 +650,7 @@ class Node:
         self._ticks += 1
         try:
             self._raw.tick()
+            self._reads.tick()
             self._expire_calls()
             is_idle = not self._raw.has_ready()
         except Exception:
@@ -660,9 +662,7 @@ class Node:
         self._schedule_tick()
 
     def _expire_calls(self) -> None:
-        """Fail calls that have waited too long: for a leader, or for a storage that hangs."""
-        # While a Ready is in progress, the answer to a read may be in it.
-        self._reads.tick(may_expire=self._outstanding is None)
+        """Fail calls that have waited too long for a storage that hangs."""
         if self._log.tick(self._limit_ticks):
             text = f"the storage did not finish a write within {self._limit_ticks} ticks"
             self._fail_waiters(lambda: OutcomeUnknown(text))

@@ -204,7 +204,10 @@ class Node:
         return self._submit(aio.Node.propose_many, copies)
 
     def read_index(self) -> Future[int]:
-        """Wait until a read of the local state is linearizable; the future has its index."""
+        """Wait until a read of the local state is linearizable; the future has its index.
+
+        It waits for a leader without a limit: cancel the future when you stop waiting for it.
+        """
         return self._submit(aio.Node.read_index)
 
     def change_members(self, change: ConfChange | ConfChangeV2) -> Future[ConfState]:
@@ -229,7 +232,14 @@ class Node:
 
     def wait_for_leader(self, timeout: float | None = None) -> int:
         """Wait until this node knows a leader and return it."""
-        return self._submit(aio.Node.wait_for_leader).result(timeout)
+        if (leader := self.leader) is not None:
+            return leader
+        future = self._submit(aio.Node.wait_for_leader)
+        try:
+            return future.result(timeout)
+        finally:
+            # A call that nobody waits for any more must not count against `max_pending`.
+            future.cancel()
 
     @property
     def leader(self) -> int | None:

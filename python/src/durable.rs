@@ -12,6 +12,8 @@ use raftcore_log::GroupStorage;
 
 use crate::buffer::Blob;
 use crate::folder::{OpenFolder, StorageFolder, first_members, options};
+use crate::log::warn_of_storage;
+use crate::memberships::Memberships;
 use crate::ready::{Ready, StorageAppend};
 use crate::snapshot::Snapshot;
 use crate::values::{self, Many};
@@ -46,12 +48,13 @@ pub(crate) struct DurableStorage {
     folder: Arc<OpenFolder>,
     id: u64,
     owns_folder: bool,
+    memberships: Arc<Memberships>,
 }
 
 impl DurableStorage {
     /// The storage of a group in a folder that is open already.
-    pub(crate) const fn new(folder: Arc<OpenFolder>, id: u64) -> Self {
-        Self { folder, id, owns_folder: false }
+    pub(crate) fn new(folder: Arc<OpenFolder>, id: u64) -> Self {
+        Self { folder, id, owns_folder: false, memberships: Arc::default() }
     }
 
     /// What a node reads from, unless another one does already.
@@ -59,7 +62,8 @@ impl DurableStorage {
         let folder = Arc::clone(&self.folder);
         folder.take_group(self.id).then(|| {
             let (waits, lacks) = (AtomicBool::new(false), AtomicBool::new(false));
-            Arc::new(GroupReader { folder, id: self.id, waits, lacks })
+            let memberships = Arc::clone(&self.memberships);
+            Arc::new(GroupReader { folder, id: self.id, waits, lacks, memberships })
         })
     }
 
@@ -69,6 +73,30 @@ impl DurableStorage {
         act: impl Send + FnOnce(&GroupStorage) -> Result<T, StorageError>,
     ) -> PyResult<T> {
         self.folder.run(py, |folder| act(&folder.group(self.id)?.with_blocking_reads(true)))
+    }
+
+    /// The position of a snapshot and the membership in it, as far as they are not given.
+    fn place_of(
+        &self,
+        py: Python<'_>,
+        index: Index,
+        term: Option<u64>,
+        conf_state: Option<&Bound<'_, values::ConfState>>,
+    ) -> PyResult<(Position, ConfState)> {
+        let given = conf_state.map(|state| state.get().to_core());
+        let (position, (members, warning)) = self.run(py, |storage| {
+            let is_own = term.is_none();
+            let term = term.map_or_else(|| storage.term(index), |term| Ok(Term(term)))?;
+            let members = match given {
+                Some(given) => (given, None),
+                None if is_own => self.memberships.for_snapshot(storage, index)?,
+                // The log need not reach up to the snapshot of another member.
+                None => (storage.initial_state()?.1, None),
+            };
+            Ok((Position { term, index }, members))
+        })?;
+        warn_of_storage(py, warning);
+        Ok((position, members))
     }
 
     fn write_ready(
@@ -135,7 +163,7 @@ impl DurableStorage {
             true => Ok(()),
             false => Ok(folder.create_group(ONLY_GROUP, members).map(drop)?),
         })?;
-        Ok(Self { folder, id: ONLY_GROUP, owns_folder: true })
+        Ok(Self { folder, id: ONLY_GROUP, owns_folder: true, memberships: Arc::default() })
     }
 
     /// The id of the group.
@@ -226,8 +254,10 @@ impl DurableStorage {
 
     /// Stores the application's state after the entry at `index` as the snapshot to send to
     /// members that are behind, with the next sync. `conf_state` is the membership after that
-    /// entry. The log keeps its entries: see compact. For a state that does not fit into memory,
-    /// see write_snapshot. Raises SnapshotOutOfDate, Unavailable, FolderError.
+    /// entry. Without it, the snapshot has the membership that this storage's node had there, or
+    /// else the stored one; a warning is logged if the log suggests another. The log keeps its
+    /// entries: see compact. For a state that does not fit into memory, see write_snapshot. Raises
+    /// SnapshotOutOfDate, Unavailable, FolderError.
     #[pyo3(signature = (index, data, conf_state=None))]
     fn create_snapshot(
         &self,
@@ -236,9 +266,8 @@ impl DurableStorage {
         data: Blob,
         conf_state: Option<&Bound<'_, values::ConfState>>,
     ) -> PyResult<Snapshot> {
-        let conf_state = conf_state.map(|state| state.get().to_core());
+        let (position, conf_state) = self.place_of(py, Index(index), None, conf_state)?;
         let snapshot = self.run(py, |storage| {
-            let (position, conf_state) = place_of(storage, index, None, conf_state)?;
             storage.create_snapshot(position.index, Some(conf_state.clone()), &data.0)?;
             Ok(raftcore::Snapshot { position, conf_state, data: data.0 })
         })?;
@@ -257,11 +286,8 @@ impl DurableStorage {
         conf_state: Option<&Bound<'py, values::ConfState>>,
         term: Option<u64>,
     ) -> PyResult<Bound<'py, PyAny>> {
-        let conf_state = conf_state.map(|state| state.get().to_core());
-        let writer = self.run(py, |storage| {
-            let (position, conf_state) = place_of(storage, index, term, conf_state)?;
-            Ok(storage.write_snapshot(position, conf_state)?)
-        })?;
+        let (position, conf_state) = self.place_of(py, Index(index), term, conf_state)?;
+        let writer = self.run(py, |storage| Ok(storage.write_snapshot(position, conf_state)?))?;
         snapshot_file::writer(py, &self.folder, writer)
     }
 
@@ -363,22 +389,6 @@ impl DurableStorage {
     }
 }
 
-/// The position of a snapshot and the membership in it. What is not given comes from the log.
-fn place_of(
-    storage: &GroupStorage,
-    index: u64,
-    term: Option<u64>,
-    conf_state: Option<ConfState>,
-) -> Result<(Position, ConfState), StorageError> {
-    let index = Index(index);
-    let term = term.map_or_else(|| storage.term(index), |term| Ok(Term(term)))?;
-    let conf_state = match conf_state {
-        Some(conf_state) => conf_state,
-        None => storage.initial_state()?.1,
-    };
-    Ok((Position { term, index }, conf_state))
-}
-
 /// What a node reads. It never waits for the disk while the node is locked, except where the node
 /// says so: see `RawNode::fetch`.
 pub(crate) struct GroupReader {
@@ -388,6 +398,7 @@ pub(crate) struct GroupReader {
     waits: AtomicBool,
     /// Whether the node asked for something that has to be read from the disk first.
     lacks: AtomicBool,
+    pub(crate) memberships: Arc<Memberships>,
 }
 
 impl GroupReader {

@@ -178,10 +178,10 @@ fn folder(py: Python<'_>, path: Option<&Path>, error: &raftcore_log::Error) -> P
     if error.kind == ErrorKind::Forked {
         return exception(py, "ForkedError", (error.to_string(),));
     }
-    if error.kind == ErrorKind::NeedsSnapshot {
+    if matches!(error.kind, ErrorKind::NeedsSnapshot | ErrorKind::TooLarge) {
         return exception(py, "UsageError", (error.to_string(),));
     }
-    let text = match path {
+    let text = match path.filter(|_| error.folder().is_none()) {
         Some(path) => format!("{}: {error}", path.display()),
         None => error.to_string(),
     };
@@ -189,8 +189,7 @@ fn folder(py: Python<'_>, path: Option<&Path>, error: &raftcore_log::Error) -> P
     let reason = FOLDER_ERRORS.iter().position(|kind| *kind == error.kind).unwrap_or(0);
     let arguments = (reason, text, file, error.offset, error.group);
     let raised = exception(py, "FolderError", arguments);
-    let cause = error.source.as_ref().and_then(|source| source.downcast_ref::<std::io::Error>());
-    if let Some(cause) = cause {
+    if let Some(cause) = error.os_error() {
         let code = cause.raw_os_error();
         let arguments = (code, cause.to_string());
         // On Windows the code is no errno. Python derives that from the last argument.

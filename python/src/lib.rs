@@ -19,6 +19,7 @@ mod folder;
 mod host;
 mod lazy;
 mod log;
+mod memberships;
 mod message;
 mod node;
 mod ready;
@@ -61,8 +62,9 @@ mod _raftcore {
     use crate::folder::{_inspect_folder, StorageFolder};
     #[pymodule_export]
     use crate::host::{
-        _Host, _Mailbox, _SnapshotInput, _SnapshotOutput, _decode, _encode, At, Group, GroupStatus,
-        HostEvent, MemberStatus, Session, Tls,
+        _Host, _Mailbox, _Opening, _Simulation, _SnapshotInput, _SnapshotOutput, _before_exit,
+        _decode, _encode, _encode_state, At, Group, GroupStatus, HostEvent, MemberStatus,
+        MetricValues, Recovered, Session, Tls, recover_lost_quorum,
     };
     #[pymodule_export]
     use crate::message::Message;

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use pyo3::prelude::*;
-use raftcore::{Event, Level, Observer};
+use raftcore::{Event, Level, Observer, RepeatFilter};
 
 /// The lines of one node that are not logged yet.
 #[derive(Default)]
@@ -18,7 +18,11 @@ impl Lines {
     /// The function that the core calls for each event.
     pub(crate) fn observer(self: &Arc<Self>) -> Observer {
         let lines = Arc::clone(self);
+        let mut filter = RepeatFilter::default();
         Box::new(move |event: &Event| {
+            if filter.is_repeat(event) {
+                return;
+            }
             let mut kept = lines.lines.lock().unwrap_or_else(PoisonError::into_inner);
             kept.push((event.level(), event.to_string()));
             lines.some.store(true, Ordering::Release);
@@ -37,6 +41,13 @@ impl Lines {
         if modules.is_ok_and(|modules| modules.contains("logging").unwrap_or(false)) {
             log_lines(py, &format!("node {node}"), &lines);
         }
+    }
+}
+
+/// Logs a warning of a storage, if there is one.
+pub(crate) fn warn_of_storage(py: Python<'_>, warning: Option<impl ToString>) {
+    if let Some(warning) = warning {
+        log_lines(py, "storage", &[(Level::Warn, warning.to_string())]);
     }
 }
 

@@ -1,6 +1,7 @@
 //! Where a node reads its log from: the memory log of the core, the log on disk, or an object of
 //! the application.
 
+use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -8,12 +9,15 @@ use pyo3::exceptions::PyTypeError;
 use pyo3::prelude::*;
 use pyo3::types::{PyTuple, PyType};
 use pyo3::{PyTraverseError, PyVisit, intern};
-use raftcore::{ConfState, Entries, HardState, Index, Snapshot, Storage, StorageError, Term};
+use raftcore::{
+    ConfState, Entries, HardState, Index, Membership, Snapshot, Storage, StorageError, Term,
+};
 
 use crate::buffer::Blob;
 use crate::durable::{DurableStorage, GroupReader};
 use crate::entry;
 use crate::errors::{Raised, exception, guarded, raise_storage};
+use crate::log::warn_of_storage;
 use crate::ready::{Ready, StorageAppend};
 use crate::{snapshot, values};
 
@@ -119,7 +123,8 @@ impl MemoryStorage {
         })
     }
 
-    /// Stores the membership that a restarted node begins with.
+    /// Stores the membership that a restarted node begins with. If it is the node's present one,
+    /// create_snapshot leaves out the changes that were vetoed so far.
     fn set_conf_state(&self, conf_state: &Bound<'_, values::ConfState>) -> PyResult<()> {
         let conf_state = conf_state.get().to_core();
         self.change(|log| {
@@ -135,17 +140,24 @@ impl MemoryStorage {
     }
 
     /// Stores the application's state after the entry at `index` as the snapshot to send to
-    /// members that are behind. `conf_state` is the membership after that entry. The log keeps
-    /// its entries: see compact. Raises SnapshotOutOfDate, Unavailable.
+    /// members that are behind. `conf_state` is the membership after that entry. Without it,
+    /// the stored one is taken, and with a warning the later changes in the log: after a veto, call
+    /// set_conf_state first. The log keeps its entries: see compact. Raises SnapshotOutOfDate,
+    /// Unavailable.
     #[pyo3(signature = (index, data, conf_state=None))]
     fn create_snapshot(
         &self,
+        py: Python<'_>,
         index: u64,
         data: Blob,
         conf_state: Option<&Bound<'_, values::ConfState>>,
     ) -> PyResult<snapshot::Snapshot> {
         let conf_state = conf_state.map(|state| state.get().to_core());
-        self.change(|log| log.create_snapshot(Index(index), conf_state, data.0)).map(Into::into)
+        let (snapshot, warning) = self.change(|log| {
+            Ok((log.create_snapshot(Index(index), conf_state, data.0)?, log.take_warning()))
+        })?;
+        warn_of_storage(py, warning);
+        Ok(snapshot.into())
     }
 
     /// Drops the entries up to and including `index`; never one that is not applied. Raises
@@ -337,6 +349,28 @@ impl Storage for Backend {
             Self::Memory(memory) => memory.lock().membership_index(),
             Self::Durable(reader) => reader.membership_index(),
             Self::Python(_) => Ok(None),
+        }
+    }
+
+    fn before_start(&mut self, membership_index: Index) {
+        if let Self::Memory(memory) = self {
+            memory.lock().before_start(membership_index);
+        }
+    }
+
+    fn on_start(&mut self, membership_index: Index) {
+        match self {
+            Self::Memory(memory) => memory.lock().on_start(membership_index),
+            Self::Durable(reader) => reader.memberships.clear(),
+            Self::Python(_) => {}
+        }
+    }
+
+    fn on_membership(&mut self, membership: &Membership, cause: RangeInclusive<Index>) {
+        match self {
+            Self::Memory(memory) => memory.lock().on_membership(membership, cause),
+            Self::Durable(reader) => reader.memberships.push(membership, cause),
+            Self::Python(_) => {}
         }
     }
 

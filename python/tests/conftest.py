@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
-import contextlib
-import socket
+import sys
 import time
+from pathlib import Path
 
 import pytest
 
 import raftcore as raft
+
+sys.path.append(str(Path(__file__).resolve().parents[2] / "tools"))
+
+import processes
 
 
 class Group:
@@ -157,12 +161,7 @@ class Jobs(raft.StateMachine):
 
 
 def free_addresses(count):
-    with contextlib.ExitStack() as stack:
-        sockets = [
-            stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(count)
-        ]
-        ports = [listener.getsockname()[1] for listener in sockets]
-    return {place: f"127.0.0.1:{port}" for place, port in enumerate(ports, 1)}
+    return processes.free_addresses(range(1, count + 1))
 
 
 @pytest.fixture

@@ -1,4 +1,4 @@
-"""Every call on a node returns or raises in bounded time, and the error says what happened."""
+"""How long calls on a node wait, and what their errors say."""
 
 import asyncio
 import os
@@ -19,6 +19,12 @@ from raftcore import threading as raft_threading
 def single(apply=lambda entry: entry.data, storage=None, kind=aio.Node, **options):
     storage = storage or raft.MemoryStorage(voters=[1])
     return kind(raft.Config(id=1), storage=storage, apply=apply, tick_seconds=TICK, **options)
+
+
+async def ticks(node, count):
+    end = node._ticks + count
+    while node._ticks < end:  # noqa: ASYNC110 (a tick sets no event)
+        await asyncio.sleep(TICK)
 
 
 # Transfers.
@@ -44,13 +50,27 @@ async def test_a_transfer_to_a_dead_member_fails():
 
 
 @run
-async def test_a_read_without_a_leader_fails():
+async def test_a_read_waits_for_a_leader_however_long_that_takes():
     async with Cluster() as cluster:
-        leader = await cluster.leader()
-        cluster.network.isolate(leader.id)
-        with pytest.raises(raft.ProposalDropped, match="no leader confirmed") as caught:
-            await leader.read_index()
-        assert caught.value.reason is raft.DropReason.NO_LEADER
+        node = await cluster.leader()
+        cluster.network.isolate(*cluster.nodes)
+        read = asyncio.ensure_future(node.read_index())
+        await ticks(node, 300)
+        assert not read.done()
+        cluster.network.isolate()
+        assert await read >= 1
+
+
+@run
+async def test_reads_that_were_cancelled_are_forgotten():
+    async with single(storage=raft.MemoryStorage(voters=[1, 2])) as node:
+        for _ in range(3):
+            with pytest.raises(TimeoutError):
+                await asyncio.wait_for(node.read_index(), TICK)
+        await ticks(node, 25)
+        requests = node._reads._last_request
+        await ticks(node, 25)
+        assert (node._reads._last_request, len(node._reads._requested)) == (requests, 0)
 
 
 def test_100_000_reads_at_once_share_few_requests():
@@ -126,6 +146,31 @@ async def test_an_apply_that_waits_for_the_node_is_refused():
             assert await node.propose(b"ends") == b"ends"
             with pytest.raises(raft.StoppedError):
                 await node.propose(b"waits")
+
+
+@run
+async def test_an_apply_may_make_calls_that_need_not_wait():
+    async def apply(entry):
+        await node.transfer_leader(1)
+        return await node.wait_for_leader()
+
+    async with single(apply) as node:
+        await node.wait_for_leader()
+        assert await node.propose(b"x") == 1
+
+
+def test_an_apply_in_a_thread_may_ask_for_the_leader():
+    with single(lambda entry: node.wait_for_leader(), kind=raft_threading.Node) as node:
+        node.wait_for_leader(20)
+        assert node.propose(b"x").result(20) == 1
+
+
+def test_a_wait_for_a_leader_that_timed_out_is_not_pending():
+    storage = raft.MemoryStorage(voters=[1, 2])
+    with single(storage=storage, kind=raft_threading.Node, max_pending=1) as node:
+        for _ in range(2):
+            with pytest.raises(TimeoutError):
+                node.wait_for_leader(TICK)
 
 
 class HungDisk(SlowDisk):

@@ -487,6 +487,7 @@ async def main():
                     await node.propose(bytes(900))
                 except raftcore.FolderError as error:
                     assert error.reason is raftcore.FolderErrorReason.FULL
+                    assert folder in str(error), error
                     return
 
         await propose_until_short()
@@ -526,3 +527,40 @@ asyncio.run(main())
 
 def test_a_node_with_a_full_disk_refuses_proposals_and_recovers(tmp_path):
     run_on_small_disk(FULL, tmp_path)
+
+
+NO_DESCRIPTORS = """
+import asyncio, contextlib, logging, os, resource, sys
+import raftcore
+from raftcore.aio import Node
+
+async def main():
+    resource.setrlimit(resource.RLIMIT_NOFILE, (100, 100))
+    storage = raftcore.DurableStorage(sys.argv[1], voters=[1], segment_bytes=8192, reserve_bytes=1)
+    taken = []
+
+    def free_descriptors(record):
+        if "waits until it can create files" in record.getMessage():
+            while taken:
+                os.close(taken.pop())
+        return False
+
+    logging.getLogger("raftcore").addFilter(free_descriptors)
+    config = raftcore.Config(id=1, election_timeout_ticks=100)
+    async with Node(config, storage=storage, apply=lambda entry: None, tick_seconds=0.01) as node:
+        await node.wait_for_leader()
+        await node.propose(b"first")
+        with contextlib.suppress(OSError):
+            while True:
+                taken.append(os.open(os.devnull, os.O_RDONLY))
+        for _ in range(20):
+            await node.propose(bytes(2000))
+        assert not taken, "the node never ran out of descriptors"
+
+asyncio.run(main())
+"""
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="needs a limit of file descriptors")
+def test_a_node_without_descriptors_waits_and_loses_nothing(tmp_path):
+    subprocess.run([sys.executable, "-P", "-c", NO_DESCRIPTORS, tmp_path], check=True, timeout=60)

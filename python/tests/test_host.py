@@ -3,6 +3,7 @@
 import contextlib
 import errno
 import functools
+import inspect
 import logging
 import sqlite3
 import threading
@@ -85,7 +86,7 @@ def test_apply_gets_a_number_and_a_time_that_grow(alone):
     assert first[1] <= second[1]
 
 
-@pytest.mark.parametrize("reason", ["no space", "", 5, b"\xff", {"free": 0}, None])
+@pytest.mark.parametrize("reason", ["no space", "", 5, b"\xff", b"no", b"", {"free": 0}, None])
 def test_a_rejection_travels_to_the_caller(alone, reason):
     with pytest.raises(raft.Rejected) as caught:
         alone.propose(["refuse", reason])
@@ -159,6 +160,7 @@ def test_a_command_in_a_session_is_applied_once(alone):
     session = alone.session(timeout=1)
     with pytest.raises(raft.OutcomeUnknown) as caught:
         session.propose(["sleep", 2.5])
+    alone.barrier(timeout=30)
     assert session.repeat(caught.value.number, ["sleep", 2.5]) == 2
     assert session.propose("next") == 3
     assert alone.read(lambda jobs: len(jobs.jobs)) == 3
@@ -348,3 +350,135 @@ def test_threads_share_a_group(alone):
     for thread in threads:
         thread.join()
     assert alone.read(lambda jobs: len(jobs.jobs)) == 400
+
+
+def test_no_save_begins_after_close(cluster):
+    saves = []
+
+    class Slow(Jobs):
+        def save(self):
+            saves.append(self)
+            time.sleep(1)
+
+    cluster.start(1, members=[1], snapshot_bytes=5000)
+    groups = [cluster.hosts[1].group(Slow(), id=id) for id in range(2, 14)]
+    for command in ("there is a leader", "x" * 6000):
+        for group in groups:
+            group.propose(command)
+    wait_until(lambda: saves)
+    cluster.hosts[1].close()
+    begun = len(saves)
+    assert cluster.start(1, members=[1]).propose("the folder is free") == 1
+    assert len(saves) == begun
+
+
+def test_close_reports_a_receiver_that_hangs_and_succeeds_after_it(cluster):
+    may_return = threading.Event()
+    cluster.start(1, members=[1], on_event=lambda event: may_return.wait(60)).propose("a")
+    with pytest.raises(raft.StoppedError, match="hangs"):
+        cluster.hosts[1].close()
+    may_return.set()
+    cluster.hosts[1].close()
+    assert cluster.start(1, members=[1]).propose("b") == 2
+
+
+class Failing(Jobs):
+    """Fails in the methods that `broken` names."""
+
+    def __init__(self, *broken):
+        super().__init__()
+        for name in broken:
+            setattr(self, name, functools.partial(self.fail, name))
+
+    def fail(self, name, *arguments):
+        raise OSError(f"{name} is out of order")
+
+
+def fill_until(cluster, machine, text):
+    """Start a group of one, and propose commands until an event has this text."""
+    events = []
+    options = {"members": [1], "snapshot_entries": 5, "on_event": events.append}
+    group = cluster.start(1, machine=machine, **options)
+    wait_until(lambda: group.propose("job") and any(text in event.text for event in events))
+    return group
+
+
+def test_the_text_of_an_error_from_save_or_restore_arrives(cluster):
+    fill_until(cluster, functools.partial(Failing, "save"), "save is out of order")
+    cluster.hosts[1].close()
+    fill_until(cluster, Jobs, "made, ")
+    cluster.hosts[1].close()
+    with pytest.raises(raft.StoppedError, match="restore is out of order"):
+        cluster.start(1, members=[1], machine=functools.partial(Failing, "restore"))
+
+
+def test_a_failed_freeze_is_logged_and_not_the_cause_of_later_errors(cluster, caplog):
+    group = fill_until(cluster, functools.partial(Failing, "freeze"), "made, ")
+    assert "freeze is out of order" in caplog.text
+    with pytest.raises(raft.OutcomeUnknown) as caught:
+        group.propose("fail")
+    assert isinstance(caught.value.__cause__, ZeroDivisionError)
+
+
+@pytest.mark.parametrize(
+    ("wrong", "text"),
+    [
+        ({"path": 5}, "argument 'path' must be a str or an os.PathLike, not int"),
+        ({"id": "1"}, "argument 'id' must be an int"),
+        ({"members": ["127.0.0.1:0"]}, "'members' must be a dict from ids to addresses, not list"),
+        ({"members": {"1": "127.0.0.1:0"}}, "each key of argument 'members' must be an int"),
+        ({"members": {1: ("127.0.0.1", 0)}}, "item 1 of argument 'members' must be a str"),
+        ({"tls": ("a", "b", "c")}, "argument 'tls' must be a raftcore.Tls, not tuple"),
+        ({"on_event": []}, "argument 'on_event' must be callable, not list"),
+    ],
+)
+def test_a_wrong_type_names_the_argument(tmp_path, wrong, text):
+    right = {"path": tmp_path / "data", "id": 1, "members": {1: "127.0.0.1:0"}}
+    with pytest.raises(TypeError) as caught:
+        raft.Host(**right | wrong)
+    assert text in str(caught.value)
+    assert not (tmp_path / "data").exists()
+
+
+@pytest.mark.parametrize("name", list(inspect.signature(raft.Host).parameters))
+def test_every_argument_of_a_host_is_named_when_it_is_wrong(tmp_path, name):
+    right = {"path": tmp_path, "id": 1, "members": {1: "127.0.0.1:0"}}
+    with pytest.raises(TypeError, match=f"^argument '{name}' must be .*, not object"):
+        raft.Host(**right | {name: object()})
+
+
+def test_a_wrong_argument_of_a_call_is_named(alone, cluster):
+    for kind, name, call in [
+        (TypeError, "timeout", lambda: alone.propose("a", timeout="1")),
+        (ValueError, "timeout", lambda: alone.propose("a", timeout=-1)),
+        (TypeError, "function", lambda: alone.read(b"query")),
+        (TypeError, "request_id", lambda: alone.propose_once(1, "a")),
+        (OverflowError, "min_index", lambda: alone.local(-1)),
+        (TypeError, "index", lambda: alone.wait_for_newer(None)),
+        (TypeError, "work", lambda: alone.lead(None)),
+        (TypeError, "host", lambda: alone.add_member("2", "127.0.0.1:1")),
+        (TypeError, "address", lambda: alone.add_member(2, 7002)),
+        (OverflowError, "host", lambda: alone.remove_member(-1)),
+        (TypeError, "host", lambda: alone.transfer_leadership(None)),
+        (TypeError, "host", lambda: alone.wait_until_voter("2")),
+        (TypeError, "old", lambda: alone.replace_member("1", 2, "127.0.0.1:1")),
+        (OverflowError, "new", lambda: alone.replace_member(1, -2, "127.0.0.1:1")),
+        (TypeError, "address", lambda: alone.replace_member(1, 2, 7002)),
+        (TypeError, "folders", lambda: raft.recover_lost_quorum("data")),
+        (ValueError, "first_start", lambda: raft.Host("", id=1, members={}, first_start="new")),
+        (TypeError, "number", lambda: alone.session().repeat(None, "a")),
+        (TypeError, "id", lambda: cluster.hosts[1].group(Jobs(), id="jobs")),
+    ]:
+        with pytest.raises(kind, match=f"^argument '{name}' must be"):
+            call()
+
+
+def test_a_reason_that_is_not_plain_does_not_claim_that_the_command_was_applied(tmp_path):
+    class Refusing(Jobs):
+        def apply(self, command, at):
+            raise raft.Rejected(object())
+
+    with raft.Host(tmp_path, id=1, members={1: "127.0.0.1:0"}, timeout=30) as host:
+        group = host.group(Refusing())
+        with pytest.raises(TypeError, match="the command was rejected, but"):
+            group.propose(1)

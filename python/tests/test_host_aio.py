@@ -2,7 +2,11 @@
 
 import asyncio
 import functools
+import gc
+import threading
 import time
+import weakref
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from conftest import Jobs, free_addresses
@@ -62,6 +66,38 @@ async def test_errors_and_rejections_are_raised(tmp_path):
         await group.propose("late")
 
 
+@pytest.mark.parametrize("kind", [StopIteration, type("Derived", (StopIteration,), {})])
+@run
+async def test_an_answer_that_a_future_refuses_loses_no_other(tmp_path, kind):
+    def stop(jobs):
+        raise kind
+
+    async with host(tmp_path) as alone:
+        group = await alone.group(Jobs())
+        await group.propose("there is a leader")
+        was_read = threading.Event()
+        functions = [stop, *[lambda jobs: len(jobs.jobs)] * 5, lambda jobs: was_read.set()]
+        calls = [asyncio.ensure_future(group.read(function)) for function in functions]
+        await asyncio.sleep(0)
+        # The loop is blocked, so the answers gather in one batch.
+        assert was_read.wait(30)
+        failed, *others = await asyncio.gather(*calls, return_exceptions=True)
+        assert type(failed) is RuntimeError
+        assert type(failed.__cause__) is kind
+        assert others == [1, 1, 1, 1, 1, None]
+
+
+@run
+async def test_calls_that_wait_do_not_keep_the_host_from_closing(tmp_path):
+    asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(1))
+    async with host(tmp_path, members=free_addresses(2), timeout=300) as lonely:
+        group = await lonely.group(Jobs())
+        calls = [group.session(), group.add_member(3, "127.0.0.1:1"), group.remove_member(2)]
+        waiting = asyncio.gather(*calls, return_exceptions=True)
+        await asyncio.sleep(0)
+    assert all("the host is closed" in str(error) for error in await waiting)
+
+
 @run
 async def test_a_cancelled_call_disturbs_no_other(tmp_path):
     async with host(tmp_path) as alone:
@@ -106,6 +142,7 @@ async def test_a_command_in_a_session_is_applied_once(tmp_path):
         session = await group.session(timeout=1)
         with pytest.raises(raft.OutcomeUnknown) as caught:
             await session.propose(["sleep", 2.5])
+        await group.barrier(timeout=30)
         assert await session.repeat(caught.value.number, ["sleep", 2.5]) == 2
         assert await session.propose("next") == 3
 
@@ -143,3 +180,57 @@ def test_a_loop_that_watches_no_sockets_gets_its_answers(tmp_path):
 
     with asyncio.Runner(loop_factory=Unwatching) as runner:
         assert runner.run(asyncio.wait_for(call(), 30)) == list(range(1, 11))
+
+
+def test_a_closed_host_keeps_neither_its_loop_nor_its_sockets(tmp_path):
+    async def use():
+        async with host(tmp_path):
+            # The mailbox owns the sockets, and refers to the loop.
+            return weakref.ref(asyncio.get_running_loop())
+
+    loop, deadline = asyncio.run(use()), time.monotonic() + 60
+    while loop() is not None:
+        assert time.monotonic() < deadline
+        gc.collect()
+
+
+def test_a_host_that_is_opened_again_in_another_loop_answers(tmp_path):
+    alone = host(tmp_path, timeout=30)
+
+    async def call():
+        async with alone:
+            return await (await alone.group(Jobs())).propose("job")
+
+    assert [asyncio.run(asyncio.wait_for(call(), 60)) for _ in range(2)] == [1, 2]
+
+
+@run
+async def test_a_group_whose_opening_was_cancelled_is_returned_by_the_next_call(tmp_path):
+    saved, inside, may_return = threading.Event(), threading.Event(), threading.Event()
+
+    class Slow(Jobs):
+        def restore(self, state):
+            inside.set()
+            assert may_return.wait(60)
+            super().restore(state)
+
+    def on_event(event):
+        if event.kind == "snapshot":
+            saved.set()
+
+    async with host(tmp_path, snapshot_entries=1, on_event=on_event) as one:
+        await one.group(Jobs())
+        assert await asyncio.to_thread(saved.wait, 30)
+    async with host(tmp_path, timeout=30) as one:
+        opening = asyncio.create_task(one.group(slow := Slow()))
+        assert await asyncio.to_thread(inside.wait, 30)
+        opening.cancel()
+        with pytest.raises(asyncio.CancelledError):
+            await opening
+        may_return.set()
+        with pytest.raises(raft.UsageError, match="pass that same object"):
+            await one.group(Jobs())
+        group = await one.group(slow)
+        assert await group.propose("a") == 1
+        with pytest.raises(raft.UsageError, match="open already"):
+            await one.group(slow)

@@ -53,6 +53,18 @@ def run(tmp_path, program, seconds=60):
     )
 
 
+def test_a_host_opens_under_a_debugger_that_reads_local_variables(tmp_path):
+    program = """
+        def trace(frame, event, argument):
+            frame.f_locals
+            return trace
+        sys.settrace(trace)
+        start()[0].close()
+    """
+    result = run(tmp_path, program)
+    assert result.returncode == 0, result.stderr
+
+
 def test_a_host_that_is_never_closed_ends_with_its_program(tmp_path):
     program = "host, group = start()\nprint(group.propose(5))"
     for total in (5, 10):
@@ -104,7 +116,79 @@ def test_a_state_machine_that_hangs_does_not_hold_the_program(tmp_path, command)
         """
     result = run(tmp_path, program)
     assert (result.returncode, result.stdout) == (1, "unknown\n"), result.stderr
-    assert "a state machine or a receiver of events hangs" in result.stderr
+    assert "the host is not closed yet: a state machine, " in result.stderr
+
+
+DURING_CLOSE = {
+    "metrics": "threading.Timer(0.2, use, [host.metrics]).start()",
+    "second close": "threading.Timer(0.2, use, [host.close]).start()",
+    "signal handler": "signal.signal(signal.SIGALRM, lambda *_: use(host.close)); "
+    "signal.setitimer(signal.ITIMER_REAL, 0.2)",
+}
+
+
+@pytest.mark.parametrize("user", DURING_CLOSE)
+def test_a_host_that_is_used_while_it_closes_does_not_deadlock(tmp_path, user):
+    program = f"""
+        inside, may_return = threading.Event(), threading.Event()
+        def use(call):
+            threading.Timer(0.1, may_return.set).start()
+            try:
+                call()
+            except raftcore.ClosedError:
+                pass
+        class Held(Sum):
+            def apply(self, command, at):
+                inside.set()
+                may_return.wait()
+        def propose():
+            try:
+                held.propose(1)
+            except raftcore.OutcomeUnknown:
+                pass
+        host = start(timeout=50)[0]
+        held = host.group(Held(), id=2)
+        threading.Thread(target=propose).start()
+        inside.wait()
+        {DURING_CLOSE[user]}
+        host.close()
+        start()[0].close()  # the folder is free
+        """
+    result = run(tmp_path, program)
+    assert (result.returncode, result.stderr) == (0, "")
+
+
+def test_a_founder_that_waits_says_so_without_any_set_up(tmp_path):
+    program = """
+        told = threading.Event()
+        members = {1: "127.0.0.1:0", 2: "127.0.0.1:1", 3: "127.0.0.1:2"}
+        host, group = start(members, on_event=lambda event: event.kind == "waits" and told.set())
+        told.wait()
+        host.close()
+        """
+    assert "waits for hosts [2, 3]" in run(tmp_path, program).stderr
+
+
+def test_a_forked_worker_keeps_neither_the_port_nor_the_folder(tmp_path):
+    program = """
+        import warnings
+        warnings.simplefilter("ignore", DeprecationWarning)
+        host, group = start()
+        address = host.address
+        (runs, says_so), (ends, keeps) = os.pipe(), os.pipe()
+        if not (worker := os.fork()):
+            os.close(keeps)
+            os.write(says_so, b"x")
+            os.read(ends, 1)
+            os._exit(0)
+        os.read(runs, 1)
+        host.close()
+        start({1: address})[0].close()
+        os.close(keeps)
+        os.waitpid(worker, 0)
+        """
+    result = run(tmp_path, program)
+    assert (result.returncode, result.stderr) == (0, "")
 
 
 def test_an_exit_in_apply_stops_the_member_and_not_the_program(tmp_path):

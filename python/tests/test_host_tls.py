@@ -45,24 +45,25 @@ def files(folder, name):
 def test_hosts_with_certificates_of_one_authority_form_a_group(tmp_path):
     authority = write_certificate(tmp_path / "authority")
     write_certificate(tmp_path / "host", authority)
-    write_certificate(tmp_path / "stranger")
+    (tmp_path / "other").mkdir()
+    write_certificate(tmp_path / "other/host", write_certificate(tmp_path / "other/authority"))
     members = free_addresses(3)
 
-    def start(id, name):
-        tls = files(tmp_path, name)
+    def start(id, folder=tmp_path):
+        tls = files(folder, "host")
         options = {"tls": tls, "election_timeout": 0.5}
         host = raft.Host(tmp_path / str(id), id=id, members=members, **options)
         return host, host.group(Jobs())
 
     (one, first), (two, second), (three, third) = (
-        start(1, "host"),
-        start(2, "host"),
-        start(3, "stranger"),
+        start(1),
+        start(2),
+        start(3, tmp_path / "other"),
     )
     with one, two:
         with three, pytest.raises(raft.NotAccepted):
             third.propose("from a stranger", timeout=2)
-        with start(3, "host")[0]:
+        with start(3)[0]:
             assert first.propose("a") == 1
             assert second.read(lambda jobs: jobs.jobs) == ["a"]
 

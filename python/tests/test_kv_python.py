@@ -1,5 +1,5 @@
-"""The service in examples/kv-python: what only it can do wrong. What it shares with the services in
-C and Go is tested in tests/demo."""
+"""The service in examples/core/kv-python: what only it can do wrong. What it shares with the
+services in C and Go is tested in tests/demo."""
 
 import gzip
 import http.server
@@ -13,7 +13,7 @@ from urllib.parse import quote
 
 import pytest
 
-EXAMPLES = Path(__file__).resolve().parents[2] / "examples"
+EXAMPLES = Path(__file__).resolve().parents[2] / "examples/core"
 SERVICE = EXAMPLES / "kv-python"
 
 

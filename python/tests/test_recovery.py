@@ -88,3 +88,118 @@ def test_the_nodes_for_asyncio_and_threads_restart_with_all_members():
     assert asyncio.run(main()) == (1, 2)
     with raft_threading.Node(config, storage=founder_storage(), apply=len) as node:
         assert node.status().conf_state.voters == (1, 2)
+
+
+def test_a_change_that_a_restart_takes_from_the_log_is_logged(caplog):
+    raft.RawNode(raft.Config(id=1, applied=2, membership_index=0), founder_storage())
+    assert "took the membership changes at index 2 from the log" in caplog.text
+
+
+@pytest.fixture(params=["memory", "durable"])
+def before_change(request, tmp_path):
+    """A storage with the members (1,) whose log has the committed addition of 2, at index 2."""
+    if request.param == "memory":
+        yield founder_storage()
+        return
+    with raft.DurableStorage(tmp_path / "log", voters=[1]) as storage:
+        node = raft.RawNode(raft.Config(id=1), storage)
+        change = raft.ConfChange(raft.ConfChangeKind.ADD_VOTER, 2)
+        for call in (node.campaign, lambda: node.propose_conf_change(change)):
+            call()
+            while ready := node.ready():
+                storage.persist(ready)
+                node.advance(ready)
+        node.close()
+        yield storage
+
+
+def test_a_snapshot_after_a_veto_has_the_members_of_the_release_and_warns(before_change, caplog):
+    is_durable = isinstance(before_change, raft.DurableStorage)
+    voters, verb = ((1,), "leaves out") if is_durable else ((1, 2), "took")
+    assert before_change.create_snapshot(2, b"state").conf_state.voters == voters
+    assert f"the snapshot at index 2 {verb} membership changes" in caplog.text
+
+
+def add_learners(storage, *, stores):
+    """Let a node add the learners 2 and 3 at these indexes, and veto 4."""
+    node = raft.RawNode(raft.Config(id=1), storage)
+    node.campaign()
+    for learner in (None, 2, 3, 4):
+        if learner is not None:
+            node.propose_conf_change(raft.ConfChange(raft.ConfChangeKind.ADD_LEARNER, learner))
+        while ready := node.ready():
+            storage.persist(ready)
+            for entry in ready.committed:
+                if learner in (2, 3):
+                    node.apply_conf_change(entry)
+            node.advance(ready)
+    if stores:
+        index = [4] if isinstance(storage, raft.DurableStorage) else []
+        storage.set_conf_state(node.status().conf_state, *index)
+    node.close()
+
+
+@pytest.mark.parametrize("stores", [False, True])
+def test_a_snapshot_in_a_folder_has_the_members_that_the_node_had(tmp_path, caplog, stores):
+    with raft.DurableStorage(tmp_path / "log", voters=[1]) as storage:
+        add_learners(storage, stores=stores)
+        made = [storage.create_snapshot(index, b"").conf_state.learners for index in (1, 2, 3)]
+        assert (made, "the snapshot" in caplog.text) == ([(), (2,), (2, 3)], False)
+        assert storage.create_snapshot(4, b"").conf_state.learners == (2, 3)
+        assert ("leaves out" in caplog.text) is not stores
+
+
+def test_a_snapshot_that_takes_a_later_membership_is_logged(tmp_path, caplog):
+    with raft.DurableStorage(tmp_path / "log", voters=[1]) as storage:
+        add_learners(storage, stores=True)
+    memory = raft.MemoryStorage(voters=[1])
+    add_learners(memory, stores=True)
+    with raft.DurableStorage(tmp_path / "log") as reopened:
+        for storage in (memory, reopened):
+            caplog.clear()
+            storage.create_snapshot(2, b"")
+            assert "may contain the later change" in caplog.text
+
+
+def test_an_older_snapshot_does_not_roll_back_the_members_of_a_restart():
+    storage = raft.MemoryStorage(voters=[1])
+    add_learners(storage, stores=True)
+    storage.create_snapshot(1, b"", raft.ConfState([1]))
+    node = raft.RawNode(raft.Config(id=1, applied=4, membership_index=4), storage)
+    assert node.status().conf_state.learners == (2, 3)
+
+
+def test_a_node_compacts_with_the_members_of_the_given_index(caplog):
+    storage = raft.MemoryStorage(voters=[1])
+    add_learners(storage, stores=True)
+    config = raft.Config(id=1, applied=4, membership_index=4)
+
+    async def main():
+        async with aio.Node(config, storage=storage, apply=len, tick_seconds=0.01) as node:
+            await node.wait_for_leader()
+            await node.add_learner(5)
+            node.compact(1, b"")
+            assert "may contain a later membership change" in caplog.text
+            return [node.compact(i, b"").conf_state.learners for i in (4, node.applied)]
+
+    assert asyncio.run(main()) == [(2, 3), (2, 3, 5)]
+
+
+def test_a_snapshot_has_the_membership_that_was_set_after_a_veto(before_change, caplog):
+    index = [2] if isinstance(before_change, raft.DurableStorage) else []
+    node = raft.RawNode(raft.Config(id=1), before_change)
+    node.advance(node.ready())
+    before_change.set_conf_state(node.status().conf_state, *index)
+    node.close()
+    assert before_change.create_snapshot(2, b"state").conf_state.voters == (1,)
+    assert "from the log" not in caplog.text
+
+
+def test_a_membership_that_was_set_before_an_applied_change_does_not_hide_it(caplog):
+    storage = founder_storage()
+    node = raft.RawNode(raft.Config(id=1), storage)
+    ready = node.ready()
+    storage.set_conf_state(node.status().conf_state)
+    node.apply_conf_change(ready.committed[1])
+    assert storage.create_snapshot(2, b"state").conf_state.voters == (1, 2)
+    assert "from the log" in caplog.text

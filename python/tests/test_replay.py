@@ -173,8 +173,8 @@ class Replay:
         fields = dict(word.split("=") for word in words)
         values = {}
         for name, value in fields.items():
-            kind = type(getattr(raft.Config(id=1), name))
-            values[name] = kind(int(value))
+            default = getattr(raft.Config(id=1), name)
+            values[name] = int(value) if default is None else type(default)(int(value))
         config = raft.Config(**values)
         self.members[config.id] = Member(config, self.plain)
 

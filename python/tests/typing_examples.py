@@ -81,17 +81,36 @@ def hosted(path: Path) -> None:
     """Show the host."""
     with raft.Host(path, id=1, members={1: "127.0.0.1:0"}, on_event=print) as host:
         group = host.group(Total())
-        assert_type(group, raft.Group)
+        assert_type(group, raft.Group[Total])
+        assert_type(group.propose(1), int)
+        assert_type(group.session().propose(1), int)
+        assert_type(group.local().read(lambda it: [it.total]), list[int])
+        assert_type(host.groups({2: Total()})[2], raft.Group[Total])
+        group.propose_once("id", "1")  # type: ignore[arg-type]
+        group.read(lambda it: it.totl)  # type: ignore[attr-defined]
+        of_any_machine(group)
         assert_type(group.status().members, tuple[raft.MemberStatus, ...])
         assert_type(Counter().add(2), int)
         Counter().add("2")  # type: ignore[arg-type]
-        host.group(print)  # type: ignore[arg-type]
+        host.group(print)  # type: ignore[type-var]
+
+
+def of_any_machine(group: raft.Group, other: aio.Group | None = None) -> None:
+    """Show that an annotation needs no state machine."""
+    group.propose(group.read(lambda it: it.anything))
 
 
 async def hosted_with_asyncio(path: Path) -> None:
     """Show the host for asyncio."""
     async with aio.Host(path, id=1, members={1: "127.0.0.1:0"}) as host:
-        assert_type(await host.group(Total()), aio.Group)
+        group = await host.group(Total())
+        assert_type(group, aio.Group[Total])
+        assert_type(await group.propose(1), int)
+        assert_type(await group.read(lambda it: it.total), int)
+        await group.propose("1")  # type: ignore[arg-type]
+        await group.read(lambda it: it.totl)  # type: ignore[attr-defined]
+        aio.Host(path, id=1, members={}, election_timout=1)  # type: ignore[call-arg]
+        aio.Host(path, id=1, members={}, timeout="1")  # type: ignore[arg-type]
         assert_type(await Counter().subtract(2), int)
 
 

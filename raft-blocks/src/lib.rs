@@ -25,6 +25,7 @@
 #![deny(unsafe_op_in_unsafe_fn, clippy::undocumented_unsafe_blocks)]
 
 use std::alloc::{Layout, alloc, dealloc, handle_alloc_error};
+use std::any::TypeId;
 use std::fmt;
 use std::marker::PhantomData;
 use std::mem::{MaybeUninit, offset_of};
@@ -32,7 +33,7 @@ use std::ops::Deref;
 use std::process::abort;
 use std::ptr::{self, NonNull, addr_of_mut};
 use std::slice;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering};
 
 /// From here on the count could overflow before long: a program leaks handles.
 const MAX_COUNT: usize = usize::MAX / 2;
@@ -48,8 +49,11 @@ const MAX_COUNT: usize = usize::MAX / 2;
 struct Block<T> {
     count: AtomicUsize,
     /// How many slots are initialised: the writer says so when it is dropped.
-    len: u32,
+    len: AtomicU32,
     capacity: u32,
+    /// The type of the values, if the block has no writer and readers may fill its free slots.
+    /// A reader of a supertype may not, or another reader could drop its value as the subtype.
+    grows_by: Option<fn() -> TypeId>,
     slots: [MaybeUninit<T>; 0],
 }
 
@@ -85,7 +89,7 @@ pub struct Shared<T> {
     owns: PhantomData<T>,
 }
 
-/// The only handle that writes to a block. It dereferences to all values that it wrote.
+/// The handle that fills a new block. It dereferences to all values that it wrote.
 pub struct Writer<T> {
     block: NonNull<Block<T>>,
     len: u32,
@@ -112,8 +116,9 @@ impl<T> Writer<T> {
         // SAFETY: the layout has a size, since a block has a count.
         let memory = unsafe { alloc(layout) }.cast::<Block<T>>();
         let Some(block) = NonNull::new(memory) else { handle_alloc_error(layout) };
+        let (count, len) = (AtomicUsize::new(1), AtomicU32::new(0));
         // SAFETY: it was allocated with the layout of a block, and nobody else has it.
-        unsafe { block.write(Block { count: AtomicUsize::new(1), len: 0, capacity, slots: [] }) };
+        unsafe { block.write(Block { count, len, capacity, grows_by: None, slots: [] }) };
         Self { block, len: 0, capacity, invariant: PhantomData }
     }
 
@@ -176,7 +181,7 @@ impl<T> Drop for Writer<T> {
     fn drop(&mut self) {
         // SAFETY: the block is alive. Nobody else uses this field before the last handle is
         // dropped.
-        unsafe { (*self.block.as_ptr()).len = self.len };
+        unsafe { (*self.block.as_ptr()).len = AtomicU32::new(self.len) };
         // SAFETY: this handle is gone.
         unsafe { drop_handle(self.block) };
     }
@@ -187,6 +192,18 @@ impl<T> Shared<T> {
     #[must_use]
     pub const fn new() -> Self {
         Self { first: NonNull::dangling(), start: 0, len: 0, owns: PhantomData }
+    }
+
+    /// How many values there are.
+    #[must_use]
+    pub const fn len(&self) -> usize {
+        self.len as usize
+    }
+
+    /// Whether there are none.
+    #[must_use]
+    pub const fn is_empty(&self) -> bool {
+        self.len == 0
     }
 
     /// The block, which there is if there are values.
@@ -227,6 +244,61 @@ impl<T> Shared<T> {
     #[must_use]
     pub const fn start(&self) -> usize {
         self.start as usize
+    }
+}
+
+impl<T: Clone + 'static> Shared<T> {
+    /// Appends clones of these values. Other handles keep the values that they have.
+    ///
+    /// Like a `Vec`, it moves to a larger block when it must, so that the amortised cost is that of
+    /// the new values. It must when the block is full, or has other values after these.
+    ///
+    /// # Panics
+    /// When there would be 2^32 values or more.
+    pub fn extend_from_slice(&mut self, mut values: &[T]) {
+        while let Some((value, rest)) = values.split_first() {
+            if self.push_in_place(value.clone()).is_err() {
+                return self.move_to_larger_block(values);
+            }
+            values = rest;
+        }
+    }
+
+    /// Writes a value to the slot after these, if that is free.
+    fn push_in_place(&mut self, value: T) -> Result<(), T> {
+        if self.is_empty() {
+            return Err(value);
+        }
+        let (block, end) = (self.block().as_ptr(), self.start + self.len);
+        // SAFETY: the block lives as long as a handle. These fields are not written once it is
+        // shared.
+        let (grows_by, capacity) = unsafe { ((*block).grows_by, (*block).capacity) };
+        if grows_by.is_none_or(|id| id() != TypeId::of::<T>()) || end == capacity {
+            return Err(value);
+        }
+        // SAFETY: as above, and the block has no writer, so this field is only used by reference.
+        let len = unsafe { &(*block).len };
+        // Relaxed: it only decides who gets the slot. Others see the value through a new handle.
+        if len.compare_exchange(end, end + 1, Ordering::Relaxed, Ordering::Relaxed).is_err() {
+            return Err(value);
+        }
+        // SAFETY: the slot lies within the allocation, for `end < capacity`. The exchange gave it
+        // to this handle alone, and the block is not freed before it is written.
+        unsafe { self.first.add(self.len as usize).write(value) };
+        self.len += 1;
+        Ok(())
+    }
+
+    fn move_to_larger_block(&mut self, values: &[T]) {
+        let needed = u32::try_from(self.len().saturating_add(values.len()));
+        let needed = needed.unwrap_or_else(|_| panic!("the block is too large"));
+        let mut writer = Writer::new(needed.saturating_add(self.len / 2));
+        self.iter().chain(values).for_each(|value| drop(writer.push(value.clone())));
+        // SAFETY: nobody else has the block. The writer is gone before the new handle is used.
+        unsafe { (*writer.block.as_ptr()).grows_by = Some(TypeId::of::<T>) };
+        let larger = writer.share(0);
+        drop(writer);
+        *self = larger;
     }
 }
 
@@ -303,7 +375,7 @@ unsafe fn free<T>(block: NonNull<Block<T>>) {
     // from `alloc` with this layout.
     unsafe {
         let layout = Block::<T>::layout((*block).capacity);
-        let len = (*block).len as usize;
+        let len = (*block).len.load(Ordering::Relaxed) as usize;
         let slots = addr_of_mut!((*block).slots).cast::<T>();
         ptr::slice_from_raw_parts_mut(slots, len).drop_in_place();
         dealloc(block.cast(), layout);

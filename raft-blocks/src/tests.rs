@@ -112,3 +112,44 @@ fn values_live_as_long_as_a_handle_in_any_order_of_calls() {
         assert_eq!(Rc::strong_count(&life), 1, "seed {seed}");
     }
 }
+
+#[test]
+fn extending_leaves_other_handles_as_they_are() {
+    let mut writer = filled(&[1, 2], 8);
+    let mut list = writer.share(0);
+    list.extend_from_slice(&[3]);
+    assert_eq!(writer.push(9), Ok(()));
+    let (mut other, mut part) = (list.clone(), list.part(0, 1));
+    list.extend_from_slice(&[4]);
+    assert_eq!(list.as_ptr(), other.as_ptr(), "there was room");
+    other.extend_from_slice(&[5, 6]);
+    part.extend_from_slice(&[7]);
+    assert_eq!((&writer[..], &list[..]), (&[1, 2, 9][..], &[1, 2, 3, 4][..]));
+    assert_eq!((&other[..], &part[..]), (&[1, 2, 3, 5, 6][..], &[1, 7][..]));
+}
+
+#[test]
+fn extending_moves_seldom_and_drops_every_value() {
+    let value = Rc::new(());
+    let (mut list, mut moves) = (Shared::new(), 0);
+    for _ in 0..100 {
+        let before = list.clone();
+        list.extend_from_slice(&[Rc::clone(&value), Rc::clone(&value)]);
+        moves += usize::from(list.as_ptr() != before.as_ptr());
+    }
+    assert!(moves < 15, "{moves} moves");
+    assert_eq!((list.len(), Rc::strong_count(&value)), (200, 201));
+    drop(list);
+    assert_eq!(Rc::strong_count(&value), 1);
+}
+
+#[test]
+fn a_reader_of_a_supertype_does_not_write_to_the_block() {
+    let general: fn(&u8) = |_| ();
+    let mut list = Shared::new();
+    list.extend_from_slice(&[general; 4]);
+    list.extend_from_slice(&[general]);
+    let mut special: Shared<fn(&'static u8)> = list.clone();
+    special.extend_from_slice(&[|_| ()]);
+    assert_ne!(special.as_ptr().addr(), list.as_ptr().addr());
+}

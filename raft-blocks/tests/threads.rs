@@ -5,13 +5,14 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread::spawn;
 
-use raftcore_blocks::Writer;
+use raftcore_blocks::{Shared, Writer};
 
 const ROUNDS: usize = if cfg!(miri) { 5 } else { 200 };
 
 fn main() {
     (0..ROUNDS).for_each(|_| readers_see_their_values_while_others_are_written());
     (0..ROUNDS).for_each(|_| the_last_thread_frees());
+    (0..ROUNDS).for_each(|_| each_thread_extends_its_own_list());
     println!("ok      threads share blocks: {ROUNDS} rounds");
 }
 
@@ -25,6 +26,20 @@ fn readers_see_their_values_while_others_are_written() {
             threads.push(spawn(move || assert!(reader.iter().map(|seen| **seen).eq(0..=value))));
         }
     }
+    threads.into_iter().for_each(|thread| thread.join().expect("no panic"));
+}
+
+fn each_thread_extends_its_own_list() {
+    let mut list = Shared::new();
+    (0..5).for_each(|value| list.extend_from_slice(&[Box::new(value)]));
+    let threads = [5, 6, 7].map(|own| {
+        let mut list = list.clone();
+        spawn(move || {
+            list.extend_from_slice(&[Box::new(own), Box::new(own)]);
+            assert!(list.iter().map(|seen| **seen).eq([0, 1, 2, 3, 4, own, own]));
+        })
+    });
+    drop(list);
     threads.into_iter().for_each(|thread| thread.join().expect("no panic"));
 }
 

@@ -57,8 +57,8 @@ pub struct Config {
     /// Up to which index the stored membership counts: the last entry whose membership change it
     /// contains, or that the application rejected. Store it together with the membership. Later
     /// changes up to `applied` are taken from the log. `None`: the index of the snapshot that the
-    /// membership comes from; without one, the node refuses to start from a membership that lacks
-    /// a change up to `applied`. Default `None`.
+    /// membership comes from; without one, the node refuses to start from a membership that is not
+    /// the result of the changes up to `applied` or a later committed entry. Default `None`.
     pub membership_index: Option<Index>,
     /// Persist through two storage threads instead of Ready and advance. Default off.
     pub async_storage_writes: bool,

@@ -51,8 +51,14 @@ pub(crate) struct Core<S> {
     /// Reads for the next Ready: they can be answered.
     pub(crate) read_states: Vec<ReadState>,
     pub(crate) metrics: Metrics,
-    /// Boxed twice, so that a node without an observer spends only one word on it.
-    pub(crate) observer: Option<Box<Observer>>,
+    /// Boxed, so that a node without an observer spends only one word on it.
+    observer: Option<Box<ObserverSlot>>,
+}
+
+/// The observer, or an event that happened before there could be one.
+enum ObserverSlot {
+    Set(Observer),
+    Awaited(Box<Event>),
 }
 
 impl<S: Storage> Core<S> {
@@ -266,9 +272,35 @@ impl<S: Storage> Core<S> {
 
     /// Reports an event, which is built only if somebody listens.
     pub(crate) fn emit(&mut self, event: impl FnOnce() -> Event) {
-        if let Some(observer) = &mut self.observer {
+        if let Some(ObserverSlot::Set(observer)) = self.observer.as_deref_mut() {
             observer(&event());
         }
+    }
+
+    /// Passes a warning of the storage on, if somebody listens.
+    #[inline]
+    pub(crate) fn report_storage_warning(&mut self) {
+        if let Some(ObserverSlot::Set(observer)) = self.observer.as_deref_mut()
+            && let Some(warning) = self.log.storage.take_warning()
+        {
+            observer(&warning);
+        }
+    }
+
+    /// Keeps an event of the node's start for the first observer.
+    pub(crate) fn keep_for_observer(&mut self, event: Event) {
+        self.observer = Some(Box::new(ObserverSlot::Awaited(Box::new(event))));
+    }
+
+    pub(crate) fn set_observer(&mut self, observer: Option<Observer>) {
+        let Some(mut observer) = observer else {
+            self.observer.take_if(|slot| matches!(**slot, ObserverSlot::Set(_)));
+            return;
+        };
+        if let Some(ObserverSlot::Awaited(event)) = self.observer.as_deref() {
+            observer(event);
+        }
+        self.observer = Some(Box::new(ObserverSlot::Set(observer)));
     }
 }
 

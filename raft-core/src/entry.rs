@@ -136,13 +136,13 @@ impl Entries {
 
     /// How many entries there are.
     #[must_use]
-    pub fn len(&self) -> usize {
+    pub const fn len(&self) -> usize {
         self.0.len()
     }
 
     /// Whether there are none.
     #[must_use]
-    pub fn is_empty(&self) -> bool {
+    pub const fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
@@ -181,12 +181,13 @@ impl Entries {
         Self(self.0.part(from, to))
     }
 
-    /// Appends the entries of another list. They are copied, unless this list is empty.
+    /// Appends the entries of another list. The amortised cost is that of the other list's entries,
+    /// also while clones and parts of this list exist.
     pub fn append(&mut self, other: Self) {
         if self.is_empty() {
             *self = other;
-        } else if !other.is_empty() {
-            *self = self.iter().chain(&other).cloned().collect();
+        } else if !self.join(&other) {
+            self.0.extend_from_slice(other.as_slice());
         }
     }
 
@@ -352,6 +353,14 @@ mod tests {
         let cut = list.part(1, 6);
         assert_eq!((0..7).filter_map(|at| cut.get(at)).count(), 5);
         assert_eq!((Entries::new().first(), Entries::new().last()), (None, None));
+    }
+
+    #[test]
+    fn the_length_is_known_in_a_const_fn() {
+        const fn size(list: &Entries) -> (usize, bool) {
+            (list.len(), list.is_empty())
+        }
+        assert_eq!((size(&Entries::new()), size(&two_blocks())), ((0, true), (8, false)));
     }
 
     #[test]

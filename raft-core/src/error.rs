@@ -442,7 +442,10 @@ pub enum ConfigError {
         commit: Index,
     },
     /// `membership_index` is outside the stored log: changes after it may be compacted.
-    #[error("membership_index {index} is outside {first}..={last}")]
+    #[error(
+        "membership_index {index} is outside {first}..={last}: if the stored membership is the one \
+         after the applied entry, pass the applied index"
+    )]
     MembershipIndex {
         /// The index.
         index: Index,
@@ -454,8 +457,9 @@ pub enum ConfigError {
     /// The stored membership lacks a change up to the applied index, and it is not known whether it
     /// is older or the application rejected the change.
     #[error(
-        "the stored membership lacks a change up to the applied index {applied}: store the \
-         membership after that entry, and its index as membership_index"
+        "the stored membership lacks a change up to the applied index {applied}, because it is \
+         outdated or the application vetoed the change: store the membership after that entry, and \
+         its index as membership_index"
     )]
     MembershipOutdated {
         /// The applied index.

@@ -5,7 +5,9 @@ use std::fmt;
 
 use crate::error::{BadConfChange, DropReason, Refusal, ReplaceReason, StorageError};
 use crate::ids::{Index, NodeId, Position, Term};
+use crate::membership::Membership;
 use crate::message::MessageKind;
+use crate::state::ConfState;
 
 /// How much an event matters.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -96,8 +98,8 @@ pub enum Event {
     ConfChangeSkipped(BadConfChange),
     /// The log was replaced by a snapshot.
     SnapshotRestored(Position),
-    /// A snapshot was ignored because its membership does not name this node. The leader sends it
-    /// again until it has a newer one: make one after the change that adds this node.
+    /// A snapshot was ignored because its membership does not name this node. The leader needs a
+    /// newer one: make one after the change that adds this node.
     SnapshotWithoutThisNode(Position),
     /// A snapshot was sent to a member that is behind the log.
     SnapshotSent {
@@ -106,7 +108,8 @@ pub enum Event {
         /// What it contains.
         at: Position,
     },
-    /// A member needs a snapshot, and the storage has none: the member waits until there is one.
+    /// A member needs a snapshot, and the storage has none that names the member and is newer than
+    /// the member's log. Make a new one: the member waits until then.
     SnapshotMissing {
         /// Who.
         to: NodeId,
@@ -135,9 +138,61 @@ pub enum Event {
         /// The last index here.
         last: Index,
     },
+    /// At its start the node took applied membership changes from the log, because the stored
+    /// membership is older. That is wrong if the application vetoed one of them.
+    #[non_exhaustive]
+    MembershipFromLog {
+        /// The entries of these changes.
+        indexes: Vec<Index>,
+        /// The result, as text.
+        membership: String,
+    },
+    /// The index of the stored membership is not known, and the log does not prove it. The node
+    /// started with it, because a change was inapplicable or a later committed one undid it.
+    #[non_exhaustive]
+    MembershipAssumed {
+        /// The entry after which it is taken to be the membership.
+        index: Index,
+    },
+    /// A snapshot was made without a membership, and took changes from the log. That is wrong if
+    /// the application vetoed one of them.
+    #[non_exhaustive]
+    SnapshotMembershipFromLog {
+        /// The index of the snapshot.
+        index: Index,
+        /// Its membership, as text.
+        membership: String,
+    },
+    /// A snapshot that was given no membership took the stored one, which may contain a later
+    /// change. A member that restores it would apply that change twice.
+    #[non_exhaustive]
+    SnapshotMembershipTooNew {
+        /// The index of the snapshot.
+        index: Index,
+        /// The entry of the later change.
+        change: Index,
+    },
 }
 
 impl Event {
+    /// For bindings: the warning, if the membership that a storage `made` for a snapshot is not the
+    /// one that it had `stored`, or if that one may contain a change after the snapshot.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of_snapshot_members(
+        index: Index,
+        stored: &ConfState,
+        made: &ConfState,
+        later_change: Option<Index>,
+    ) -> Option<Self> {
+        if let Some(change) = later_change {
+            return Some(Self::SnapshotMembershipTooNew { index, change });
+        }
+        let made = Membership::from_conf_state(made).ok()?;
+        let is_changed = Membership::from_conf_state(stored).is_ok_and(|stored| stored != made);
+        is_changed.then(|| Self::SnapshotMembershipFromLog { index, membership: made.to_string() })
+    }
+
     /// How much it matters.
     #[must_use]
     pub const fn level(&self) -> Level {
@@ -147,6 +202,10 @@ impl Event {
             Self::QuorumLost { .. }
             | Self::StorageHangs { .. }
             | Self::MessageRefused { .. }
+            | Self::MembershipFromLog { .. }
+            | Self::MembershipAssumed { .. }
+            | Self::SnapshotMembershipFromLog { .. }
+            | Self::SnapshotMembershipTooNew { .. }
             | Self::SnapshotMissing { .. }
             | Self::SnapshotWithoutThisNode(_)
             | Self::CannotCampaign { .. } => Level::Warn,
@@ -198,7 +257,10 @@ impl fmt::Display for Event {
             }
             Self::SnapshotSent { to, at } => write!(f, "sent the snapshot at {at} to {to}"),
             Self::SnapshotMissing { to } => {
-                write!(f, "{to} needs a snapshot, but the storage has none")
+                write!(
+                    f,
+                    "{to} needs a snapshot, but the storage has none that it can use: make one"
+                )
             }
             Self::SendSkipped { to, error } => write!(f, "skipped a message to {to}: {error}"),
             Self::TransferStarted { to } => write!(f, "hands leadership over to {to}"),
@@ -207,6 +269,56 @@ impl fmt::Display for Event {
                 f,
                 "the leader has committed {commit}, but this log ends at {last}: lost its disk?"
             ),
+            Self::MembershipFromLog { indexes, membership } => {
+                write_from_log(f, indexes, membership)
+            }
+            Self::SnapshotMembershipFromLog { index, membership } => write!(
+                f,
+                "the snapshot at index {index} took membership changes from the log and has \
+                 {membership}: if the application vetoed one, pass the membership with the snapshot"
+            ),
+            Self::SnapshotMembershipTooNew { index, change } => write!(
+                f,
+                "the snapshot at index {index} took the stored membership, which may contain the \
+                 later change at index {change}: pass the membership with the snapshot"
+            ),
+            Self::MembershipAssumed { index } => write!(
+                f,
+                "takes the stored membership for the one after index {index}: store its index as \
+                 membership_index to be sure"
+            ),
         }
     }
+}
+
+/// Keeps a log free of repeated lines. Public for the bindings, which turn events into lines.
+#[doc(hidden)]
+#[derive(Default, Debug)]
+pub struct RepeatFilter {
+    /// The members for which a snapshot was missing since the last event of another kind.
+    waiting: Vec<NodeId>,
+}
+
+impl RepeatFilter {
+    /// Whether the event says nothing new. A leader repeats [`Event::SnapshotMissing`] with each
+    /// heartbeat, so that a program can act on any of them.
+    pub fn is_repeat(&mut self, event: &Event) -> bool {
+        match event {
+            Event::SnapshotMissing { to } if self.waiting.contains(to) => return true,
+            Event::SnapshotMissing { to } => self.waiting.push(*to),
+            _ => self.waiting.clear(),
+        }
+        false
+    }
+}
+
+fn write_from_log(f: &mut fmt::Formatter<'_>, indexes: &[Index], membership: &str) -> fmt::Result {
+    let indexes: Vec<String> = indexes.iter().map(Index::to_string).collect();
+    write!(
+        f,
+        "took the membership changes at index {} from the log and starts with {membership}: if the \
+         application vetoed one, store the membership after the applied entry, and its index as \
+         membership_index",
+        indexes.join(", ")
+    )
 }

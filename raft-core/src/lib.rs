@@ -98,9 +98,9 @@ pub use crate::error::{
     BadConfChange, ConfigError, DecodeError, DropReason, Error, Fault, Misuse, Refusal,
     RefusalKind, ReplaceReason, StorageError,
 };
-pub use crate::event::{Event, Level};
+pub use crate::event::{Event, Level, RepeatFilter};
 pub use crate::ids::{Index, NodeId, Position, Term};
-pub use crate::log::{MemoryStorage, Storage};
+pub use crate::log::{Coverage, MemoryStorage, Storage};
 pub use crate::membership::{
     AnyConfChange, ConfChange, ConfChangeKind, ConfChangeSingle, ConfChangeV2, Membership,
     Transition,

@@ -103,15 +103,23 @@ impl<S: Storage> Node<S> {
     /// # Errors
     /// [`Misuse::Config`] when the configuration is impossible or contradicts what is stored,
     /// [`Error::Storage`] when the storage cannot be read.
-    pub fn new(config: &Config, storage: S) -> Result<Self, Error> {
+    pub fn new(config: &Config, mut storage: S) -> Result<Self, Error> {
         let settings = config.settings()?;
+        if let Some(index) = config.membership_index {
+            storage.before_start(index);
+        }
         let (hard_state, conf_state) = storage.initial_state()?;
         let membership = Membership::from_conf_state(&conf_state)
             .map_err(|error| Error::from(ConfigError::StoredMembership(error)))?;
         let mut log = Log::open(storage, &hard_state, config)?;
         let start = restart::membership_at_applied(config, membership, &mut log)?;
+        log.storage.on_start(start.stored_index);
+        log.storage.on_membership(&start.membership, start.stored_index.next()..=start.index);
         let mut core = Core::new(settings, config.seed, log, start.membership);
         core.recover(&hard_state);
+        if let Some(warning) = start.warning {
+            core.keep_for_observer(warning);
+        }
         // Changes up to there are handed out again, if they are not applied yet, and not repeated.
         core.restored = start.index;
         if !hard_state.is_empty() {
@@ -163,7 +171,7 @@ impl<S: Storage> Node<S> {
             let (_, data) = wire::encode_conf_change(&change);
             let index = raft.core.log.append_own(Term(1), [(EntryKind::ConfChange, data)]);
             raft.core.commit_to(index);
-            raft.apply_conf_change(&change.into());
+            raft.apply_conf_change(&change.into(), None);
         }
         self.debug_check();
         Ok(())
@@ -176,6 +184,7 @@ impl<S: Storage> Node<S> {
     /// change is pending: the tick did not happen.
     pub fn tick(&mut self) -> Result<(), Error> {
         self.check_fault()?;
+        self.raft.core.report_storage_warning();
         let something_happened = match self.raft.role {
             Role::Leader(_) => self.raft.tick_leader(),
             _ => self.raft.tick_election()?,
@@ -283,7 +292,18 @@ impl<S: Storage> Node<S> {
         &mut self,
         change: &AnyConfChange,
     ) -> Result<ConfChangeOutcome, Error> {
-        self.call(|raft| raft.propose_conf_change(change))
+        self.call(|raft| raft.propose_conf_change(wire::encode_conf_change(change)))
+    }
+
+    /// As [`propose_conf_change`](Self::propose_conf_change), with the bytes that the entry is to
+    /// have. For the C library, which has checked that `kind` is that of a membership change.
+    #[doc(hidden)]
+    pub fn propose_encoded_conf_change(
+        &mut self,
+        kind: EntryKind,
+        data: Bytes,
+    ) -> Result<ConfChangeOutcome, Error> {
+        self.call(|raft| raft.propose_conf_change((kind, data)))
     }
 
     /// Applies a committed membership change. The application calls this for each one in
@@ -298,7 +318,7 @@ impl<S: Storage> Node<S> {
     /// # Errors
     /// Only [`Error::Faulted`]. What cannot be applied is skipped, and the result says so.
     pub fn apply_conf_change(&mut self, change: &ConfChangeV2) -> Result<AppliedConfChange, Error> {
-        self.call(|raft| Ok(raft.apply_conf_change(change)))
+        self.call(|raft| Ok(raft.apply_conf_change(change, None)))
     }
 
     /// Applies the membership change in a committed entry. An entry without one changes nothing.
@@ -602,9 +622,10 @@ impl<S: Storage> Node<S> {
         &mut self.raft.core.log.storage
     }
 
-    /// Lets somebody listen to what happens inside. Called from within the calls on this node.
+    /// Lets somebody listen to what happens inside. Called from within the calls on this node. The
+    /// first observer hears at once what the node assumed about its membership when it started.
     pub fn set_observer(&mut self, observer: Option<Observer>) {
-        self.raft.core.observer = observer.map(Box::new);
+        self.raft.core.set_observer(observer);
     }
 
     /// The ticks without a leader after which this node would campaign.

@@ -9,7 +9,7 @@ use crate::error::{BadConfChange, DropReason, Error, Misuse, Refusal, ReplaceRea
 use crate::event::Event;
 use crate::ids::{Index, NodeId, Position, Term};
 use crate::log::Storage;
-use crate::membership::{AnyConfChange, ConfChangeV2};
+use crate::membership::ConfChangeV2;
 use crate::message::{Body, MessageKind};
 use crate::role::{Leader, Raft, Role};
 use crate::wire;
@@ -93,12 +93,11 @@ impl<S: Storage> Raft<S> {
         result.map_err(|reason| self.core.count_failed(own, MessageKind::Propose, reason.into()))
     }
 
-    /// The application proposes a membership change.
+    /// The application proposes a membership change, encoded as in an entry.
     pub(crate) fn propose_conf_change(
         &mut self,
-        change: &AnyConfChange,
+        (kind, data): Payload,
     ) -> Result<ConfChangeOutcome, Error> {
-        let (kind, data) = wire::encode_conf_change(change);
         let own = self.core.id();
         let proposed = self.on_proposal(own, Entry { kind, data, ..Entry::default() }.into());
         proposed.map_err(|error| match error {

@@ -27,14 +27,25 @@ pub struct AppliedConfChange {
 }
 
 impl<S: Storage> Raft<S> {
-    /// Applies a committed change, or skips it if it cannot be applied.
-    pub(crate) fn apply_conf_change(&mut self, change: &ConfChangeV2) -> AppliedConfChange {
+    /// Applies a committed change, or skips it if it cannot be applied. `index` is that of its
+    /// entry, if the program has said it.
+    pub(crate) fn apply_conf_change(
+        &mut self,
+        change: &ConfChangeV2,
+        index: Option<Index>,
+    ) -> AppliedConfChange {
         // Nothing after a pending snapshot was handed out yet, so this change is part of it.
         if self.core.log.unstable_snapshot().is_some() {
             return self.overtaken_conf_change();
         }
         match self.core.membership.apply(change) {
             Ok(membership) => {
+                let core = &mut self.core;
+                if membership != core.membership {
+                    let handed_out = core.restored.next()..=core.log.applying();
+                    let cause = index.map_or(handed_out, |index| index..=index);
+                    core.log.storage.on_membership(&membership, cause);
+                }
                 self.forget_remade(change, &membership);
                 self.switch_to(membership);
                 self.applied_conf_change(None)
@@ -49,7 +60,7 @@ impl<S: Storage> Raft<S> {
             return self.overtaken_conf_change();
         }
         match wire::decode_conf_change(entry) {
-            Ok(Some(change)) => self.apply_conf_change(&change.into()),
+            Ok(Some(change)) => self.apply_conf_change(&change.into(), Some(entry.index)),
             Ok(None) => self.applied_conf_change(None),
             Err(error) => self.skip_conf_change(BadConfChange::Undecodable(error)),
         }

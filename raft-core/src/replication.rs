@@ -3,7 +3,7 @@
 
 use crate::context::Context;
 use crate::core::Core;
-use crate::entry::{Entries, Entry};
+use crate::entry::Entry;
 use crate::error::{Error, Refusal, StorageError};
 use crate::event::Event;
 use crate::ids::{Index, NodeId, Position, Term};
@@ -215,7 +215,7 @@ impl Leader {
             self.on_append_rejected(core, from, index, rejection);
             return Ok(());
         }
-        progress.on_snapshot_answered();
+        progress.on_snapshot_answered(index);
         // An answer that tells nothing new can still end a probe, for example after the member was
         // reported unreachable.
         let ends_probe =
@@ -364,15 +364,13 @@ impl<S: Storage> Core<S> {
     /// is counted and tried again at the next occasion: other members are not to suffer from it.
     fn build_append(&mut self, to: NodeId, progress: &mut Progress) -> bool {
         let max_bytes = self.settings.max_message_bytes;
-        let (prev, mut entries) = match self.log.read_from(progress.next_index(), max_bytes) {
+        // Into a full window goes only a probe: what filled the window may be lost.
+        let max_bytes = (!progress.is_window_full(&self.settings.inflight)).then_some(max_bytes);
+        let (prev, entries) = match self.log.read_from(progress.next_index(), max_bytes) {
             Ok(read) => read,
             Err(StorageError::Compacted) => return self.send_snapshot(to, progress),
             Err(error) => return self.skip_send(to, error),
         };
-        if progress.is_window_full(&self.settings.inflight) {
-            // This is only a probe: what filled the window may be lost.
-            entries = Entries::new();
-        }
         let commit = self.log.committed();
         let count = entries.len() as u64;
         progress.on_sent_entries(count, entries.payload_bytes(), &self.settings.inflight);

@@ -28,8 +28,8 @@ pub enum SnapshotStatus {
 }
 
 impl<S: Storage> Core<S> {
-    /// Sends the latest snapshot, unless the member seems to be gone or there is none right now.
-    /// Returns whether it was sent.
+    /// Sends the latest snapshot, unless the member seems to be gone, there is none right now, or
+    /// the member would ignore it once more. Returns whether it was sent.
     #[cold]
     pub(crate) fn send_snapshot(&mut self, to: NodeId, progress: &mut Progress) -> bool {
         // A snapshot is large: none for a member that does not answer.
@@ -40,15 +40,27 @@ impl<S: Storage> Core<S> {
             Ok(snapshot) => snapshot,
             Err(error) => return self.skip_send(to, error),
         };
-        // One that does not name the receiver is sent as well: the application may replace its
-        // contents on the way, as etcd does.
-        if snapshot.is_empty() {
+        let is_usable = is_usable(&snapshot, to, progress);
+        if !is_usable {
             self.emit(|| Event::SnapshotMissing { to });
-            self.metrics.count_rare(|rare| Some(&mut rare.sends_skipped));
-            return false;
+            // The application may replace the contents on the way, as etcd does, so the snapshot is
+            // sent until the member has ignored it. To go on would exchange snapshots and answers
+            // without end.
+            if progress.has_ignored_snapshot() {
+                // Look at the snapshot again after a heartbeat, not for each proposal or retry: a
+                // storage may have to read it from the disk each time.
+                progress.pause();
+            }
+            if snapshot.is_empty() || progress.has_ignored_snapshot() {
+                self.metrics.count_rare(|rare| Some(&mut rare.sends_skipped));
+                return false;
+            }
         }
         let at = snapshot.position;
         progress.become_snapshot(at.index);
+        if !is_usable {
+            progress.note_unusable_snapshot();
+        }
         self.send(to, Body::Snapshot(snapshot));
         self.metrics.count_rare(|rare| Some(&mut rare.snapshots_sent));
         self.emit(|| Event::SnapshotSent { to, at });
@@ -56,10 +68,22 @@ impl<S: Storage> Core<S> {
     }
 }
 
+/// Whether a member gets further by this snapshot as it is stored: it is newer than the member's
+/// log, and names the member.
+fn is_usable(snapshot: &Snapshot, to: NodeId, progress: &Progress) -> bool {
+    // One that names nobody says nothing about who was a member.
+    let leaves_out = Membership::from_conf_state(&snapshot.conf_state)
+        .is_ok_and(|membership| !membership.is_empty() && !membership.contains(to));
+    snapshot.index() > progress.match_index() && !leaves_out
+}
+
 impl Leader {
     /// Goes on with a member whose snapshot has arrived, or not.
     pub(crate) fn on_snapshot_status(&mut self, member: NodeId, status: SnapshotStatus) {
         let Some(progress) = self.progress_mut(member) else { return };
+        if status == SnapshotStatus::Failed {
+            progress.on_snapshot_failed();
+        }
         if !matches!(progress.state(), State::Snapshot { .. }) {
             return;
         }
@@ -77,6 +101,7 @@ impl Leader {
     pub(crate) fn check_snapshots(&mut self, settings: &Settings) {
         let (elapsed, timeout) = (settings.election_timeout_ticks, settings.snapshot_timeout_ticks);
         for (_, progress) in &mut self.members {
+            progress.age_ignored_snapshot();
             if timeout > 0
                 && matches!(progress.state(), State::Snapshot { .. })
                 && progress.is_snapshot_overdue(elapsed, timeout)
@@ -127,6 +152,7 @@ impl<S: Storage> Raft<S> {
         core.pending.add(Pending::COMMIT);
         core.pending.add(Pending::SNAPSHOT);
         core.restored = at.index;
+        core.log.storage.on_membership(&membership, at.index..=at.index);
         core.metrics.count_rare(|rare| Some(&mut rare.snapshots_restored));
         core.emit(|| Event::SnapshotRestored(at));
         self.switch_to(membership);

@@ -32,10 +32,17 @@
  *
  * What raftcore.h says of threads, ownership, errors, arguments and the ABI holds here too.
  *
- * THREADS. A host has five: one for the network, the disk and the state machines, two for
- * snapshots, one that resolves host names, and one that tells events and notices when the first one
- * hangs. They start with raftcore_host_open and end with raftcore_host_close. After a fork only the
- * process that opened a host can use it: in the other one calls fail with RAFTCORE_ERR_MISUSE.
+ * THREADS. A host has a pool of at most 64 threads, named raftcore-host. They start when there is
+ * work and end when they are idle, at the latest with raftcore_host_close. Any of them may call any
+ * function of the program, so keep no state in thread-local variables.
+ *
+ * The functions of one state machine and the readers of its group run one at a time. The callbacks
+ * of one group run one at a time, in the order of the answers. Everything else can run at the same
+ * time: the state machines of different groups, a state machine and a callback, and on_event. Data
+ * that they share needs a lock. A slow function delays only what must wait for it.
+ *
+ * A forked process keeps neither the port nor the folder, and its calls fail with
+ * RAFTCORE_ERR_MISUSE.
  *
  * @CHAPTERS@
  */

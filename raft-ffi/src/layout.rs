@@ -9,11 +9,13 @@ use crate::abi::slice::{raftcore_buffer, raftcore_ids, raftcore_slice};
 use crate::host::answer::raftcore_answer;
 use crate::host::event::raftcore_event;
 use crate::host::group_status::{raftcore_group_state, raftcore_member, raftcore_members};
-use crate::host::lifecycle::{raftcore_recovered, raftcore_recoveries};
+use crate::host::lifecycle::{raftcore_metric_values, raftcore_recovered, raftcore_recoveries};
 use crate::host::machine::{
     raftcore_applied, raftcore_command, raftcore_commands, raftcore_state_machine,
 };
+use crate::host::many_groups::{raftcore_new_group, raftcore_new_groups};
 use crate::host::options::{raftcore_address, raftcore_host_options};
+use crate::host::simulation::raftcore_simulation_options;
 use crate::node::control::raftcore_peer;
 use crate::node::inspect::{
     raftcore_details, raftcore_metrics, raftcore_node_state, raftcore_progress, raftcore_progresses,
@@ -65,6 +67,10 @@ macro_rules! layouts {
 }
 
 fn layouts() -> Vec<Layout> {
+    core_layouts().into_iter().chain(host_layouts()).collect()
+}
+
+fn core_layouts() -> Vec<Layout> {
     layouts! {
         raftcore_error { struct_size, status, detail, message }
         raftcore_slice { data, len }
@@ -133,12 +139,17 @@ fn layouts() -> Vec<Layout> {
             conf_changes_replaced, committed, reads_confirmed, snapshots_sent, snapshots_restored,
             sends_skipped, received, sent, refused,
         }
+    }
+}
+
+fn host_layouts() -> Vec<Layout> {
+    layouts! {
         raftcore_command { index, time_us, data }
         raftcore_commands { items, count, stride }
         raftcore_applied { status, reserved, data }
         raftcore_state_machine {
             struct_size, user_data, apply, read, save, restore, finalizer, apply_many, freeze,
-            save_frozen, free_frozen, persist, persisted,
+            save_frozen, free_frozen, persist, persisted, next_deadline, on_deadline,
         }
         raftcore_event {
             struct_size, kind, reserved, group, host, number, hosts, learners, text,
@@ -150,18 +161,34 @@ fn layouts() -> Vec<Layout> {
             election_timeout_ms, snapshot_bytes, snapshot_entries, snapshot_bytes_per_second,
             max_waiting_bytes, segment_bytes, reserve_bytes, memory_bytes, tls_authority,
             tls_certificate, tls_key, allow_unencrypted_network, reserved, on_event,
-            event_user_data, event_finalizer,
+            event_user_data, event_finalizer, first_start, reserved2, cluster,
+            #[cfg(target_arch = "arm")] unused,
+            metadata, request_window_ms, max_request_bytes, persist_interval_ms, balance_leaders,
+        }
+        raftcore_new_group {
+            id, machine, members, member_count,
+            #[cfg(target_arch = "arm")] unused,
+        }
+        raftcore_new_groups { items, count, stride }
+        raftcore_metric_values {
+            struct_size, answered, not_accepted, unknown, rejected, connections, log_syncs,
+            log_bytes_written, log_unfinished_writes, log_segments, log_bytes_in_memory,
+            is_space_short, reserved,
+        }
+        raftcore_simulation_options {
+            struct_size, user_data, make_machine, digest, seed, members, ignore_results,
         }
         raftcore_recovered { group, folder, last }
         raftcore_recoveries { items, count, stride }
         raftcore_answer { struct_size, status, reserved, data, message, silent }
         raftcore_member {
-            host, number, address, lag, last_contact_ms, is_voter, reserved,
+            host, number, address, lag, last_contact_ms, is_voter, reserved, is_lost, reserved2,
+            metadata, never_votes, reserved3,
         }
         raftcore_members { items, count, stride }
         raftcore_group_state {
             struct_size, group, host, number, leader, term, commit, applied, last, commands,
-            members, waits_for, stopped,
+            members, waits_for, stopped, is_ready, is_resting,
         }
     }
 }

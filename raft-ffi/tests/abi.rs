@@ -101,12 +101,13 @@ fn every_error_is_tested_in_c() {
     assert!(errors > 60, "{errors}");
 }
 
-/// Every export is called by a C test, and one that can fail is called with NULL in `null.c` or
-/// `host_misuse.c`.
+/// Every export is called by a C test, and one that can fail is called with NULL in `null.c`,
+/// `host_misuse.c` or `host_failures.c`.
 #[test]
 fn every_export_is_tested_in_c() {
     let all = tests_in_c();
-    let files = ["null.c", "host_misuse.c"].map(|file| root().join("raft-ffi/tests/c").join(file));
+    let files = ["null.c", "host_misuse.c", "host_failures.c", "simulation.c"]
+        .map(|file| root().join("raft-ffi/tests/c").join(file));
     let null = files.map(|file| fs::read_to_string(file).unwrap()).concat();
     let header = header();
     for name in declared() {
@@ -161,11 +162,12 @@ const NOT_IN_C: [(&str, &str); 11] = [
 ];
 
 /// Names that C has in another form.
-const RENAMED: [(&str, &str); 31] = [
+const RENAMED: [(&str, &str); 32] = [
     ("node::new", "raftcore_node_create"),
     ("node::step_encoded", "raftcore_node_step"),
     ("node::step", "raftcore_node_step_messages"),
     ("node::propose_checked", "raftcore_node_propose_many"),
+    ("node::propose_encoded_conf_change", "raftcore_node_propose_conf_change_entry"),
     ("node::id", "raftcore_node_status"),
     ("node::basic_status", "raftcore_node_status"),
     ("node::soft_state", "raftcore_node_status"),
@@ -292,7 +294,10 @@ fn exports_are_those_of_the_headers_and_of_the_list() {
         let sign = if listed.contains(name) { '-' } else { '+' };
         let _ = writeln!(difference, "{sign}{name}");
     }
-    assert!(difference.is_empty(), "raft-ffi/exports.txt differs:\n{difference}");
+    assert!(
+        difference.is_empty(),
+        "raft-ffi/exports.txt is stale: run `make header`\n{difference}"
+    );
 }
 
 #[test]

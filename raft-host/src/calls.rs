@@ -1,25 +1,40 @@
-//! Calls that wait for an answer. The threads of a program put them in, the host's thread answers
-//! them, and when that thread hangs, another one answers those whose time is over.
+//! The pending calls. The program's threads add them, and the engine answers them. While the engine
+//! hangs, the watch thread answers the calls that time out.
 
 use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use crate::engine::Request;
+use crate::engine::{Operation, Request};
 use crate::error::{Error, ErrorKind};
 
 /// The answer to a call.
 pub type Answer<T = Vec<u8>> = Result<T, Error>;
 
-/// Receives an answer, on a thread of the host: it must not wait.
+/// Receives an answer, on a thread of the host: it must not wait for the host. The callbacks of one
+/// group run one at a time, in the order of the answers.
 pub type Callback<T = Vec<u8>> = Box<dyn FnOnce(Answer<T>) + Send>;
 
 thread_local! {
     static IS_HOST_THREAD: Cell<bool> = const { Cell::new(false) };
+    static IS_FOR_PENDING: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Notes that this thread must not wait for the host.
+/// Marks the calls that `start` makes: their callbacks are the host's own, and only complete a
+/// [`Pending`](crate::Pending).
+pub(crate) fn for_pending<T>(start: impl FnOnce() -> T) -> T {
+    struct Restore(bool);
+    impl Drop for Restore {
+        fn drop(&mut self) {
+            IS_FOR_PENDING.set(self.0);
+        }
+    }
+    let _restore = Restore(IS_FOR_PENDING.replace(true));
+    start()
+}
+
+/// Marks this thread as a host thread, which must not wait for the host.
 pub(crate) fn enter_host_thread() {
     IS_HOST_THREAD.set(true);
 }
@@ -29,7 +44,7 @@ pub(crate) fn is_host_thread() -> bool {
     IS_HOST_THREAD.get()
 }
 
-/// Fails where waiting for the host would last forever.
+/// Fails on a host thread, where a blocking call would deadlock.
 pub(crate) fn check_may_wait() -> Result<(), Error> {
     if is_host_thread() {
         let reason = "this call would wait for the thread that it was made on: inside a state \
@@ -43,6 +58,12 @@ pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+/// A call in one of the forms that the engine takes.
+pub(crate) enum Call {
+    Request(Request),
+    Operation(Operation),
+}
+
 /// The calls of a host.
 #[derive(Default)]
 pub(crate) struct Calls {
@@ -53,127 +74,160 @@ pub(crate) struct Calls {
 struct Inner {
     slots: Vec<Slot>,
     free: Vec<u32>,
-    /// What the host's thread has not seen yet.
+    /// The calls that the engine's thread has not taken yet.
     requests: Vec<Request>,
-    /// Whether the host's thread sleeps and must be woken.
+    operations: Vec<Operation>,
+    /// How many operations were queued when the requests were last taken.
+    due_operations: usize,
+    /// Whether the engine's thread sleeps and must be woken.
     is_asleep: bool,
     closed: Option<Error>,
 }
 
-/// Invariant: a slot without a callback is free.
+/// Invariant: a slot without a receiver is free.
 struct Slot {
-    /// How often it was used: the upper half of the number of a call.
+    /// The generation of the slot. It is the upper half of a call's number.
     uses: u32,
     deadline: Duration,
-    callback: Option<Callback>,
+    receiver: Option<Receiver>,
 }
 
-impl Inner {
-    fn take(&mut self, call: u64) -> Option<Callback> {
-        let place = call as u32;
-        let slot = self.slots.get_mut(place as usize)?;
-        let callback = slot.callback.take_if(|_| u64::from(slot.uses) == call >> 32)?;
-        self.free.push(place);
-        Some(callback)
+struct Receiver {
+    group: u64,
+    is_for_pending: bool,
+    callback: Callback,
+}
+
+/// An answer on its way to its callback.
+pub(crate) struct Reply(Receiver, Answer);
+
+impl Reply {
+    pub(crate) const fn group(&self) -> u64 {
+        self.0.group
+    }
+
+    pub(crate) const fn is_for_pending(&self) -> bool {
+        self.0.is_for_pending
+    }
+
+    /// Runs the callback, and catches its panic so that the host goes on.
+    pub(crate) fn deliver(self) {
+        let Self(Receiver { is_for_pending, callback, .. }, answer) = self;
+        let run = || drop(catch_unwind(AssertUnwindSafe(|| callback(answer))));
+        // A call of several steps starts the next one here.
+        if is_for_pending { for_pending(run) } else { run() }
     }
 }
 
-/// A callback that panics ends here, and not the host.
-fn run(callback: Callback, answer: Answer) {
-    let _ = catch_unwind(AssertUnwindSafe(|| callback(answer)));
+impl Inner {
+    fn take(&mut self, call: u64) -> Option<Receiver> {
+        let place = call as u32;
+        let slot = self.slots.get_mut(place as usize)?;
+        let receiver = slot.receiver.take_if(|_| u64::from(slot.uses) == call >> 32)?;
+        self.free.push(place);
+        Some(receiver)
+    }
 }
 
 impl Calls {
-    /// Adds a call. The request is made with its number. Returns whether to wake the host.
+    /// Adds a call. `request` gets the call's number. Returns whether to wake the engine's thread.
     pub(crate) fn start(
         &self,
+        group: u64,
         deadline: Duration,
         callback: Callback,
-        request: impl FnOnce(u64) -> Request,
+        request: impl FnOnce(u64) -> Call,
     ) -> bool {
+        let receiver = Receiver { group, is_for_pending: IS_FOR_PENDING.get(), callback };
         let mut inner = lock(&self.inner);
         if let Some(error) = inner.closed.clone() {
             drop(inner);
-            run(callback, Err(error));
+            Reply(receiver, Err(error)).deliver();
             return false;
         }
         let inner = &mut *inner;
         let place = inner.free.pop().unwrap_or_else(|| {
-            inner.slots.push(Slot { uses: 0, deadline, callback: None });
+            inner.slots.push(Slot { uses: 0, deadline, receiver: None });
             inner.slots.len() as u32 - 1
         });
         let slot = &mut inner.slots[place as usize];
-        // Zero is the number of no call.
+        // No call has the number zero.
         slot.uses = slot.uses.wrapping_add(1).max(1);
         slot.deadline = deadline;
-        slot.callback = Some(callback);
+        slot.receiver = Some(receiver);
         let call = u64::from(slot.uses) << 32 | u64::from(place);
-        inner.requests.push(request(call));
+        match request(call) {
+            Call::Request(request) => inner.requests.push(request),
+            Call::Operation(operation) => {
+                let requests_before = inner.requests.len();
+                inner.operations.push(Operation { requests_before, ..operation });
+            }
+        }
         std::mem::take(&mut inner.is_asleep)
     }
 
-    /// Takes the new requests, into an empty list.
+    /// Moves the new requests into an empty list.
     pub(crate) fn take_requests(&self, out: &mut Vec<Request>) {
         let mut inner = lock(&self.inner);
-        inner.is_asleep = false;
+        (inner.is_asleep, inner.due_operations) = (false, inner.operations.len());
         std::mem::swap(&mut inner.requests, out);
     }
 
-    /// Whether the host's thread may sleep: then it must be woken for the next request.
+    /// Moves the operations that belong to the requests that were taken last. A later one must not
+    /// overtake a request that is still queued.
+    pub(crate) fn take_operations(&self, out: &mut Vec<Operation>) {
+        let mut inner = lock(&self.inner);
+        let due = std::mem::take(&mut inner.due_operations).min(inner.operations.len());
+        out.extend(inner.operations.drain(..due));
+    }
+
+    /// Returns whether the engine's thread may sleep. If so, the next call wakes it.
     pub(crate) fn fall_asleep(&self) -> bool {
         let mut inner = lock(&self.inner);
-        inner.is_asleep = inner.requests.is_empty();
+        inner.is_asleep = inner.requests.is_empty() && inner.operations.is_empty();
         inner.is_asleep
     }
 
-    /// Answers calls. Those that were answered before are passed over.
-    pub(crate) fn answer(&self, answers: &mut Vec<(u64, Answer)>, found: &mut Vec<Callback>) {
+    /// Pairs answers with their callbacks. It skips the calls that have an answer already.
+    pub(crate) fn answer(&self, answers: &mut Vec<(u64, Answer)>, mut found: impl FnMut(Reply)) {
         let mut inner = lock(&self.inner);
-        answers.retain(|(call, _)| match inner.take(*call) {
-            Some(callback) => {
-                found.push(callback);
-                true
+        for (call, answer) in answers.drain(..) {
+            if let Some(receiver) = inner.take(call) {
+                found(Reply(receiver, answer));
             }
-            None => false,
-        });
-        drop(inner);
-        for (callback, (_, answer)) in found.drain(..).zip(answers.drain(..)) {
-            run(callback, answer);
         }
     }
 
-    /// Answers the calls whose time was over before this moment, because the host's thread hangs.
-    pub(crate) fn expire(&self, before: Duration) {
+    /// Fails the calls whose deadline is before this moment. The engine has missed them.
+    pub(crate) fn expire(&self, before: Duration, reason: &str) -> Vec<Reply> {
         let mut inner = lock(&self.inner);
-        let is_late = |slot: &Slot| slot.callback.is_some() && slot.deadline < before;
+        let is_late = |slot: &Slot| slot.receiver.is_some() && slot.deadline < before;
         let slots = inner.slots.iter().enumerate();
         let late: Vec<u64> = slots
             .filter(|(_, slot)| is_late(slot))
             .map(|(place, slot)| u64::from(slot.uses) << 32 | place as u64)
             .collect();
-        let late: Vec<Callback> = late.into_iter().filter_map(|call| inner.take(call)).collect();
-        drop(inner);
-        let reason = "no answer in time: the disk or a state machine of this host hangs";
-        for callback in late {
-            run(callback, Err(Error::new(ErrorKind::OutcomeUnknown, reason)));
-        }
+        let fail = |receiver| Reply(receiver, Err(Error::new(ErrorKind::OutcomeUnknown, reason)));
+        late.into_iter().filter_map(|call| inner.take(call)).map(fail).collect()
     }
 
-    /// Answers what the host has not seen, and whatever comes later, with this error. The outcome
-    /// of the others is unknown.
-    pub(crate) fn close(&self, error: &Error) {
+    /// Fails queued requests and all later calls with this error. The other pending calls end with
+    /// an unknown outcome.
+    pub(crate) fn close(&self, error: &Error) -> Vec<Reply> {
         let mut inner = lock(&self.inner);
         inner.closed.get_or_insert_with(|| error.clone());
-        let requests = std::mem::take(&mut inner.requests);
-        let unseen = requests.iter().filter_map(|request| inner.take(request.call));
-        let unseen: Vec<Callback> = unseen.collect();
+        let queued = (std::mem::take(&mut inner.requests), std::mem::take(&mut inner.operations));
+        let unseen = queued.0.iter().map(|it| it.call).chain(queued.1.iter().map(|it| it.call));
+        let unseen: Vec<Receiver> = unseen.filter_map(|call| inner.take(call)).collect();
         inner.free.clear();
         let slots = std::mem::take(&mut inner.slots);
         drop(inner);
-        unseen.into_iter().for_each(|callback| run(callback, Err(error.clone())));
+        // They may own state machines and read functions.
+        let _ = catch_unwind(AssertUnwindSafe(|| drop(queued)));
         let unknown = Error { kind: ErrorKind::OutcomeUnknown, ..error.clone() };
-        let seen = slots.into_iter().filter_map(|slot| slot.callback);
-        seen.for_each(|callback| run(callback, Err(unknown.clone())));
+        let seen = slots.into_iter().filter_map(|slot| slot.receiver);
+        let seen = seen.map(|receiver| Reply(receiver, Err(unknown.clone())));
+        seen.chain(unseen.into_iter().map(|receiver| Reply(receiver, Err(error.clone())))).collect()
     }
 }
 
@@ -190,13 +244,13 @@ mod tests {
             let (pending, callback) = Pending::new();
             let deadline = Duration::ZERO;
             let request = |call| Request { group: 1, call, deadline, what: Ask::Read(Vec::new()) };
-            calls.start(deadline, callback, request);
+            calls.start(1, deadline, callback, |call| Call::Request(request(call)));
             pending
         };
         let seen = start();
         calls.take_requests(&mut Vec::new());
         let unseen = start();
-        calls.close(&Error::stopped("closed"));
+        calls.close(&Error::stopped("closed")).into_iter().for_each(Reply::deliver);
         let kinds = [seen, unseen, start()].map(|pending| pending.wait().unwrap_err().kind);
         use ErrorKind::{CannotContinue, OutcomeUnknown};
         assert_eq!(kinds, [OutcomeUnknown, CannotContinue, CannotContinue]);

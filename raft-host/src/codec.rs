@@ -1,5 +1,5 @@
 //! Numbers and byte strings in a fixed form: little-endian, strings with their length before them.
-//! Reading expects anything and never fails but by `None`.
+//! The readers accept any input, and return `None` if it is malformed.
 
 use bytes::BytesMut;
 

@@ -1,6 +1,6 @@
 //! What a host tells its program while it runs. The text form is a line for a log.
 
-use std::fmt;
+use std::fmt::{self, Write};
 
 /// Something that an operator should know.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -40,44 +40,72 @@ pub enum Event {
         /// The hosts.
         hosts: Vec<u64>,
     },
-    /// A host cannot be reached, or can be again.
+    /// The connection to a host was lost or established.
     Connection {
         /// The host.
         host: u64,
-        /// Why not; `None` when it is connected.
+        /// Why it cannot be reached; `None` when it is connected.
         error: Option<String>,
     },
-    /// Something went wrong that the host copes with.
+    /// Something went wrong, and the host continues.
     Warning {
         /// The group, or zero for all of them.
         group: u64,
-        /// What.
+        /// What went wrong.
         reason: String,
     },
     /// This process cannot continue in a group.
     Stopped {
         /// The group, or zero for all of them.
         group: u64,
-        /// Why.
+        /// The cause.
         reason: String,
     },
 }
 
+/// What an event describes the present state of, with the id of the group or host.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Subject {
+    Leader(u64),
+    Members(u64),
+    Founders(u64),
+    Stop(u64),
+    Connection(u64),
+}
+
 impl Event {
-    /// Of two events with the same topic, only the later one matters: who is slow gets that.
-    pub(crate) fn replaces(&self, older: &Self) -> bool {
-        match (self, older) {
-            (Self::Leader { group: a, .. }, Self::Leader { group: b, .. })
-            | (Self::Members { group: a, .. }, Self::Members { group: b, .. })
-            | (Self::WaitsForFounders { group: a, .. }, Self::WaitsForFounders { group: b, .. })
-            | (Self::Connection { host: a, .. }, Self::Connection { host: b, .. }) => a == b,
-            _ => self == older,
-        }
+    /// Of the events with one subject, a slow receiver gets only the latest.
+    pub(crate) const fn subject(&self) -> Option<Subject> {
+        Some(match *self {
+            Self::Leader { group, .. } => Subject::Leader(group),
+            Self::Members { group, .. } => Subject::Members(group),
+            Self::WaitsForFounders { group, .. } => Subject::Founders(group),
+            Self::Stopped { group, .. } => Subject::Stop(group),
+            Self::Connection { host, .. } => Subject::Connection(host),
+            Self::Snapshot { .. } | Self::Warning { .. } => return None,
+        })
+    }
+}
+
+/// Escapes control characters. Addresses and refusals come from other hosts: they must not forge
+/// lines in a log, or control a terminal.
+struct OneLine<W>(W);
+
+impl<W: Write> Write for OneLine<W> {
+    fn write_str(&mut self, text: &str) -> fmt::Result {
+        text.chars().try_for_each(|character| {
+            if character.is_control() {
+                write!(self.0, "{}", character.escape_debug())
+            } else {
+                self.0.write_char(character)
+            }
+        })
     }
 }
 
 impl fmt::Display for Event {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut f = OneLine(f);
         match self {
             Self::Leader { group, host: Some(host), term } => {
                 write!(f, "group {group}: host {host} leads in term {term}")
@@ -102,6 +130,24 @@ impl fmt::Display for Event {
             Self::Stopped { group, reason } => {
                 write!(f, "group {group} has stopped here: {reason}")
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_text_is_one_line_without_control_characters() {
+        let text = || "a\r\nb\u{1b}[2J\0\u{9b} \"é\" C:\\".to_owned();
+        let events = [
+            Event::Warning { group: 0, reason: text() },
+            Event::Stopped { group: 1, reason: text() },
+            Event::Connection { host: 2, error: Some(text()) },
+        ];
+        for line in events.map(|event| event.to_string()) {
+            assert!(line.ends_with(r#"a\r\nb\u{1b}[2J\0\u{9b} "é" C:\"#), "{line}");
         }
     }
 }

@@ -1,10 +1,11 @@
 //! The handle of a group.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use crate::calls::{Answer, Callback, check_may_wait};
-use crate::engine::{Ask, CommandKind, MAX_COMMAND_BYTES, check_host_id};
+use crate::engine::{Ask, CommandKind, MAX_COMMAND_BYTES, MAX_REQUEST_ID_BYTES, OperationKind};
 use crate::error::Error;
 use crate::pending::Pending;
 use crate::runtime::Link;
@@ -17,14 +18,21 @@ use crate::status::Status;
 /// and one that takes a callback. The first fails inside a state machine or a callback.
 #[derive(Clone, Debug)]
 pub struct Group {
-    id: u64,
-    link: Arc<Link>,
-    timeout: Duration,
+    pub(crate) id: u64,
+    pub(crate) link: Arc<Link>,
+    pub(crate) timeout: Duration,
+    /// Set if reads are local: the command that they wait for.
+    pub(crate) min_index: Option<u64>,
+    /// Set when the group was closed and opened again. This handle must not reach the new one.
+    pub(crate) is_outdated: Arc<AtomicBool>,
+    /// Set when a close begins. It also covers the time in which the group opens again.
+    pub(crate) is_closed: Arc<AtomicBool>,
 }
 
 impl Group {
-    pub(crate) const fn new(id: u64, link: Arc<Link>, timeout: Duration) -> Self {
-        Self { id, link, timeout }
+    pub(crate) fn new(id: u64, link: Arc<Link>, timeout: Duration) -> Self {
+        let (is_outdated, is_closed) = Default::default();
+        Self { id, link, timeout, min_index: None, is_outdated, is_closed }
     }
 
     /// The number of the group.
@@ -33,7 +41,7 @@ impl Group {
         self.id
     }
 
-    /// A handle whose calls are answered after this time in any case.
+    /// Returns a handle of the same group whose calls have this timeout.
     #[must_use]
     pub fn with_timeout(&self, timeout: Duration) -> Self {
         Self { timeout, ..self.clone() }
@@ -60,32 +68,91 @@ impl Group {
     }
 
     pub(crate) fn send_command(&self, kind: CommandKind, command: Vec<u8>, callback: Callback) {
-        let len = kind.counted_len(&command);
-        if len > MAX_COMMAND_BYTES {
-            let reason = format!("a command of {len} bytes; {MAX_COMMAND_BYTES} is the limit");
-            callback(Err(Error::misuse(reason)));
-            return;
+        if let Err(error) = check_len(kind.counted_len(&command)) {
+            return callback(Err(error));
         }
-        self.link.start(self.id, self.timeout, Ask::Propose(kind, command), callback);
+        self.ask(Ask::Propose(kind, command), callback);
     }
 
-    /// Lets the state machine of this host answer a query. It has applied everything by then that
-    /// was acknowledged anywhere before this call.
+    /// As [`propose`](Self::propose), but the command is applied once for this id, however often
+    /// and on whichever member it is proposed. A repetition within
+    /// [`Options::request_window`](crate::Options::request_window) gets the first result or
+    /// rejection. The id has 1 to 128 bytes; a client chooses it, for example at random.
     ///
     /// # Errors
-    /// [`ErrorKind`](crate::ErrorKind); a read can always be repeated.
-    pub fn read(&self, query: impl Into<Vec<u8>>) -> Answer {
-        self.read_async(query).wait()
+    /// As [`propose`](Self::propose), about this attempt only: an earlier one may have been
+    /// applied. [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) when the id had another command;
+    /// [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) when the table of ids is full.
+    pub fn propose_once(&self, request_id: impl AsRef<[u8]>, command: impl AsRef<[u8]>) -> Answer {
+        check_may_wait()?;
+        self.propose_once_async(request_id, command).wait()
     }
 
-    /// As [`read`](Self::read), without waiting.
-    pub fn read_async(&self, query: impl Into<Vec<u8>>) -> Pending {
-        Pending::of(|callback| self.read_with(query, callback))
+    /// As [`propose_once`](Self::propose_once), without waiting.
+    pub fn propose_once_async(
+        &self,
+        request_id: impl AsRef<[u8]>,
+        command: impl AsRef<[u8]>,
+    ) -> Pending {
+        Pending::of(|callback| self.propose_once_with(request_id, command, callback))
     }
 
-    /// As [`read`](Self::read). The answer goes to a callback, on a thread of the host.
-    pub fn read_with(&self, query: impl Into<Vec<u8>>, callback: Callback) {
-        self.link.start(self.id, self.timeout, Ask::Read(query.into()), callback);
+    /// As [`propose_once`](Self::propose_once), with a callback for the answer.
+    pub fn propose_once_with(
+        &self,
+        request_id: impl AsRef<[u8]>,
+        command: impl AsRef<[u8]>,
+        callback: Callback,
+    ) {
+        let (id, command) = (request_id.as_ref(), command.as_ref());
+        if !(1..=MAX_REQUEST_ID_BYTES).contains(&id.len()) {
+            let reason =
+                format!("a request id of {} bytes; it has 1 to {MAX_REQUEST_ID_BYTES}", id.len());
+            return callback(Err(Error::misuse(reason)));
+        }
+        if let Err(error) = check_len(command.len()) {
+            return callback(Err(error));
+        }
+        let (id, command) = (id.to_vec(), command.to_vec());
+        self.start(OperationKind::ProposeOnce { id, command }, callback);
+    }
+
+    pub(crate) fn start(&self, kind: OperationKind, callback: Callback) {
+        // A close can be repeated, and a delete can follow it.
+        let checked = if matches!(kind, OperationKind::Close { .. }) {
+            self.is_closed.store(true, Ordering::Relaxed);
+            self.check_current()
+        } else {
+            self.check_open()
+        };
+        match checked {
+            Ok(()) => self.link.start_operation(self.id, self.timeout, kind, callback),
+            Err(error) => callback(Err(error)),
+        }
+    }
+
+    pub(crate) fn ask(&self, what: Ask, callback: Callback) {
+        match self.check_open() {
+            Ok(()) => self.link.start(self.id, self.timeout, what, callback),
+            Err(error) => callback(Err(error)),
+        }
+    }
+
+    fn check_open(&self) -> Result<(), Error> {
+        self.check_current()?;
+        if self.is_closed.load(Ordering::Relaxed) {
+            return Err(Error::misuse(format!("group {} is not open", self.id)));
+        }
+        Ok(())
+    }
+
+    fn check_current(&self) -> Result<(), Error> {
+        if self.is_outdated.load(Ordering::Relaxed) {
+            let reason =
+                format!("group {} was closed and opened again: use its new handle", self.id);
+            return Err(Error::misuse(reason));
+        }
+        Ok(())
     }
 
     /// Opens a session: commands that are applied once, however often they are sent.
@@ -109,72 +176,6 @@ impl Group {
         self.send_command(CommandKind::OpenSession, Vec::new(), callback);
     }
 
-    /// Adds a host to the group. It receives the state and votes as soon as it has caught up, which
-    /// [`status`](Self::status) shows; until then it is in nobody's way. Its program must be
-    /// running, or be started, with `members` that do not name it. Returns its member number.
-    ///
-    /// # Errors
-    /// As [`propose`](Self::propose).
-    pub fn add_member(&self, host: u64, address: &str) -> Result<u64, Error> {
-        check_may_wait()?;
-        self.add_member_async(host, address).wait()
-    }
-
-    /// As [`add_member`](Self::add_member), without waiting.
-    pub fn add_member_async(&self, host: u64, address: &str) -> Pending<u64> {
-        Pending::of(|callback| self.add_member_with(host, address, callback))
-    }
-
-    /// As [`add_member`](Self::add_member), with a callback for the answer.
-    pub fn add_member_with(&self, host: u64, address: &str, callback: Callback<u64>) {
-        if let Err(error) = check_host_id(host) {
-            callback(Err(error));
-            return;
-        }
-        let command = crate::engine::add_member(host, address);
-        self.send_command(CommandKind::AddMember, command, converting(callback, number));
-    }
-
-    /// Removes a host from the group, also one that is gone for good.
-    ///
-    /// # Errors
-    /// As [`propose`](Self::propose); rejected when it is no member or the only one.
-    pub fn remove_member(&self, host: u64) -> Result<(), Error> {
-        check_may_wait()?;
-        self.remove_member_async(host).wait()
-    }
-
-    /// As [`remove_member`](Self::remove_member), without waiting.
-    pub fn remove_member_async(&self, host: u64) -> Pending<()> {
-        Pending::of(|callback| self.remove_member_with(host, callback))
-    }
-
-    /// As [`remove_member`](Self::remove_member), with a callback for the answer.
-    pub fn remove_member_with(&self, host: u64, callback: Callback<()>) {
-        let command = host.to_le_bytes().to_vec();
-        self.send_command(CommandKind::RemoveMember, command, converting(callback, drop));
-    }
-
-    /// Lets a host lead the group, and returns when it does.
-    ///
-    /// # Errors
-    /// [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) when it does not vote, or has not
-    /// taken over in time.
-    pub fn transfer_leadership(&self, host: u64) -> Result<(), Error> {
-        check_may_wait()?;
-        self.transfer_leadership_async(host).wait()
-    }
-
-    /// As [`transfer_leadership`](Self::transfer_leadership), without waiting.
-    pub fn transfer_leadership_async(&self, host: u64) -> Pending<()> {
-        Pending::of(|callback| self.transfer_leadership_with(host, callback))
-    }
-
-    /// As [`transfer_leadership`](Self::transfer_leadership), with a callback for the answer.
-    pub fn transfer_leadership_with(&self, host: u64, callback: Callback<()>) {
-        self.link.start(self.id, self.timeout, Ask::Transfer(host), converting(callback, drop));
-    }
-
     /// The state of the group as this host sees it, a tick old at most. It never waits.
     #[must_use]
     pub fn status(&self) -> Status {
@@ -182,15 +183,23 @@ impl Group {
     }
 }
 
-/// A callback for the bytes of an answer, from one for what they mean.
-fn converting<T: 'static>(
+fn check_len(len: usize) -> Result<(), Error> {
+    if len > MAX_COMMAND_BYTES {
+        let reason = format!("a command of {len} bytes; {MAX_COMMAND_BYTES} is the limit");
+        return Err(Error::misuse(reason));
+    }
+    Ok(())
+}
+
+/// Wraps a typed callback, so that it takes the raw bytes of an answer.
+pub(crate) fn converting<T: 'static>(
     callback: Callback<T>,
     convert: impl FnOnce(Vec<u8>) -> T + Send + 'static,
 ) -> Callback {
     Box::new(move |answer| callback(answer.map(convert)))
 }
 
-/// The number in an answer of the host itself.
-fn number(answer: Vec<u8>) -> u64 {
+/// Decodes the answer to an internal command: a member number, a session id or an index.
+pub(crate) fn number(answer: Vec<u8>) -> u64 {
     answer.try_into().map_or(0, u64::from_le_bytes)
 }

@@ -2,40 +2,49 @@
 
 use std::path::Path;
 use std::sync::Arc;
-use std::time::Duration;
 
 use raftcore_log::Folder;
 
-use crate::calls::check_may_wait;
-use crate::engine::Ask;
 use crate::error::Error;
-use crate::group::Group;
 use crate::metrics::Metrics;
 use crate::options::Options;
-use crate::pending::Pending;
-use crate::runtime::{Link, Runtime};
-use crate::state_machine::StateMachine;
+use crate::paths;
+use crate::runtime::{Link, LogWarnings, Runtime, Setup};
 
 /// A process of a replicated service: one folder, one address, any number of groups.
 ///
 /// It is closed when it is dropped. The groups' handles then answer with errors.
 #[derive(Debug)]
 pub struct Host {
-    runtime: Runtime,
+    /// The thread of `close_async` shares it.
+    pub(crate) runtime: Arc<Runtime>,
 }
 
 impl Host {
-    /// Opens a host on a folder, which is created if it does not exist, and starts its threads.
+    /// Opens a host on a folder, which is created if it does not exist, and starts its threads. A
+    /// leading `~` in the path is the home folder.
     ///
     /// # Errors
     /// [`ErrorKind::CannotContinue`](crate::ErrorKind::CannotContinue) when the folder cannot be
     /// used or the address is taken; [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) when the
-    /// options make no sense.
+    /// options make no sense. Some wrong addresses and certificates can work by luck: they are
+    /// errors for a new folder, and warnings for one that a host has used.
     pub fn open(path: impl AsRef<Path>, options: &Options) -> Result<Self, Error> {
         let mut log = options.log.clone();
         log.blocking_reads = true;
-        let folder = Folder::open(path, &log)?;
-        Ok(Self { runtime: Runtime::start(folder, options)? })
+        let warnings = LogWarnings::default();
+        log.log.get_or_insert_with(|| warnings.receiver());
+        let path = paths::folder(path.as_ref())?;
+        let setup = Setup::check(options, !paths::has_log(&path))?;
+        let folder = Folder::open(&path, &log).map_err(|error| match error.kind {
+            raftcore_log::ErrorKind::ForeignFolder => Error::stopped(format!(
+                "{error}: give the host a folder of its own, such as a new one inside this one"
+            )),
+            _ => error.into(),
+        })?;
+        let runtime = Runtime::start(folder, setup)?;
+        warnings.connect(runtime.link());
+        Ok(Self { runtime: Arc::new(runtime) })
     }
 
     /// Where this host listens, as `address:port`.
@@ -44,20 +53,8 @@ impl Host {
         &self.runtime.link().address
     }
 
-    /// Opens a group with its state machine. The state is restored first, so this takes as long as
-    /// that does; whether the group has a leader is another matter.
-    ///
-    /// # Errors
-    /// [`ErrorKind::CannotContinue`](crate::ErrorKind::CannotContinue) when what is stored cannot
-    /// be used, [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) when the group is open already or
-    /// its number is zero.
-    pub fn group(&self, id: u64, machine: Box<dyn StateMachine>) -> Result<Group, Error> {
-        check_may_wait()?;
-        let link = self.runtime.link();
-        let (pending, callback) = Pending::new();
-        link.start(id, Duration::from_secs(3600), Ask::Open(machine), callback);
-        pending.wait()?;
-        Ok(Group::new(id, Arc::clone(link), link.timeout))
+    pub(crate) fn link(&self) -> &Arc<Link> {
+        self.runtime.link()
     }
 
     /// Counters and the state of all groups. `to_string` gives the form that Prometheus reads. It
@@ -67,15 +64,25 @@ impl Host {
         self.runtime.link().metrics()
     }
 
-    /// Hands leadership over to other members, for two election timeouts at most, and closes the
-    /// host. Calls that wait are answered with errors.
+    /// As [`try_close`](Self::try_close), for a program that does not need the result. Inside a
+    /// state machine or a callback it closes the host without a hand-over and without waiting.
     pub fn close(self) {
-        let link: &Arc<Link> = self.runtime.link();
-        if check_may_wait().is_ok() {
-            let (pending, callback) = Pending::new();
-            link.start(0, link.hand_over_timeout, Ask::Close, callback);
-            // What it answers does not matter: the host is closed in any case.
-            let _ = pending.wait();
-        }
+        let _ = self.try_close();
+    }
+
+    /// Hands leadership over to other members, for two election timeouts at most, and closes the
+    /// host. Calls that wait are answered with errors. Snapshots that have not begun are not made.
+    ///
+    /// After `Ok`, no state machine or callback of this host runs or begins, all have been dropped,
+    /// and the folder and the port are free. Any thread may call it, any number of times. In a
+    /// forked process it does nothing.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) inside a state machine or a callback: the
+    /// host stays open. [`ErrorKind::CannotContinue`](crate::ErrorKind::CannotContinue) when a
+    /// state machine, a callback or the disk has not returned after five seconds: the host finishes
+    /// closing when it does. Keep what the callbacks use, and call this again to wait longer.
+    pub fn try_close(&self) -> Result<(), Error> {
+        self.runtime.close()
     }
 }

@@ -40,44 +40,53 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
+//! With the feature `serde`, the module `typed` gives commands, results and the state the program's
+//! own types. The feature `tracing` adds `Options::trace_events`.
+//!
 //! # Answers
 //!
 //! A result means that the command is durable on a quorum and applied on this member. An error has
 //! an [`ErrorKind`], which says whether the command was not accepted, whether its outcome is
-//! unknown, or whether this process cannot continue. The host repeats only what was certainly not
-//! accepted, and what belongs to a [`Session`].
+//! unknown, or whether this process cannot continue. The host retries a command only if it was
+//! certainly not accepted, or if it belongs to a [`Session`].
 //!
 //! # Parts
 //!
-//! * `engine` is the host without disk, sockets and clock: a deterministic state machine for all
-//!   groups of a process. What happens (received bytes, calls, finished jobs) comes in by its
-//!   methods, and [`engine::Engine::turn`] does what follows. It reaches the outside through two
-//!   traits: the disk of [`raftcore_log`], and [`engine::Environment`] for network, clock and
-//!   callers. The simulator runs whole hosts on its own versions of both.
-//! * `runtime` is a thin layer around it: one thread that waits for sockets and calls, and runs the
-//!   engine. It sends what is new before it syncs, so that all members sync at the same time.
-//! * [`Host`], [`Group`] and [`Session`] are handles that pass calls on to that thread.
+//! * `engine` is a deterministic state machine for all groups of a process. It has no sockets,
+//!   threads or clock. Its methods take the inputs (received bytes, finished jobs), and
+//!   [`engine::Engine::turn`] acts on them. It writes and syncs the log itself, through a
+//!   [`raftcore_log::Folder`], and sends new entries before it syncs, so that all members sync at
+//!   the same time. [`engine::Environment`] gives it the network, the clocks and the calls. The
+//!   simulator runs whole hosts on a simulated disk and environment.
+//! * `runtime` is the real environment: threads, sockets, TLS and name resolution.
+//! * [`testing`] runs a program's state machine on simulated hosts.
+//! * [`Host`], [`Group`] and [`Session`] are handles that queue calls for the engine.
 //!
-//! Each host has five threads from [`Host::open`] on:
+//! Each host has these threads from [`Host::open`] on:
 //!
-//! * `raftcore-host` runs the engine and the state machines;
-//! * `raftcore-states` saves and restores state machines;
-//! * `raftcore-files` reads old entries, and the parts of snapshots that travel;
-//! * `raftcore-names` resolves host names;
-//! * `raftcore-watch` calls [`Options::on_event`], and answers calls whose time is over while the
-//!   first thread hangs in the disk or in a state machine. A host whose disk hangs sends no
-//!   heartbeats, so that another member takes over.
+//! * `raftcore-host` is a pool of 1 to 64. One of them waits for sockets and calls, runs the engine
+//!   and syncs the log. It also calls state machines and callbacks, until one takes more than a few
+//!   milliseconds: then another thread takes over the engine. Snapshots are saved and restored on
+//!   other threads of the pool. A thread ends after ten seconds without work;
+//! * `raftcore-watch` arranges these takeovers, and answers calls that time out while the engine
+//!   hangs in the disk. Such a host sends no heartbeats, so another member takes over;
+//! * `raftcore-files` reads old entries, and reads and writes the chunks of snapshot transfers;
+//! * `raftcore-events` calls [`Options::on_event`].
 //!
-//! A sixth, `raftcore-log`, runs while the log prepares a new file.
+//! In addition, `raftcore-names` runs for each host name that is being resolved, and `raftcore-log`
+//! while the log prepares a new file.
 //!
 //! # What is in a folder
 //!
-//! One log of [`raftcore_log`] for all groups. Group 0 of it belongs to the host itself: how often
-//! it was started, and under which folder and start each other host was last seen. Each group has
-//! its Raft log, its snapshot, and small records: its member number, its identity, and whether its
-//! founders have confirmed this folder.
+//! One log of [`raftcore_log`] holds all groups. Group 0 holds the records of the host itself: its
+//! id, its incarnation (folder, start count and epoch), the last known incarnations of the other
+//! hosts, and whether one of them has refused this folder as an old copy. Each other group has its
+//! Raft log, its snapshot, and small records: its member number and identity, the state of its
+//! founding, and the memberships from which this folder was removed.
 #![forbid(unsafe_code)]
 
+mod address;
+mod background;
 mod calls;
 mod codec;
 pub mod engine;
@@ -85,22 +94,37 @@ mod error;
 mod event;
 mod group;
 mod host;
+mod json;
+mod lead;
+mod members;
 mod metrics;
+mod opening;
+mod operations;
 mod options;
+mod paths;
 mod pending;
+mod reads;
 mod recover;
 mod runtime;
 mod session;
 mod state_machine;
 mod status;
+mod stderr;
+pub mod testing;
+#[cfg(feature = "tracing")]
+mod traces;
+#[cfg(feature = "serde")]
+pub mod typed;
 
 pub use crate::calls::{Answer, Callback};
 pub use crate::error::{Error, ErrorKind};
 pub use crate::event::Event;
 pub use crate::group::Group;
 pub use crate::host::Host;
+pub use crate::lead::Leadership;
 pub use crate::metrics::Metrics;
-pub use crate::options::{OnEvent, Options};
+pub use crate::opening::NewGroup;
+pub use crate::options::{FirstStart, OnEvent, Options};
 pub use crate::pending::Pending;
 pub use crate::recover::{Recovered, recover_lost_quorum};
 pub use crate::runtime::Tls;

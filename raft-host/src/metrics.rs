@@ -4,7 +4,7 @@ use std::fmt::{self, Display, Write};
 
 use crate::status::Status;
 
-/// What a host has counted since it was opened, and how its groups are, a tick old at most.
+/// The counters of a host since it was opened, and the status of its groups, a tick old at most.
 #[derive(Clone, PartialEq, Debug, Default)]
 #[non_exhaustive]
 pub struct Metrics {

@@ -12,6 +12,21 @@ use crate::runtime::Tls;
 /// Receives what an operator should know. Its text form is a line for a log.
 pub type OnEvent = Arc<dyn Fn(&Event) + Send + Sync>;
 
+/// What a host does in a group that its folder has never been a member of. Later starts ignore it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub enum FirstStart {
+    /// It founds the group if `members` names it, and else waits to be added. A founder first waits
+    /// 2.5 election timeouts for members of an earlier group to connect: it may have lost its disk.
+    #[default]
+    Auto,
+    /// It founds the group without that wait. Pass this for the cluster's very first start only.
+    Found,
+    /// It never founds a group, and waits to be added. This is the safe choice after the cluster's
+    /// first start, unless the program opens new groups later.
+    Join,
+}
+
 /// The options of a host. Start from [`Options::new`] and change what you need.
 #[derive(Clone)]
 #[non_exhaustive]
@@ -20,36 +35,59 @@ pub struct Options {
     pub id: u64,
     /// The first members and their addresses, the same on all hosts: a host that is not among them
     /// waits until a member adds it. For finding the others, these addresses are tried as well as
-    /// those that the groups have replicated.
+    /// those that the groups have replicated. An address is `name:port`, `1.2.3.4:port` or
+    /// `[::1]:port`; spaces around it are ignored.
     pub members: BTreeMap<u64, String>,
+    /// Whether this host founds its groups or joins them. Default [`FirstStart::Auto`].
+    pub first_start: FirstStart,
+    /// The name of the cluster, 1 to 255 bytes. Hosts with different names refuse each other; a
+    /// host without one talks to all. It is not stored. Default none.
+    pub cluster: Option<String>,
     /// Where to listen. `None`: at this host's address in `members`.
     pub listen: Option<String>,
     /// Under which address the others reach this host. `None`: where it listens; if that is on all
     /// interfaces, its address in `members` or the one that it was added with.
     pub address: Option<String>,
-    /// After how long a call is answered in any case. Default 10 s.
+    /// The timeout of a call. Default 10 s.
     pub timeout: Duration,
-    /// After how long without a leader an election begins, at least. Default 1 s.
+    /// The minimum time without a leader before an election begins. Default 1 s.
     pub election_timeout: Duration,
-    /// After so many bytes in the log a snapshot is made, or after as many as the last one had.
-    /// Default 64 MiB.
+    /// A snapshot is made when the log has grown by this size, or by the size of the last snapshot
+    /// if that is larger. Default 64 MiB.
     pub snapshot_bytes: u64,
-    /// After so many entries a snapshot is made in any case. Default 1,000,000.
+    /// A snapshot is also made after this number of entries. Default 1,000,000.
     pub snapshot_entries: u64,
-    /// So many bytes of a snapshot are sent in a second, at most. Default 256 MiB.
+    /// The rate limit for sending a snapshot. Default 256 MiB.
     pub snapshot_bytes_per_second: u64,
-    /// Calls that wait may take so much memory, for each group; others are not accepted. Default
-    /// 64 MiB.
+    /// The memory limit for the pending calls of each group. Further calls are not accepted.
+    /// Default 64 MiB.
     pub max_waiting_bytes: usize,
-    /// Encryption and proof of identity for all connections. Default none: then this host talks to
-    /// its own machine only.
+    /// Whether this host hands groups over to hosts that lead fewer, until all lead about as many.
+    /// It counts only hosts that are up and have this option. Default off.
+    pub balance_leaders: bool,
+    /// Bytes that every member sees in this member's status, such as its HTTP address. At most
+    /// 1,024. Default none.
+    pub metadata: Vec<u8>,
+    /// How long after a command a durable state machine persists at the latest. Default `None`:
+    /// only before a snapshot, and when it is closed.
+    pub persist_interval: Option<Duration>,
+    /// How long, in [`At::time`](crate::At::time), a group remembers a request id that this host
+    /// proposes. Default 10 minutes.
+    pub request_window: Duration,
+    /// The size of a group's table of request ids and their results, at which it refuses new ids
+    /// from this host. Default 64 MiB, at most 1 GiB.
+    pub max_request_bytes: u64,
+    /// Mutual TLS for all connections. Default none: then this host uses only loopback addresses,
+    /// unless `allow_unencrypted_network` is set.
     pub tls: Option<Tls>,
-    /// Whether to talk over a network without encryption and without knowing who is at the other
-    /// end. Off, a host without TLS talks to its own machine only. Default off.
+    /// Whether to use a network without encryption and authentication. If this is off, a host
+    /// without TLS uses only loopback addresses. Default off.
     pub allow_unencrypted_network: bool,
-    /// The options of the log. Its `blocking_reads` are always on.
+    /// The options of the log. Its `blocking_reads` are always on. If its `log` is `None`, its
+    /// lines go to `on_event` as warnings.
     pub log: raftcore_log::Options,
-    /// Told of leaders, members, snapshots and faults.
+    /// Receives events about leaders, members, snapshots and faults. The default writes warnings,
+    /// stops and a first start that waits to standard error. `None` reports nothing.
     pub on_event: Option<OnEvent>,
 }
 
@@ -59,6 +97,8 @@ impl Options {
         Self {
             id,
             members: members.into_iter().map(|(id, address)| (id, address.into())).collect(),
+            first_start: FirstStart::Auto,
+            cluster: None,
             listen: None,
             address: None,
             timeout: Duration::from_secs(10),
@@ -67,22 +107,35 @@ impl Options {
             snapshot_entries: 1_000_000,
             snapshot_bytes_per_second: 256 << 20,
             max_waiting_bytes: 64 << 20,
+            balance_leaders: false,
+            metadata: Vec::new(),
+            persist_interval: None,
+            request_window: Duration::from_secs(600),
+            max_request_bytes: 64 << 20,
             tls: None,
             allow_unencrypted_network: false,
             log: raftcore_log::Options::default(),
-            on_event: None,
+            on_event: Some(crate::stderr::receiver(id)),
         }
     }
 
-    /// What a host that listens here tells its groups. Empty: they keep the address that they have.
+    pub(crate) fn listen_address(&self) -> Option<&str> {
+        self.listen.as_ref().or(self.members.get(&self.id)).map(String::as_str)
+    }
+
+    pub(crate) const fn is_network_allowed(&self) -> bool {
+        self.tls.is_some() || self.allow_unencrypted_network
+    }
+
+    /// The address that the host advertises. Empty: the groups keep the address that they have.
     pub(crate) fn address_for_others(&self, listener: SocketAddr) -> String {
         if let Some(address) = &self.address {
             return address.clone();
         }
-        let own = self.members.get(&self.id);
-        let listen = self.listen.as_ref().or(own);
+        let own = self.members.get(&self.id).map(String::as_str);
+        let listen = self.listen_address();
         if listener.ip().is_unspecified() {
-            return own.filter(|_| own != listen).cloned().unwrap_or_default();
+            return own.filter(|_| own != listen).unwrap_or_default().to_owned();
         }
         // A name stays a name: its IP address may change, and certificates are for the name.
         let name = listen.and_then(|address| address.rsplit_once(':'));

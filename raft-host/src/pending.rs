@@ -3,8 +3,9 @@
 use std::pin::Pin;
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::task::{Context, Poll, Waker};
+use std::time::Duration;
 
-use crate::calls::{Answer, Callback, check_may_wait, lock};
+use crate::calls::{Answer, Callback, check_may_wait, for_pending, lock};
 
 /// An answer that is still to come: wait for it, or await it.
 pub struct Pending<T = Vec<u8>> {
@@ -19,12 +20,22 @@ struct Shared<T> {
 struct State<T> {
     answer: Option<Answer<T>>,
     waker: Option<Waker>,
+    /// Undoes a call whose result the program never takes.
+    undo: Option<fn(T)>,
+}
+
+impl<T> Drop for State<T> {
+    fn drop(&mut self) {
+        if let (Some(undo), Some(Ok(result))) = (self.undo, self.answer.take()) {
+            undo(result);
+        }
+    }
 }
 
 impl<T: Send + 'static> Pending<T> {
-    /// An answer, and the callback that gives it.
+    /// Returns a pending answer, and the callback that completes it.
     pub(crate) fn new() -> (Self, Callback<T>) {
-        let state = Mutex::new(State { answer: None, waker: None });
+        let state = Mutex::new(State { answer: None, waker: None, undo: None });
         let shared = Arc::new(Shared { state, answered: Condvar::new() });
         let pending = Self { shared: shared.clone() };
         let callback = move |answer| {
@@ -43,8 +54,14 @@ impl<T: Send + 'static> Pending<T> {
     /// The answer to the call that `start` makes with a callback.
     pub(crate) fn of(start: impl FnOnce(Callback<T>)) -> Self {
         let (pending, callback) = Self::new();
-        start(callback);
+        for_pending(|| start(callback));
         pending
+    }
+
+    /// Passes the result to `undo` if the program drops this without having taken it.
+    pub(crate) fn undone_by(self, undo: fn(T)) -> Self {
+        lock(&self.shared.state).undo = Some(undo);
+        self
     }
 
     /// Waits for the answer, which comes within the time-out of the call.
@@ -63,6 +80,13 @@ impl<T: Send + 'static> Pending<T> {
             }
             state = self.shared.answered.wait(state).unwrap_or_else(PoisonError::into_inner);
         }
+    }
+
+    /// Waits until the answer is there or the time is over, and discards the answer.
+    pub(crate) fn wait_at_most(self, timeout: Duration) {
+        let state = lock(&self.shared.state);
+        let answered = &self.shared.answered;
+        drop(answered.wait_timeout_while(state, timeout, |state| state.answer.is_none()));
     }
 }
 

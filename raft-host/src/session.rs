@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-use crate::calls::{Answer, Callback, check_may_wait, lock};
+use crate::calls::{Answer, Callback, check_may_wait, for_pending, lock};
 use crate::engine::{CommandKind, session_command};
 use crate::error::{Error, ErrorKind};
 use crate::group::Group;
 use crate::pending::Pending;
 
-/// A failed command can be repeated until its session has sent so many new ones. The group keeps
-/// all their results meanwhile, so that must end.
+/// A failed command can be repeated until its session has sent this number of new commands. The
+/// limit bounds the results that the group must keep meanwhile.
 const REPEAT_WITHIN: u64 = 100_000;
 
 /// Commands that are applied once, however often they are sent.
@@ -18,7 +18,7 @@ const REPEAT_WITHIN: u64 = 100_000;
 /// The host sends a command again until it has the answer or the time is over. After an unknown
 /// outcome, [`repeat`](Self::repeat) sends it once more, with the same effect as if it had been
 /// sent once. The group forgets a session that was not used for about a million entries; its
-/// commands then fail with [`ErrorKind::OutcomeUnknown`], and are not applied.
+/// commands then fail with [`ErrorKind::Misuse`], and are not applied: stop repeating them.
 #[derive(Clone, Debug)]
 pub struct Session {
     group: Group,
@@ -30,13 +30,13 @@ pub struct Session {
 #[derive(Debug, Default)]
 struct Sent {
     last: u64,
-    /// Commands whose answer is not known. One that has failed has the number of the command with
+    /// The commands without a known outcome. For a failed one, the value is the command number at
     /// which the session gives it up.
     open: BTreeMap<u64, Option<u64>>,
 }
 
 impl Sent {
-    /// Notes that a command is on its way. Returns the first one whose result the group must keep.
+    /// Marks a command as in flight. Returns the first command whose result the group must keep.
     fn on_sent(&mut self, number: u64) -> u64 {
         self.open.insert(number, None);
         while let Some(first) = self.open.first_entry() {
@@ -75,7 +75,7 @@ impl Session {
     /// As [`propose`](Self::propose), without waiting.
     pub fn propose_async(&self, command: impl AsRef<[u8]>) -> (u64, Pending) {
         let (pending, callback) = Pending::new();
-        (self.propose_with(command, callback), pending)
+        (for_pending(|| self.propose_with(command, callback)), pending)
     }
 
     /// As [`propose`](Self::propose). The answer goes to a callback, on a thread of the host.

@@ -17,8 +17,8 @@ pub trait StateMachine: Send {
     /// changed. [`ApplyError::Failed`] stops this member.
     fn apply(&mut self, command: &[u8], at: At) -> Result<Vec<u8>, ApplyError>;
 
-    /// Applies commands that were committed together: one result for each, in order. For languages
-    /// in which a call costs much.
+    /// Applies commands that were committed together: one result for each, in order. Bindings
+    /// override it to cross the language boundary once for each batch.
     fn apply_many(
         &mut self,
         commands: &[(&[u8], At)],
@@ -53,8 +53,8 @@ pub trait StateMachine: Send {
     /// An error stops this member.
     fn restore(&mut self, from: &mut dyn Read) -> io::Result<()>;
 
-    /// Takes a picture of the state that is written while commands go on. It must write what
-    /// [`save`](Self::save) would. `None`, the default: there is no quick way to take one.
+    /// Returns a point-in-time copy of the state, which is written while commands go on. It must
+    /// write what [`save`](Self::save) would. The default is `None`: there is no cheap copy.
     fn freeze(&self) -> Option<Frozen> {
         None
     }
@@ -78,9 +78,35 @@ pub trait StateMachine: Send {
     fn persisted(&mut self) -> io::Result<Option<Vec<u8>>> {
         Ok(None)
     }
+
+    /// When [`on_deadline`](Self::on_deadline) is due next, as a time since 1970 like
+    /// [`At::time`]. It must follow from the state alone. The host asks after each batch of
+    /// commands, so it should be cheap. The default is `None`: there is no deadline.
+    fn next_deadline(&self) -> Option<Duration> {
+        None
+    }
+
+    /// Called when `at.time` has reached the [`next_deadline`](Self::next_deadline), at the same
+    /// place in the log on all members. It counts as a command, and should deal with all that is
+    /// due. Without a leader it is late, and other commands may come between the deadline and it.
+    ///
+    /// # Errors
+    /// An error stops this member.
+    fn on_deadline(&mut self, at: At) -> io::Result<()> {
+        let _ = at;
+        Ok(())
+    }
+
+    /// Tells a language binding the host's format version that is in force in the group. It is 1
+    /// until the first call. Every member can read what that version defines, so `save`, `freeze`
+    /// and results may use it from now on. A state machine that encodes its own bytes ignores it.
+    #[doc(hidden)]
+    fn set_format_version(&mut self, version: u32) {
+        let _ = version;
+    }
 }
 
-/// A picture of a state that can be written by another thread.
+/// A point-in-time copy of a state, which another thread writes.
 pub type Frozen = Box<dyn FnOnce(&mut dyn Write) -> io::Result<()> + Send>;
 
 /// The place of a command in the history of its group: the same on all members.
@@ -98,7 +124,7 @@ pub struct At {
 pub enum ApplyError {
     /// The command is refused and nothing was changed. The bytes go to the caller.
     Rejected(Vec<u8>),
-    /// Something failed that the other members may not see: this member stops, and says why.
+    /// A local failure, which other members may not have. This member stops, and reports the text.
     Failed(String),
 }
 

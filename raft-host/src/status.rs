@@ -1,6 +1,8 @@
-//! A look at a group from outside.
+//! The status of a group and of its members.
 
 use std::time::Duration;
+
+use crate::json;
 
 /// The state of a group on this host, a tick old at most.
 #[derive(Clone, PartialEq, Debug, Default)]
@@ -30,6 +32,36 @@ pub struct Status {
     pub waits_for: Vec<u64>,
     /// Why this host has stopped in this group, if it has.
     pub stopped: Option<String>,
+    /// Whether this member sees a leader and has caught up: it applies what the leader commits
+    /// within an election timeout. This is the answer to a readiness probe.
+    pub is_ready: bool,
+    /// Whether the group rests here: it sends and writes nothing until there is work.
+    pub is_resting: bool,
+}
+
+impl Status {
+    /// The status as a JSON object with the names of the fields. `last_contact` is in seconds.
+    /// `metadata` is a string, in which bytes that are not UTF-8 are replaced by U+FFFD.
+    #[must_use]
+    pub fn to_json(&self) -> String {
+        let members: Vec<String> = self.members.iter().map(MemberStatus::to_json).collect();
+        json::object(&[
+            ("group", &self.group),
+            ("host", &self.host),
+            ("member", &self.member),
+            ("leader", &json::optional(self.leader)),
+            ("term", &self.term),
+            ("commit", &self.commit),
+            ("applied", &self.applied),
+            ("last", &self.last),
+            ("commands", &self.commands),
+            ("members", &json::array(&members)),
+            ("waits_for", &json::array(&self.waits_for)),
+            ("stopped", &json::optional(self.stopped.as_deref().map(json::string))),
+            ("is_ready", &self.is_ready),
+            ("is_resting", &self.is_resting),
+        ])
+    }
 }
 
 /// The state of a member.
@@ -44,8 +76,31 @@ pub struct MemberStatus {
     pub address: String,
     /// Whether it votes; others are learners.
     pub is_voter: bool,
-    /// On the leader: how many entries it is behind.
+    /// Whether its host runs on another folder than this member's: it has lost its disk. It casts
+    /// no vote until it is added again, even if `is_voter` is set.
+    pub is_lost: bool,
+    /// On the leader: how many entries it is behind. `None` for a member that is lost.
     pub lag: Option<u64>,
     /// How long ago this host last heard from it; `None` if it never did, and for itself.
     pub last_contact: Option<Duration>,
+    /// Whether it was added as a learner, and stays one.
+    pub never_votes: bool,
+    /// The [`metadata`](crate::Options::metadata) of its host.
+    pub metadata: Vec<u8>,
+}
+
+impl MemberStatus {
+    fn to_json(&self) -> String {
+        json::object(&[
+            ("host", &self.host),
+            ("member", &self.member),
+            ("address", &json::string(&self.address)),
+            ("is_voter", &self.is_voter),
+            ("is_lost", &self.is_lost),
+            ("lag", &json::optional(self.lag)),
+            ("last_contact", &json::optional(self.last_contact.map(|ago| ago.as_secs_f64()))),
+            ("never_votes", &self.never_votes),
+            ("metadata", &json::string(&String::from_utf8_lossy(&self.metadata))),
+        ])
+    }
 }

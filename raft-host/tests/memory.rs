@@ -43,15 +43,28 @@ fn a_group_at_rest_takes_at_most_8_kb() {
     };
     (1..=3).for_each(|host| cluster.start(host));
     cluster.group(1).propose("a").unwrap();
-    let before = BYTES.load(Ordering::Relaxed);
-    let all = (2..200).flat_map(|id| cluster.hosts.values().map(move |(host, _)| (id, host)));
-    let groups: Vec<_> =
-        all.map(|(id, host)| host.group(id, Box::new(List::default())).unwrap()).collect();
-    groups.iter().for_each(|group| drop(group.propose("a").unwrap()));
-    wait_for("all to rest", || {
-        cluster.hosts.values().all(|(host, _)| host.metrics().log.bytes_in_memory == 0)
-    });
-    let bytes = (BYTES.load(Ordering::Relaxed) - before) / groups.len() as i64;
-    println!("{bytes} bytes for each group and host");
-    assert!(bytes <= 8 << 10);
+    // The host's own buffers grow with the largest burst, whatever the number of groups. So the
+    // groups open in small batches, and the first batch does not count.
+    let mut groups = Vec::new();
+    let mut open_batch = |batch: u64| {
+        let ids = 2 + 20 * batch..22 + 20 * batch;
+        let all = ids.flat_map(|id| cluster.hosts.values().map(move |(host, _)| (id, host)));
+        let new: Vec<_> =
+            all.map(|(id, host)| host.group(id, Box::new(List::default())).unwrap()).collect();
+        new.iter().for_each(|group| drop(group.propose("a").unwrap()));
+        groups.extend(new);
+        wait_for("all to rest", || {
+            let mut metrics = cluster.hosts.values().map(|(host, _)| host.metrics());
+            metrics
+                .all(|it| it.log.bytes_in_memory == 0 && it.groups.iter().all(|it| it.is_resting))
+        });
+        (BYTES.load(Ordering::Relaxed), groups.len() as i64)
+    };
+    let totals: Vec<_> = (0..8).map(&mut open_batch).collect();
+    let growth = totals.windows(2).map(|pair| (pair[1].0 - pair[0].0) / (pair[1].1 - pair[0].1));
+    let mut growth: Vec<i64> = growth.collect();
+    growth.sort_unstable();
+    println!("{growth:?} bytes for each group and host");
+    // The median ignores a batch in which a buffer has doubled.
+    assert!(growth[growth.len() / 2] <= 8 << 10);
 }

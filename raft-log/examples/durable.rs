@@ -2,7 +2,7 @@
 //! Ready says, and reads it back at the next start.
 //!
 //! Run it with `cargo run -p raftcore-log --example durable`. A program with a database of its own
-//! stores the same there, as `examples/kv-c` does.
+//! stores the same there, as `examples/core/kv-c` does.
 //!
 //! The lines that say ANCHOR mark what the guide in `docs` prints.
 

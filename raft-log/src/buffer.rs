@@ -9,9 +9,8 @@ use crate::platform;
 /// The size of a huge page on most systems.
 const HUGE_PAGE: usize = 2 << 20;
 
-/// Bytes at an address that direct writes accept. They lie in huge pages where the system has some:
-/// the disk then gets them in one piece, and not page by page. That makes a batch of 36 KiB durable
-/// in 15 % less time.
+/// A buffer that is aligned for direct I/O. It uses huge pages where the system has them, so that
+/// the disk gets one contiguous request. That makes a batch of 36 KiB durable in 15 % less time.
 pub(crate) struct AlignedBytes {
     bytes: Option<MmapMut>,
 }
@@ -21,7 +20,7 @@ impl AlignedBytes {
         Self { bytes: None }
     }
 
-    /// So many bytes, with whatever was written there before.
+    /// Returns this number of bytes, without clearing them.
     pub(crate) fn get(&mut self, len: usize) -> io::Result<&mut [u8]> {
         let needed = len.next_multiple_of(HUGE_PAGE) + HUGE_PAGE;
         let bytes = match self.bytes.take().filter(|bytes| bytes.len() >= needed) {
@@ -33,7 +32,7 @@ impl AlignedBytes {
         Ok(&mut bytes[start..start + len])
     }
 
-    /// So many zeros.
+    /// Returns this number of zero bytes.
     pub(crate) fn zeros(&mut self, len: usize) -> io::Result<&mut [u8]> {
         let bytes = self.get(len)?;
         bytes.fill(0);

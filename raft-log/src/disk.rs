@@ -4,6 +4,7 @@
 //! another one in its place: [`SimDisk`](crate::SimDisk) loses power, fills up and breaks.
 
 use std::io;
+use std::path::Path;
 use std::sync::Arc;
 
 /// A folder that belongs to one log.
@@ -23,25 +24,25 @@ pub trait Disk: Send + Sync {
     /// [`io::ErrorKind::NotFound`] if it does not.
     fn open(&self, name: &str) -> io::Result<Arc<dyn DiskFile>>;
 
-    /// Creates an empty file, in the place of an older one.
+    /// Creates an empty file, replacing an existing one.
     ///
     /// # Errors
     /// Those of the system.
     fn create(&self, name: &str) -> io::Result<Arc<dyn DiskFile>>;
 
-    /// Renames a file, in the place of an older one. Open files stay usable.
+    /// Renames a file, replacing an existing one. Open files stay usable.
     ///
     /// # Errors
     /// Those of the system.
     fn rename(&self, from: &str, to: &str) -> io::Result<()>;
 
-    /// Removes a file. Who has it open can still read it.
+    /// Removes a file. Open handles can still read it.
     ///
     /// # Errors
     /// Those of the system.
     fn remove(&self, name: &str) -> io::Result<()>;
 
-    /// Makes the names durable.
+    /// Makes the names durable. A failure stops the log, so this must not need a new descriptor.
     ///
     /// # Errors
     /// Those of the system.
@@ -50,8 +51,13 @@ pub trait Disk: Send + Sync {
     /// A random number, for the identity of a new folder.
     fn random(&self) -> u64;
 
-    /// Does work that may take long, and that no sync should wait for: in a thread of its own or,
-    /// as here, at once. A simulated disk stays the same from run to run by that.
+    /// The path that errors name, if the folder has one.
+    fn path(&self) -> Option<&Path> {
+        None
+    }
+
+    /// Runs slow work that no sync should wait for. A real disk uses a thread. The default runs it
+    /// at once, which keeps a simulated disk deterministic.
     fn spawn(&self, work: Box<dyn FnOnce() + Send>) {
         work();
     }
@@ -71,7 +77,7 @@ pub trait DiskFile: Send + Sync {
     /// [`io::ErrorKind::UnexpectedEof`] if the file ends before.
     fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()>;
 
-    /// Writes, without saying when it becomes durable.
+    /// Writes without a sync.
     ///
     /// # Errors
     /// Those of the system.
@@ -84,7 +90,7 @@ pub trait DiskFile: Send + Sync {
     /// Those of the system. What the file then holds in this place is unknown.
     fn write_synced(&self, offset: u64, bytes: &[u8]) -> io::Result<()>;
 
-    /// Takes the space for so many bytes, where the file system can do that quickly.
+    /// Preallocates this number of bytes, where the file system can do that quickly.
     ///
     /// # Errors
     /// [`io::ErrorKind::StorageFull`] and those of the system.
@@ -93,8 +99,8 @@ pub trait DiskFile: Send + Sync {
         Ok(())
     }
 
-    /// Makes the file at least this long, a multiple of 4096. What is new holds zeros, has its
-    /// space on the disk as far as the file system can promise that, and is durable.
+    /// Extends the file to at least this length, a multiple of 4096. The new part holds zeros, is
+    /// durable, and is allocated as far as the file system can guarantee that.
     ///
     /// # Errors
     /// [`io::ErrorKind::StorageFull`] and those of the system.

@@ -1,8 +1,8 @@
 //! The folder: all groups of a process in one log, so that one sync makes all of them durable.
 //!
-//! Records gather in memory. A sync takes them as one batch and writes them in one call. Nothing
-//! else is written to the log, so at most one batch can be unfinished after a crash. Two locks
-//! separate the work: `state` is held for moments, `writer` while the disk works.
+//! Records are buffered in memory. A sync writes them as one batch, in one call. Nothing else is
+//! written to the log, so at most one batch can be unfinished after a crash. There are two locks:
+//! `state` is held briefly, `writer` during disk I/O.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
@@ -12,11 +12,14 @@ use std::sync::Arc;
 use parking_lot::{Mutex, MutexGuard};
 use raftcore::{ConfState, Entries, Entry, Index};
 
+use crate::batch::{Batch, WriteSize};
 use crate::disk::{Disk, DiskFile};
 use crate::error::{Error, ErrorKind};
 use crate::group::{Group, Groups, Run, Wanted};
 use crate::platform::RealDisk;
-use crate::record::{self, BATCH_HEADER, Record, StoredSnapshot};
+use crate::reclaim::Reclaim;
+use crate::record::{self, Record, StoredSnapshot};
+use crate::snapshot::SnapshotFiles;
 use crate::storage::{GroupStorage, Unsynced};
 use crate::writer::Writer;
 
@@ -27,7 +30,8 @@ pub type LogLine = Arc<dyn Fn(&str) + Send + Sync>;
 #[derive(Clone)]
 #[non_exhaustive]
 pub struct Options {
-    /// The size of a log file. Old entries leave the disk file by file. Default 16 MiB.
+    /// The size of a log file. Old entries leave the disk file by file. Files are longer where a
+    /// batch or the summary of very many groups needs that. Default 16 MiB.
     pub segment_bytes: u64,
     /// How much space is kept ready for what was accepted before the disk was full: at least as
     /// much as all groups can have proposed and not yet written. Default 16 MiB.
@@ -38,7 +42,8 @@ pub struct Options {
     /// Whether a node that needs older entries waits for the disk. When off, it is told to ask
     /// again, and [`Folder::fetch`] reads them. Default on.
     pub blocking_reads: bool,
-    /// Told of every unfinished write that was cut off, and of a disk that fills up.
+    /// Receives warnings: an unfinished write was cut off, the disk is almost full, or a file
+    /// cannot be created or removed.
     pub log: Option<LogLine>,
 }
 
@@ -78,7 +83,7 @@ impl std::fmt::Debug for Options {
 pub struct Metrics {
     /// Batches that were written and synced.
     pub syncs: u64,
-    /// What they had to say, in bytes.
+    /// The payload of those batches, in bytes.
     pub bytes_written: u64,
     /// Unfinished writes that were cut off when the folder was opened.
     pub unfinished_writes: u64,
@@ -105,8 +110,8 @@ pub(crate) struct Shared {
 
 /// A file of the log.
 ///
-/// Everything in the log has an address: how much payload lies before it, in whole sectors, from
-/// the file on that was the oldest one when the folder was opened.
+/// Everything in the log has an address: the amount of payload before it, in whole sectors, counted
+/// from the oldest file at the time when the folder was opened.
 pub(crate) struct Segment {
     pub(crate) number: u64,
     pub(crate) file: Arc<dyn DiskFile>,
@@ -121,18 +126,24 @@ pub(crate) struct InMemory {
     bytes: u64,
 }
 
-/// What a node asked for while it was on disk only.
+/// A node's request for data that is on disk only.
 #[derive(Default)]
 pub(crate) struct Request {
     pub(crate) entries: Option<Wanted>,
     pub(crate) snapshot: bool,
 }
 
-/// Everything that is held for moments only.
+/// The in-memory state. Its lock is held only briefly.
 pub(crate) struct State {
     pub(crate) groups: Groups,
     /// The payload of the next batch.
     pub(crate) pending: Vec<u8>,
+    /// Batches before the pending one that reached the limit of their length before a sync came.
+    pub(crate) sealed: VecDeque<Batch>,
+    pub(crate) max_batch_bytes: u64,
+    /// Invariant: the sum of [`Group::summary_bytes`].
+    pub(crate) summary_bytes: u64,
+    pub(crate) reclaim: Reclaim,
     /// The number of the next batch, and its address.
     pub(crate) next_batch: u64,
     pub(crate) next_address: u64,
@@ -141,14 +152,12 @@ pub(crate) struct State {
     pub(crate) segments: VecDeque<Segment>,
     /// The entries in memory, the oldest first. Some may be gone already.
     pub(crate) in_memory: VecDeque<InMemory>,
-    /// Snapshots that were replaced and can go after the next sync.
+    /// Replaced snapshots, which can be deleted after the next sync.
     pub(crate) replaced: Vec<u64>,
-    pub(crate) next_snapshot: u64,
-    /// Snapshots that no record refers to yet, with their groups and their last entries.
-    pub(crate) staged: BTreeMap<u64, (u64, Index)>,
-    /// What nodes asked for and could not have at once, by group.
+    pub(crate) snapshot_files: SnapshotFiles,
+    /// The pending read requests of nodes, by group.
     pub(crate) requests: BTreeMap<u64, Request>,
-    /// What [`GroupStorage::persist`] could not sync because the disk was full, by group.
+    /// What [`GroupStorage::persist`] could not sync yet, by group.
     pub(crate) unsynced: BTreeMap<u64, Unsynced>,
     pub(crate) is_space_short: bool,
     /// Why the log has stopped, if it has.
@@ -156,40 +165,63 @@ pub(crate) struct State {
     pub(crate) metrics: Metrics,
 }
 
-/// A panic of the thread before leaves the state usable: it is consistent after each statement.
+/// Ignores lock poisoning: the state is consistent after each statement.
 pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock()
 }
 
-impl State {
-    /// Writes a record and changes the state as it says.
-    pub(crate) fn write(&mut self, id: u64, record: Record) {
-        record::put(&mut self.pending, id, &record);
-        if record == Record::Deleted {
-            self.unsynced.remove(&id);
-            let group = self.groups.remove(&id);
-            self.replaced.extend(group.and_then(|group| group.snapshot).map(|old| old.file));
-            return;
-        }
-        let group = self.groups.entry(id).or_default();
-        self.replaced.extend(group.apply(record, self.next_address));
+impl Shared {
+    /// Adds the folder's path to an error.
+    pub(crate) fn locate(&self, error: Error) -> Error {
+        error.in_folder(self.disk.path())
     }
 
-    /// Adopts a staged snapshot. Others of this group are of no use then, unless they are newer.
+    pub(crate) fn report(&self, line: &str) {
+        if let Some(log) = &self.options.log {
+            log(line);
+        }
+    }
+
+    /// Reports an error that no call returns.
+    pub(crate) fn report_error(&self, what: &str, error: Error) {
+        self.report(&format!("{what}: {}", self.locate(error)));
+    }
+}
+
+impl State {
+    /// Writes a record and changes the state as it says. The caller has made room for it.
+    pub(crate) fn write(&mut self, id: u64, record: Record) {
+        record::put(&mut self.pending, id, &record);
+        let group = self.groups.entry(id).or_default();
+        if let Record::HardState(_) = record {
+            // Most writes have one, and it changes nothing that is counted below.
+            group.apply(record, self.next_address);
+            return;
+        }
+        if !matches!(record, Record::Created(_)) {
+            self.summary_bytes -= group.summary_bytes();
+        }
+        group.runs_dropped_by(&record).for_each(|run| self.reclaim.on_dropped(run));
+        let unused = if record == Record::Deleted {
+            self.unsynced.remove(&id);
+            self.groups.remove(&id).and_then(|group| group.snapshot).map(|old| old.file)
+        } else {
+            let unused = group.apply(record, self.next_address);
+            self.summary_bytes += group.summary_bytes();
+            unused
+        };
+        self.replaced.extend(unused.filter(|file| self.snapshot_files.release(*file)));
+    }
+
+    /// Adopts a staged snapshot, and discards the group's other staged ones unless they are newer.
     pub(crate) fn write_snapshot(&mut self, id: u64, snapshot: StoredSnapshot, replaces_log: bool) {
-        self.staged.remove(&snapshot.file);
-        self.staged.retain(|&file, &mut (group, index)| {
-            let is_outdated = group == id && index <= snapshot.position.index;
-            if is_outdated {
-                self.replaced.push(file);
-            }
-            !is_outdated
-        });
+        self.replaced.extend(self.snapshot_files.adopt(id, &snapshot));
         self.write(id, Record::Snapshot { snapshot, replaces_log });
     }
 
-    pub(crate) fn has_pending(&self) -> bool {
-        self.pending.len() > BATCH_HEADER
+    /// Everything that was written so far is durable once `synced_address` has reached this.
+    pub(crate) fn end_address(&self) -> u64 {
+        self.next_address + u64::from(self.has_pending())
     }
 
     pub(crate) fn group(&mut self, id: u64) -> Result<&mut Group, Error> {
@@ -250,8 +282,8 @@ impl State {
         }
     }
 
-    /// Lets go of a group's durable entries up to this index. They count as in memory until older
-    /// ones of other groups are gone, too.
+    /// Evicts a group's durable entries up to this index from memory. They count towards the memory
+    /// limit until the older entries of other groups are evicted, too.
     pub(crate) fn release(&mut self, id: u64, index: Index) {
         if let Some(group) = self.groups.get_mut(&id) {
             group.release(index, self.synced_address);
@@ -264,8 +296,8 @@ impl State {
         }
     }
 
-    /// Lets go of the oldest entries in memory until they take no more than this. What is not yet
-    /// durable stays.
+    /// Evicts the oldest entries from memory until they are within this limit. Entries that are not
+    /// durable yet stay.
     pub(crate) fn shrink_memory(&mut self, max_bytes: u64) {
         while self.metrics.bytes_in_memory > max_bytes {
             let oldest = self.in_memory.front().filter(|it| it.batch < self.synced_address);
@@ -280,13 +312,15 @@ impl State {
 }
 
 impl Folder {
-    /// Opens a folder, and creates it if it does not exist.
+    /// Opens a folder, and creates it if it does not exist. The path is resolved once: a later
+    /// change of the working directory or of a symbolic link has no effect.
     ///
     /// # Errors
     /// Each reason why a folder cannot be used has its own [`ErrorKind`].
     pub fn open(path: impl AsRef<Path>, options: &Options) -> Result<Self, Error> {
-        let disk = RealDisk::open(path.as_ref()).map_err(|error| Error::io("", error))?;
-        Self::open_on(Arc::new(disk), options)
+        let path = path.as_ref();
+        let opened = RealDisk::open(path).and_then(|disk| Self::open_on(Arc::new(disk), options));
+        opened.map_err(|error| error.in_folder(Some(path)))
     }
 
     /// Opens the log on a disk of the program's own, for tests and simulations.
@@ -308,13 +342,15 @@ impl Folder {
     /// bootstrapped or joins a group. It is durable after the next sync.
     ///
     /// # Errors
-    /// [`ErrorKind::GroupExists`], [`ErrorKind::Stopped`].
+    /// [`ErrorKind::GroupExists`], [`ErrorKind::Stopped`], [`ErrorKind::TooLarge`].
     pub fn create_group(&self, id: u64, members: ConfState) -> Result<GroupStorage, Error> {
         let mut state = lock(&self.shared.state);
         state.check_open()?;
         if state.groups.contains_key(&id) {
             return Err(Error::of_group(ErrorKind::GroupExists, id));
         }
+        let lasting = record::membership_bytes(&members) + 2 * record::FIXED_BYTES;
+        state.make_room(id, WriteSize { lasting, ..WriteSize::default() })?;
         state.write(id, Record::Created(members));
         Ok(GroupStorage::new(self.clone(), id))
     }
@@ -342,29 +378,34 @@ impl Folder {
         let mut state = lock(&self.shared.state);
         state.check_open()?;
         state.group(id)?;
+        state.make_room(id, WriteSize::FIXED)?;
         state.write(id, Record::Deleted);
         Ok(())
     }
 
-    /// Makes everything that was written before durable, in one write for all groups. Several
-    /// threads may call it: who waits for another one's sync shares the next.
+    /// Makes all earlier writes durable, in one disk write for all groups. Several threads may call
+    /// it: those that wait for a running sync share the next one. It does not wait for later
+    /// writes.
+    ///
+    /// Some calls also free old files. For that, one call copies about one file's worth of old
+    /// entries at most, and twice what it was asked to write.
     ///
     /// # Errors
-    /// [`ErrorKind::Full`]: nothing is lost; free some space and call it again.
+    /// If [`Error::is_retryable`], as [`ErrorKind::Full`] is, nothing is lost: call it again later.
     /// [`ErrorKind::Stopped`]: the folder must be opened again.
     pub fn sync(&self) -> Result<(), Error> {
-        self.shared.sync()
+        self.shared.sync().map_err(|error| self.shared.locate(error))
     }
 
-    /// Whether the reserve is all that is left of the disk. Accept no new proposals then; take a
-    /// snapshot and compact the log, or free space elsewhere. Every sync looks again.
+    /// Whether the disk is so full that only the reserve is left. Accept no new proposals then;
+    /// take a snapshot and compact the log, or free space elsewhere. Every sync looks again.
     #[must_use]
     pub fn is_space_short(&self) -> bool {
         lock(&self.shared.state).is_space_short
     }
 
     /// Reads the entries that nodes asked for while [`Options::blocking_reads`] is off. Returns the
-    /// groups whose nodes can go on. It may take as long as the disk does and holds no lock.
+    /// groups whose nodes can continue. It blocks on the disk, and holds no lock meanwhile.
     ///
     /// # Errors
     /// [`ErrorKind::Damaged`], [`ErrorKind::Io`].

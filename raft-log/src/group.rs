@@ -1,8 +1,8 @@
 //! What the log knows of one group, and how each record changes it.
 //!
-//! The same function applies a record when it is written and when it is read back, so that a
-//! restart cannot arrive anywhere else. Of the entries, this has the places on disk, and those that
-//! are still in memory. It reads no disk.
+//! The same function applies a record when it is written and when it is read back, so a restart
+//! reaches the same state. The state has the disk locations of the entries, and the entries that
+//! are still in memory. This module does no I/O.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
@@ -10,7 +10,7 @@ use std::ops::Range;
 use bytes::Bytes;
 use raftcore::{ConfState, Entries, Entry, HardState, Index, Position, StorageError, Term};
 
-use crate::record::{Record, RunRecord, StoredSnapshot};
+use crate::record::{self, Record, RunRecord, StoredSnapshot};
 
 /// Entries that lie closer together than this are read back together, and have one [`Run`].
 const RUN_BYTES: u64 = 16 * 1024;
@@ -26,7 +26,7 @@ pub(crate) struct Run {
     /// The address of the first record, and how far it is from there to the end of the last one.
     pub(crate) address: u64,
     pub(crate) len: u32,
-    /// What the records take in all.
+    /// The total length of the records.
     pub(crate) bytes: u32,
 }
 
@@ -114,6 +114,8 @@ pub(crate) struct Group {
     /// The last entries. Invariant: those that are not durable yet are here.
     recent: VecDeque<Recent>,
     pub(crate) program: BTreeMap<u64, Bytes>,
+    /// Invariant: the length of the records of `program`.
+    program_bytes: u64,
     /// Entries that were read for the node, and the contents of a snapshot with their file.
     fetched: Entries,
     pub(crate) fetched_snapshot: Option<(u64, Bytes)>,
@@ -126,9 +128,9 @@ fn range(entries: &Entries) -> Range<Index> {
 }
 
 impl Group {
-    /// Adds the entries that are wanted to `found`, which has the first of them already, as far as
-    /// they are in memory, and until they exceed the limit. Returns the run that must be read
-    /// before it can go on, and which of its entries.
+    /// Appends the requested entries that are in memory to `found`, which may have the first ones
+    /// already, until they exceed the limit. Returns the run that must be read from disk next, and
+    /// the range of its entries that is needed.
     pub(crate) fn gather(&self, wanted: Wanted, found: &mut Found) -> Option<(&Run, Range<Index>)> {
         let mut next = wanted.low.plus(found.count);
         while next < wanted.high && (found.count == 0 || found.bytes < wanted.max_bytes) {
@@ -151,18 +153,18 @@ impl Group {
 
     /// Keeps entries that were read for the node, unless others replaced them meanwhile.
     pub(crate) fn keep_fetched(&mut self, entries: Entries) {
-        // Where the last one is still in the log, so are those before it.
+        // If the last entry is still in the log, so are those before it.
         let last = entries.last().map(Entry::position);
         if last.is_some_and(|last| self.term(last.index) == Ok(last.term)) {
             self.fetched = entries;
         }
     }
 
-    /// Changes the state as a record says that lies in the batch at this address. Returns the file
-    /// of a snapshot that was replaced.
+    /// Applies a record of the batch at this address. Returns the file of a snapshot that was
+    /// replaced.
     pub(crate) fn apply(&mut self, record: Record, batch: u64) -> Option<u64> {
         match record {
-            // Each file begins with a summary that says this again.
+            // The summary at the start of each file repeats this record.
             Record::Created(members) => {
                 if self.snapshot.is_none() {
                     self.snapshot_members = members;
@@ -170,11 +172,14 @@ impl Group {
             }
             Record::HardState(hard_state) => self.hard_state = hard_state,
             Record::Members { index, conf_state } => self.members = Some((index, conf_state)),
-            Record::Program { key, value } if value.is_empty() => {
-                self.program.remove(&key);
-            }
             Record::Program { key, value } => {
-                self.program.insert(key, value);
+                let old = if value.is_empty() {
+                    self.program.remove(&key)
+                } else {
+                    self.program_bytes += record::program_bytes(&value);
+                    self.program.insert(key, value)
+                };
+                self.program_bytes -= old.map_or(0, |old| record::program_bytes(&old));
             }
             Record::Extent { base, last } => {
                 self.base = base;
@@ -207,12 +212,12 @@ impl Group {
             }
         }
         self.runs.push_back(run);
-        // Of a run that was shortened only compacted entries may be left.
+        // A truncated run may have only compacted entries left.
         self.drop_compacted();
     }
 
-    /// Notes a copy of entries, which changes nothing about them. Of those that a log has when it
-    /// is read back, some may lie in files that are gone, or in earlier copies with other limits.
+    /// Records the new location of copied entries. While the log is read back, some of them may be
+    /// in deleted files, or in earlier copies with other bounds.
     pub(crate) fn put_moved(&mut self, mut run: Run) {
         let start = self.runs.partition_point(|other| other.first < run.first);
         let end = self.runs.partition_point(|other| other.end() <= run.end());
@@ -226,8 +231,13 @@ impl Group {
         if let Some(before) = start.checked_sub(1).and_then(|place| self.runs.get_mut(place)) {
             before.count = u64::from(before.count).min(run.first - before.first) as u32;
         }
-        self.runs.drain(start..end);
-        self.runs.insert(start, run);
+        if end == start + 1 {
+            // The usual case. It moves no other runs, of which there may be millions.
+            self.runs[start] = run;
+        } else {
+            self.runs.drain(start..end);
+            self.runs.insert(start, run);
+        }
         self.drop_compacted();
     }
 
@@ -243,13 +253,13 @@ impl Group {
         self.recent.insert(place, Recent { batch, entries });
     }
 
-    /// Lets go of the entries in memory up to those of this batch. Some may stay until a copy of
-    /// older ones, which lies before them, goes too.
+    /// Evicts the entries up to those of this batch from memory. Some may stay until a copy of
+    /// older entries, which is queued before them, is evicted too.
     pub(crate) fn forget(&mut self, batch: u64) {
         self.forget_while(|first| first.batch <= batch);
     }
 
-    /// Lets go of the entries in memory up to this index, if they lie before this address.
+    /// Evicts the entries up to this index from memory, if they lie before this address.
     pub(crate) fn release(&mut self, index: Index, address: u64) {
         self.forget_while(|first| {
             first.batch < address && range(&first.entries).end.prev() <= index
@@ -309,7 +319,7 @@ impl Group {
         }
     }
 
-    /// The records that say all this again, except for the entries.
+    /// The summary: records that reproduce this state, except for the entries.
     pub(crate) fn summary(&self) -> Vec<Record> {
         let mut records = vec![Record::Created(self.snapshot_members.clone())];
         if let Some(snapshot) = self.snapshot.clone() {
@@ -325,7 +335,27 @@ impl Group {
         records
     }
 
-    /// Where the entries do not cover the log without a gap, after it was read back.
+    /// An upper bound of the length of the summary.
+    pub(crate) fn summary_bytes(&self) -> u64 {
+        let snapshot = self.snapshot.as_ref().map(|stored| &stored.conf_state);
+        let members = self.members.as_ref().map(|(_, conf_state)| conf_state);
+        let all = [Some(&self.snapshot_members), snapshot, members].into_iter().flatten();
+        all.map(record::membership_bytes).sum::<u64>()
+            + 2 * record::FIXED_BYTES
+            + self.program_bytes
+    }
+
+    /// The runs that this record drops by a compaction, a leader's snapshot or a deletion.
+    pub(crate) fn runs_dropped_by(&self, record: &Record) -> impl Iterator<Item = &Run> {
+        let end = match record {
+            Record::Extent { base, .. } => base.index.0 + 1,
+            Record::Snapshot { replaces_log: true, .. } | Record::Deleted => u64::MAX,
+            _ => 0,
+        };
+        self.runs.iter().take_while(move |run| run.end() <= end)
+    }
+
+    /// Finds a gap in the entries after the log was read back.
     pub(crate) fn missing(&self) -> Option<Index> {
         let mut next = self.base.index.0 + 1;
         for (place, run) in self.runs.iter().enumerate() {
@@ -360,7 +390,7 @@ impl Group {
         self.snapshot.as_ref().map_or(Index::ZERO, |stored| stored.position.index)
     }
 
-    /// Up to which entry the stored membership counts.
+    /// The last index whose change the stored membership includes.
     pub(crate) fn membership_index(&self) -> Index {
         self.members.as_ref().map_or(self.snapshot_index(), |(index, _)| *index)
     }

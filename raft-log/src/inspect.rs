@@ -3,13 +3,12 @@
 use std::fmt;
 use std::io::Read;
 use std::path::Path;
-use std::sync::Arc;
 
 use raftcore::{HardState, Position};
 
 use crate::disk::Disk;
 use crate::error::Error;
-use crate::open::{Log, read_identity};
+use crate::open::Log;
 use crate::platform::RealDisk;
 use crate::snapshot::{self, SnapshotReader};
 use crate::writer::segment_name;
@@ -52,15 +51,14 @@ pub struct GroupReport {
 /// # Errors
 /// As [`Folder::open`](crate::Folder::open): the first damage that is found.
 pub fn inspect(path: impl AsRef<Path>, reads_snapshots: bool) -> Result<Report, Error> {
-    let disk = RealDisk::open_read_only(path.as_ref()).map_err(|error| Error::io("", error))?;
-    inspect_disk(&disk, reads_snapshots)
+    let path = path.as_ref();
+    let report = RealDisk::open_read_only(path).and_then(|it| inspect_disk(&it, reads_snapshots));
+    report.map_err(|error| error.in_folder(Some(path)))
 }
 
 fn inspect_disk(disk: &dyn Disk, reads_snapshots: bool) -> Result<Report, Error> {
     let names = disk.list().map_err(|error| Error::io("", error))?;
-    let identity = read_identity(disk)?;
-    let log = Log::read(disk, &names)?;
-    log.check_snapshots(disk, &names)?;
+    let (identity, log) = Log::verify(disk, &names)?;
     let mut groups = Vec::new();
     for (&id, group) in &log.groups {
         if let Some(stored) = group.snapshot.as_ref().filter(|_| reads_snapshots) {
@@ -78,13 +76,18 @@ fn inspect_disk(disk: &dyn Disk, reads_snapshots: bool) -> Result<Report, Error>
         });
     }
     let unfinished = log.unfinished.map(|found| (segment_name(found.segment), found.offset));
-    Ok(Report { identity, segments: log.segments.len() as u64, unfinished, groups })
+    Ok(Report {
+        identity: identity.random,
+        segments: log.segments.len() as u64,
+        unfinished,
+        groups,
+    })
 }
 
 fn verify_snapshot(disk: &dyn Disk, number: u64, bytes: u64) -> Result<(), Error> {
     let name = snapshot::file_name(number);
     let file = disk.open(&name).map_err(|error| Error::io(&name, error))?;
-    let mut reader = SnapshotReader::new(Arc::clone(&file), number, bytes);
+    let mut reader = SnapshotReader::new(file, number, bytes, None);
     let mut part = vec![0; 1 << 20];
     while reader.read(&mut part).map_err(|error| Error::io(&name, error))? > 0 {}
     Ok(())

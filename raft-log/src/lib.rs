@@ -34,29 +34,38 @@
 //! * Damage is refused with the file, the offset and, where it can be told, the group, as long as
 //!   the disk writes sectors of 512 bytes whole or not at all. On other disks a power loss can
 //!   leave a log that refuses to open, but never one that lacks confirmed data without saying so.
+//! * A copy of a folder whose last file is cut short or missing is refused.
+//! * What could not be read back is refused when it is written.
 //! * A full disk loses nothing. A reserve holds what was accepted, and
-//!   [`Folder::is_space_short`] says that it is all that is left.
+//!   [`Folder::is_space_short`] says that it is all that is left. Running out of file descriptors
+//!   loses nothing either: see [`Error::is_retryable`].
 //!
 //! The format is described in `docs/src/log-format.md`.
 //!
 //! # The files of this crate
 //!
 //! `sector` puts checksums around bytes, `record` says what the bytes mean, and `group` is the
-//! state that records lead to. `folder` collects records, `writer` writes them, `open` reads them
-//! back, and `storage` is what a node and its program see. `disk` is the trait below all of that,
-//! `platform` the real disk with its `buffer`, and `sim` one that fails. `process` notices forks.
+//! state that records lead to. `folder` collects records, `batch` cuts them into batches, `writer`
+//! writes those into the files of `reserve`, and `reclaim` frees old files. `open` reads the log
+//! back, `identity` says where it must end, and `storage` is what a node and its program see.
+//! `disk` is the trait below all of that, `platform` the real disk with its `buffer`, and `sim` one
+//! that fails. `process` notices forks, and `fork` keeps descriptors out of the child.
 #![deny(unsafe_code)]
 
+mod batch;
 mod buffer;
 mod disk;
 mod error;
 mod folder;
+mod fork;
 mod group;
+mod identity;
 mod inspect;
 mod open;
 mod platform;
 mod process;
 mod read;
+mod reclaim;
 mod record;
 mod reserve;
 mod sector;
@@ -72,6 +81,8 @@ use raftcore::ConfState;
 pub use crate::disk::{Disk, DiskFile};
 pub use crate::error::{Error, ErrorKind};
 pub use crate::folder::{Folder, LogLine, Metrics, Options};
+#[doc(hidden)]
+pub use crate::fork::CloseOnFork;
 pub use crate::inspect::{GroupReport, Report, inspect};
 #[doc(hidden)]
 pub use crate::process::this_process;

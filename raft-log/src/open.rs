@@ -1,35 +1,32 @@
 //! Opening a folder: reading the log back, telling an unfinished write from damage, and removing
 //! what a crash left behind.
 //!
-//! A batch is written only after the one before it was durable. So a sector that still holds
-//! something older says that its batch, the last one, was never confirmed, and the batch is cut
-//! off. Where every sector of a batch was written, a sector that holds nonsense was damaged later,
-//! and the log refuses to open.
+//! A batch is written only after the one before it is durable. So a sector with older contents
+//! shows that its batch is the last one and was never confirmed, and the batch is cut off. If every
+//! sector of a batch was written, a sector with a wrong checksum was damaged later, and the log
+//! refuses to open.
 
-use std::collections::{BTreeMap, VecDeque};
-use std::io;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
 
+use crate::batch::MAX_BATCH_BYTES;
 use crate::buffer::AlignedBytes;
 use crate::disk::{Disk, DiskFile};
 use crate::error::{Error, ErrorKind};
-use crate::folder::{Metrics, Options, Segment, Shared, State};
+use crate::folder::{Metrics, Options, Segment, Shared, State, lock};
 use crate::group::Groups;
+use crate::identity::{IDENTITY, Identity, LastFile, NEW_IDENTITY, cut_short};
+use crate::reclaim::Reclaim;
 use crate::record::{BATCH_HEADER, Record, Records};
-use crate::reserve::Reserve;
+use crate::reserve::{self, Reserve};
 use crate::sector::{self, BLOCK, BLOCK_SECTORS, Content, PAYLOAD, SECTOR};
-use crate::snapshot;
+use crate::snapshot::{self, SnapshotFiles};
 use crate::writer::{NEW_SEGMENT, Writer, segment_name};
 
-/// The file that says whose folder it is. It is written last when a folder is created.
-pub(crate) const IDENTITY: &str = "raftcore-log";
-const NEW_IDENTITY: &str = "new.raftcore-log";
-/// The version of the format.
-const FORMAT: u32 = 1;
-/// So much is read at a time.
+/// The size of one read.
 const READ_BYTES: usize = 1 << 20;
 
 pub(crate) fn open(disk: Arc<dyn Disk>, mut options: Options) -> Result<Shared, Error> {
@@ -40,30 +37,32 @@ pub(crate) fn open(disk: Arc<dyn Disk>, mut options: Options) -> Result<Shared, 
         create(&*disk, &names, &options)?;
         names = disk.list().map_err(failed)?;
     }
-    let identity = read_identity(&*disk)?;
-    let log = Log::read(&*disk, &names)?;
-    log.check_snapshots(&*disk, &names)?;
-    let writer = log.repair()?;
-    remove_leftovers(&*disk, &names, &log.groups).map_err(failed)?;
+    let (identity, log) = Log::verify(&*disk, &names)?;
+    // The last process may have ended between naming a file and syncing that name.
+    disk.sync().map_err(failed)?;
+    let writer = log.repair(identity)?;
+    remove_leftovers(&*disk, &names, &log.groups)?;
 
     let unfinished = log.unfinished.as_ref().map(|unfinished| {
         let (name, offset) = (segment_name(unfinished.segment), unfinished.offset);
         format!("cut off a write that never finished, file {name}, offset {offset}")
     });
-    let next_snapshot = names.iter().filter_map(|name| snapshot::number(name)).max();
     let shared = Shared {
-        identity,
+        identity: writer.identity.random,
         state: Mutex::new(State {
+            snapshot_files: SnapshotFiles::new(&names, &log.groups),
+            summary_bytes: log.groups.values().map(|group| group.summary_bytes()).sum(),
             groups: log.groups,
             pending: vec![0; BATCH_HEADER],
+            sealed: VecDeque::new(),
+            max_batch_bytes: MAX_BATCH_BYTES,
+            reclaim: Reclaim::new(log.next_address, options.segment_bytes),
             next_batch: log.next_batch,
             next_address: log.next_address,
             synced_address: log.next_address,
             segments: log.segments,
             in_memory: VecDeque::new(),
             replaced: Vec::new(),
-            next_snapshot: next_snapshot.map_or(1, |number| number + 1),
-            staged: BTreeMap::new(),
             requests: BTreeMap::new(),
             unsynced: BTreeMap::new(),
             is_space_short: false,
@@ -80,12 +79,13 @@ pub(crate) fn open(disk: Arc<dyn Disk>, mut options: Options) -> Result<Shared, 
     if let Some(line) = unfinished {
         shared.report(&line);
     }
-    shared.fill_reserve(&mut crate::folder::lock(&shared.writer), true);
+    shared.note_last_file(&mut lock(&shared.writer));
+    shared.fill_reserve(&mut lock(&shared.writer), true);
     Ok(shared)
 }
 
-/// Creates the log in a folder that has none. Until the last step nothing counts, and a crash in
-/// between leaves a folder in which this begins again.
+/// Creates the log in a folder that has none. Only the last step commits it: after an earlier
+/// crash, the next start creates it again.
 fn create(disk: &dyn Disk, names: &[String], options: &Options) -> Result<(), Error> {
     let is_ours =
         |name: &str| [NEW_SEGMENT, NEW_IDENTITY].contains(&name) || name == segment_name(1);
@@ -99,10 +99,12 @@ fn create(disk: &dyn Disk, names: &[String], options: &Options) -> Result<(), Er
         });
     }
     if names.contains(&segment_name(1)) {
-        // So has one that was in use and lost its identity.
+        // A log that was in use and lost its identity file must not be overwritten either.
         let is_new = |log: Log| log.next_batch == 2 && log.groups.is_empty();
-        if !Log::read(disk, names).is_ok_and(is_new) {
-            return Err(Error::missing(IDENTITY));
+        match Log::read(disk, &[1]).map(is_new) {
+            Ok(true) => {}
+            Err(error) if error.os_error().is_some() => return Err(error),
+            _ => return Err(Error::missing(IDENTITY)),
         }
     }
     let failed = |error| Error::io(&segment_name(1), error);
@@ -112,58 +114,32 @@ fn create(disk: &dyn Disk, names: &[String], options: &Options) -> Result<(), Er
     sector::encode(&(BATCH_HEADER as u32).to_le_bytes(), 1, 0, &mut batch);
     file.write(0, &batch).and_then(|()| file.sync()).map_err(failed)?;
 
-    let random = format!("{:016x}{:016x}", disk.random(), disk.random());
-    let text = format!("raftcore-log {FORMAT} {random} ");
-    let text = format!("{text}{:08x}\n", crc32c::crc32c(text.as_bytes()));
-    let name = || {
-        disk.rename(NEW_SEGMENT, &segment_name(1))?;
-        disk.sync()?;
-        let file = disk.create(NEW_IDENTITY)?;
-        file.write(0, text.as_bytes())?;
-        file.sync()?;
-        disk.rename(NEW_IDENTITY, IDENTITY)?;
-        disk.sync()
-    };
-    name().map_err(|error| Error::io(IDENTITY, error))
-}
-
-/// Reads the identity, and refuses folders of other programs and of later formats.
-pub(crate) fn read_identity(disk: &dyn Disk) -> Result<u128, Error> {
-    let failed = |error| Error::io(IDENTITY, error);
-    let file = disk.open(IDENTITY).map_err(failed)?;
-    let mut text = vec![0; file.bytes().map_err(failed)?.min(4096) as usize];
-    file.read(0, &mut text).map_err(failed)?;
-    let text = String::from_utf8_lossy(&text);
-    let Some(rest) = text.strip_prefix("raftcore-log ") else {
-        return Err(Error { file: IDENTITY.to_owned(), ..Error::new(ErrorKind::ForeignFolder) });
-    };
-    let damaged = || Error::damaged(IDENTITY, 0, None);
-    // Every version ends with a checksum of what stands before it.
-    let line = text.strip_suffix('\n').ok_or_else(damaged)?;
-    let (checked, checksum) = line.rsplit_once(' ').ok_or_else(damaged)?;
-    if checksum != format!("{:08x}", crc32c::crc32c(format!("{checked} ").as_bytes())) {
-        return Err(damaged());
-    }
-    let mut words = rest.split(' ');
-    let version: Option<u32> = words.next().and_then(|word| word.parse().ok());
-    if version.ok_or_else(damaged)? > FORMAT {
-        return Err(Error { file: IDENTITY.to_owned(), ..Error::new(ErrorKind::NewerFormat) });
-    }
-    let identity = words.next().and_then(|word| u128::from_str_radix(word, 16).ok());
-    identity.ok_or_else(damaged)
+    disk.rename(NEW_SEGMENT, &segment_name(1)).and_then(|()| disk.sync()).map_err(failed)?;
+    Identity::create(disk, LastFile { number: 1, bytes: options.segment_bytes, first_batch: 1 })
 }
 
 /// Removes files that no record refers to.
-fn remove_leftovers(disk: &dyn Disk, names: &[String], groups: &Groups) -> io::Result<()> {
+fn remove_leftovers(disk: &dyn Disk, names: &[String], groups: &Groups) -> Result<(), Error> {
+    let used = groups.values().filter_map(|group| Some(group.snapshot.as_ref()?.file));
+    let used: BTreeSet<u64> = used.collect();
     for name in names {
-        let file = snapshot::number(name);
-        let mut used = groups.values().filter_map(|group| Some(group.snapshot.as_ref()?.file));
-        let is_unused = file.is_some_and(|file| !used.any(|used| used == file));
+        let is_unused = snapshot::number(name).is_some_and(|file| !used.contains(&file));
         if is_unused || name == NEW_SEGMENT || name == NEW_IDENTITY {
-            disk.remove(name)?;
+            disk.remove(name).map_err(|error| Error::io(name, error))?;
         }
     }
     Ok(())
+}
+
+/// The numbers of the log's files, sorted. Fails if there is none, or a gap.
+fn segment_numbers(names: &[String]) -> Result<Vec<u64>, Error> {
+    let mut numbers: Vec<u64> = names.iter().filter_map(|name| segment_number(name)).collect();
+    numbers.sort_unstable();
+    let first = *numbers.first().ok_or_else(|| Error::missing(&segment_name(1)))?;
+    match (first..).zip(&numbers).find(|(expected, got)| expected != *got) {
+        Some((expected, _)) => Err(Error::missing(&segment_name(expected))),
+        None => Ok(numbers),
+    }
 }
 
 fn segment_number(name: &str) -> Option<u64> {
@@ -192,16 +168,19 @@ pub(crate) struct Unfinished {
 }
 
 impl Log {
-    /// Reads and verifies everything. Changes nothing.
-    pub(crate) fn read(disk: &dyn Disk, names: &[String]) -> Result<Self, Error> {
-        let mut numbers: Vec<u64> = names.iter().filter_map(|name| segment_number(name)).collect();
-        numbers.sort_unstable();
-        let first = *numbers.first().ok_or_else(|| Error::missing(&segment_name(1)))?;
-        if let Some((expected, _)) =
-            (first..).zip(&numbers).find(|(expected, got)| expected != *got)
-        {
-            return Err(Error::missing(&segment_name(expected)));
-        }
+    /// Reads a folder with these files, and verifies that it is whole. Changes nothing.
+    pub(crate) fn verify(disk: &dyn Disk, names: &[String]) -> Result<(Identity, Self), Error> {
+        let identity = Identity::read(disk)?;
+        let numbers = segment_numbers(names)?;
+        identity.check_last_file(disk, &numbers)?;
+        let log = Self::read(disk, &numbers)?;
+        identity.check_last_batch(disk, log.next_batch)?;
+        log.check_snapshots(disk)?;
+        Ok((identity, log))
+    }
+
+    /// Reads the files with these numbers, of which there is at least one.
+    fn read(disk: &dyn Disk, numbers: &[u64]) -> Result<Self, Error> {
         let mut log = Self {
             groups: Groups::new(),
             segments: VecDeque::new(),
@@ -211,14 +190,14 @@ impl Log {
             last_batch: 0..0,
             unfinished: None,
         };
-        for number in numbers {
+        for &number in numbers {
             let name = segment_name(number);
             let file = disk.open(&name).map_err(|error| Error::io(&name, error))?;
             log.read_segment(number, &name, file)?;
         }
         for (&id, group) in &log.groups {
             if group.missing().is_some() {
-                let name = segment_name(first.saturating_sub(1));
+                let name = segment_name(numbers[0].saturating_sub(1));
                 return Err(Error { group: Some(id), ..Error::missing(&name) });
             }
         }
@@ -243,7 +222,7 @@ impl Log {
         let (mut place, mut payload) = (0, Vec::new());
         // The log goes on here only if the file before ended with a whole batch.
         if self.reserve.is_empty() && self.unfinished.is_none() {
-            while let Some(count) = self.read_batch(&mut sectors, place, name, &mut payload)? {
+            while let Some(count) = self.read_batch(&mut sectors, place, number, &mut payload)? {
                 self.apply(&payload, name, offset_of(place))?;
                 self.last_batch = place..place + count;
                 self.next_address += count * PAYLOAD as u64;
@@ -275,10 +254,10 @@ impl Log {
         &self,
         sectors: &mut Sectors<'_>,
         place: u64,
-        name: &str,
+        segment: u64,
         payload: &mut Vec<u8>,
     ) -> Result<Option<u64>, Error> {
-        let number = self.next_batch;
+        let (number, name) = (self.next_batch, sectors.name);
         let damaged_at = |sectors: &[u8], index: usize| {
             let mut payload = Vec::new();
             sector::payload(sectors, &mut payload);
@@ -296,9 +275,16 @@ impl Log {
         }
         let bytes = u32::from_le_bytes([head[0], head[1], head[2], head[3]]) as usize;
         let count = sector::sectors_for(bytes.max(1));
+        if place + count > sectors.len {
+            // Earlier releases could write into a file whose new length was not durable. A power
+            // loss then left an older length, which is in whole blocks.
+            if sectors.len.is_multiple_of(BLOCK_SECTORS) {
+                return Ok(None);
+            }
+            return Err(cut_short(segment, sectors.len * SECTOR as u64));
+        }
         let sectors = sectors.load(place, count)?;
-        let mut damaged = None;
-        let mut is_finished = sectors.len() as u64 == count * SECTOR as u64;
+        let (mut damaged, mut is_finished) = (None, true);
         for (index, sector) in sectors.as_chunks().0.iter().enumerate() {
             match sector::content(sector, place + index as u64, number) {
                 Content::Expected => {}
@@ -338,19 +324,12 @@ impl Log {
         Ok(())
     }
 
-    /// Whether the snapshots are there that the groups refer to.
-    pub(crate) fn check_snapshots(&self, disk: &dyn Disk, names: &[String]) -> Result<(), Error> {
+    /// Checks that each snapshot file that a group refers to exists.
+    fn check_snapshots(&self, disk: &dyn Disk) -> Result<(), Error> {
         for (&id, group) in &self.groups {
             let Some(stored) = &group.snapshot else { continue };
-            let name = snapshot::file_name(stored.file);
-            if !names.contains(&name) {
-                return Err(Error { group: Some(id), ..Error::missing(&name) });
-            }
-            let bytes = disk.open(&name).and_then(|file| file.bytes());
-            let bytes = bytes.map_err(|error| Error::io(&name, error))?;
-            if bytes < snapshot::file_bytes(stored.bytes) {
-                return Err(Error::damaged(&name, bytes, Some(id)));
-            }
+            snapshot::check_file(disk, stored)
+                .map_err(|error| Error { group: Some(id), ..error })?;
         }
         Ok(())
     }
@@ -359,7 +338,7 @@ impl Log {
     ///
     /// The last batch may have been read from the page cache while the disk never had it: the
     /// process was killed before its sync returned, or the sync failed.
-    fn repair(&self) -> Result<Writer, Error> {
+    fn repair(&self, identity: Identity) -> Result<Writer, Error> {
         let Some(last) = self.segments.back() else { return Err(Error::missing(IDENTITY)) };
         let name = segment_name(last.number);
         let Range { start, end } = self.last_batch;
@@ -379,17 +358,23 @@ impl Log {
             let name = segment_name(number);
             Sectors::new(file.clone(), &name)?.wipe_unfinished(0, self.next_batch)?;
         }
-        Ok(Writer {
+        let writer = Writer {
             segment: last.number,
+            first_batch: last.first_batch,
             file: last.file.clone(),
-            capacity: last.file.bytes().map_err(failed)? / SECTOR as u64,
+            capacity: reserve::capacity(&*last.file).map_err(failed)?,
             place: end,
             block,
-            reserve: Reserve { files: self.reserve.clone(), creation: None },
+            reserve: Reserve::new(self.reserve.clone()),
+            identity,
             unwritten: None,
             buffer,
             payload: Vec::new(),
-        })
+        };
+        if writer.identity.last != Some(writer.last_file()) {
+            reserve::confirm_capacity(&*last.file).map_err(failed)?;
+        }
+        Ok(writer)
     }
 }
 

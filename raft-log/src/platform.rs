@@ -10,16 +10,18 @@ use memmap2::MmapMut;
 
 use crate::buffer::AlignedBytes;
 use crate::disk::{Disk, DiskFile};
+use crate::error::{Error, ErrorKind};
+use crate::fork::CloseOnFork;
 use crate::process::this_process;
 
-/// Memory of its own pages.
+/// A page-aligned buffer.
 pub(crate) fn map_memory(len: usize) -> io::Result<MmapMut> {
     let memory = MmapMut::map_anon(len)?;
     system::prefer_huge_pages(&memory);
     Ok(memory)
 }
 
-/// Whoever has this file locked has the folder open.
+/// The lock file. The process that holds its lock has the folder open.
 const LOCK: &str = "lock";
 
 /// A direct write costs more while any page of its file is in the page cache, as after a start or
@@ -30,9 +32,14 @@ const DROP_CACHE_BYTES: u64 = 1 << 20;
 /// A folder of the file system.
 #[derive(Debug)]
 pub(crate) struct RealDisk {
+    /// Absolute, so that it does not depend on the working directory.
     path: PathBuf,
+    /// The folder's path in error messages.
+    shown: PathBuf,
+    /// Kept open, so that a sync of the names needs no new descriptor.
+    directory: system::Directory,
     is_read_only: bool,
-    lock: Option<File>,
+    lock: Option<CloseOnFork<File>>,
     process: OpeningProcess,
 }
 
@@ -49,45 +56,97 @@ impl OpeningProcess {
         if self.0 == this_process() {
             return Ok(());
         }
-        Err(io::Error::other(crate::Error::new(crate::ErrorKind::Forked)))
+        Err(io::Error::other(Error::new(ErrorKind::Forked)))
+    }
+}
+
+/// Repeats a call that a signal interrupted. The standard library does so only for some.
+fn retry<T, E: Into<io::Error>>(mut call: impl FnMut() -> Result<T, E>) -> io::Result<T> {
+    loop {
+        match call().map_err(Into::into) {
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            result => return result,
+        }
+    }
+}
+
+/// Whether the process or the system is out of descriptors or memory for the moment.
+pub(crate) fn is_exhaustion(error: &io::Error) -> bool {
+    error.kind() == io::ErrorKind::OutOfMemory || system::is_out_of_descriptors(error)
+}
+
+/// How the lock file is opened. Only a log creates it.
+fn lock_options(writes: bool) -> OpenOptions {
+    let mut options = OpenOptions::new();
+    options.read(!writes).write(writes).create(writes).truncate(false);
+    options
+}
+
+fn lock_error(error: io::Error) -> Error {
+    match error.kind() {
+        io::ErrorKind::WouldBlock => Error { kind: ErrorKind::Locked, ..Error::io("", error) },
+        _ => Error::io(LOCK, error),
     }
 }
 
 impl RealDisk {
     /// Opens a folder for one log alone, and creates it if it does not exist.
-    pub(crate) fn open(path: &Path) -> io::Result<Self> {
-        create_folder(path)?;
-        let lock = system::lock(
-            OpenOptions::new().write(true).create(true).truncate(false),
-            &path.join(LOCK),
-        )?;
-        let (path, process) = (path.to_owned(), OpeningProcess::this());
-        Ok(Self { path, is_read_only: false, lock: Some(lock), process })
+    pub(crate) fn open(path: &Path) -> Result<Self, Error> {
+        let failed = |error| Error::io("", error);
+        if !path.as_os_str().is_empty() {
+            create_folder(path).map_err(failed)?;
+        }
+        let mut disk = Self::unlocked(path, false)?;
+        let lock = system::lock(&disk.path.join(LOCK), true).map_err(lock_error)?;
+        disk.lock = Some(CloseOnFork::new(lock));
+        // Otherwise the log would work until it needs its next file.
+        system::check_writable(&disk.path).map_err(failed)?;
+        Ok(disk)
     }
 
     /// Opens a folder that no log has open, without changing anything in it.
-    pub(crate) fn open_read_only(path: &Path) -> io::Result<Self> {
-        fs::read_dir(path)?;
-        let lock = match system::lock(OpenOptions::new().read(true), &path.join(LOCK)) {
-            Ok(lock) => Some(lock),
+    pub(crate) fn open_read_only(path: &Path) -> Result<Self, Error> {
+        let mut disk = Self::unlocked(path, true)?;
+        disk.lock = match system::lock(&disk.path.join(LOCK), false) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
-            Err(error) => return Err(error),
+            lock => Some(CloseOnFork::new(lock.map_err(lock_error)?)),
         };
-        let (path, process) = (path.to_owned(), OpeningProcess::this());
-        Ok(Self { path, is_read_only: true, lock, process })
+        Ok(disk)
+    }
+
+    fn unlocked(given: &Path, is_read_only: bool) -> Result<Self, Error> {
+        if given.as_os_str().is_empty() {
+            return Err(Error::new(ErrorKind::Io).because("the path of the folder is empty"));
+        }
+        let failed = |error| Error::io("", error);
+        let path = retry(|| system::resolve(given)).map_err(failed)?;
+        let directory = retry(|| system::Directory::open(&path)).map_err(failed)?;
+        let shown = if given.is_absolute() { given.to_owned() } else { path.clone() };
+        let process = OpeningProcess::this();
+        Ok(Self { path, shown, directory, is_read_only, lock: None, process })
+    }
+
+    /// The path of a file. Fails if another folder has taken the place of the open one.
+    fn path_of(&self, name: &str) -> io::Result<PathBuf> {
+        if retry(|| self.directory.is_at(&self.path))? {
+            return Ok(self.path.join(name));
+        }
+        Err(io::Error::other("the folder was moved or replaced while it was open"))
     }
 
     fn file(&self, name: &str, options: &OpenOptions) -> io::Result<Arc<dyn DiskFile>> {
-        let path = self.path.join(name);
+        let path = self.path_of(name)?;
         let file = options.open(&path)?;
-        let direct = if self.is_read_only { None } else { system::open_direct(&path) };
+        // Only the log is written directly. Other files do without the second descriptor.
+        let is_direct = !self.is_read_only && name.ends_with(".log");
+        let direct = if is_direct { system::open_direct(&path)? } else { None };
         Ok(Arc::new(RealFile { file, direct, process: self.process }))
     }
 }
 
 impl Drop for RealDisk {
     fn drop(&mut self) {
-        // Closing the file is not enough: a forked child that still runs has it open, too.
+        // Closing the file is not enough: a child of `posix_spawn` has it open until its `exec`.
         if self.process.check().is_ok()
             && let Some(lock) = &self.lock
         {
@@ -106,20 +165,22 @@ fn create_folder(path: &Path) -> io::Result<()> {
         _ => Path::new("."),
     };
     create_folder(parent)?;
-    match fs::create_dir(path) {
+    match retry(|| fs::create_dir(path)) {
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
         _ => {}
     }
-    system::sync_folder(parent)
+    retry(|| system::Directory::open(parent))?.sync()
 }
 
 impl Disk for RealDisk {
     fn list(&self) -> io::Result<Vec<String>> {
-        let names = fs::read_dir(&self.path)?.map(|entry| {
-            let name = entry?.file_name();
-            Ok(name.to_string_lossy().into_owned())
-        });
-        names.filter(|name| !matches!(name, Ok(name) if name == LOCK)).collect()
+        retry(|| -> io::Result<_> {
+            let names = fs::read_dir(&self.path)?.map(|entry| {
+                let name = entry?.file_name();
+                Ok(name.to_string_lossy().into_owned())
+            });
+            names.filter(|name| !matches!(name, Ok(name) if name == LOCK)).collect()
+        })
     }
 
     fn open(&self, name: &str) -> io::Result<Arc<dyn DiskFile>> {
@@ -133,18 +194,23 @@ impl Disk for RealDisk {
 
     fn rename(&self, from: &str, to: &str) -> io::Result<()> {
         self.process.check()?;
-        let to = self.path.join(to);
-        fs::rename(self.path.join(from), &to)?;
+        let (from, to) = (self.path_of(from)?, self.path.join(to));
+        retry(|| fs::rename(&from, &to))?;
         system::sync_name(&to)
     }
 
     fn remove(&self, name: &str) -> io::Result<()> {
         self.process.check()?;
-        fs::remove_file(self.path.join(name))
+        let path = self.path_of(name)?;
+        retry(|| fs::remove_file(&path))
     }
 
     fn sync(&self) -> io::Result<()> {
-        system::sync_folder(&self.path)
+        self.directory.sync()
+    }
+
+    fn path(&self) -> Option<&Path> {
+        Some(&self.shown)
     }
 
     fn random(&self) -> u64 {
@@ -153,7 +219,7 @@ impl Disk for RealDisk {
     }
 
     fn spawn(&self, work: Box<dyn FnOnce() + Send>) {
-        // Without a thread the work is dropped, and the log does it itself.
+        // If no thread can be started, the work is dropped and the log does it itself.
         let _ = std::thread::Builder::new().name("raftcore-log".to_owned()).spawn(work);
     }
 }
@@ -183,7 +249,7 @@ impl RealFile {
 
 impl DiskFile for RealFile {
     fn bytes(&self) -> io::Result<u64> {
-        Ok(self.file.metadata()?.len())
+        Ok(retry(|| self.file.metadata())?.len())
     }
 
     fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
@@ -202,7 +268,10 @@ impl DiskFile for RealFile {
         {
             system::drop_cache(direct);
         }
-        if self.write_aligned(offset, bytes, true)? { Ok(()) } else { self.file.sync_data() }
+        if self.write_aligned(offset, bytes, true)? {
+            return Ok(());
+        }
+        system::sync(&self.file, File::sync_data)
     }
 
     fn reserve(&self, bytes: u64) -> io::Result<()> {
@@ -226,12 +295,12 @@ impl DiskFile for RealFile {
             self.write_aligned(offset, &zeros[..part], false)?;
             offset += part as u64;
         }
-        self.file.sync_all()
+        system::sync(&self.file, File::sync_all)
     }
 
     fn sync(&self) -> io::Result<()> {
         self.process.check()?;
-        self.file.sync_all()
+        system::sync(&self.file, File::sync_all)
     }
 }
 
@@ -239,25 +308,87 @@ impl DiskFile for RealFile {
 mod system {
     use std::fs::{File, OpenOptions};
     use std::io;
-    use std::os::unix::fs::FileExt;
-    use std::path::Path;
+    use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt};
+    use std::path::{Path, PathBuf};
 
-    use rustix::fs::FlockOperation;
+    use rustix::fs::{Access, AtFlags, CWD, FlockOperation, OFlags};
+    use rustix::io::Errno;
 
-    /// Opens a file and locks it until it is closed.
-    pub(super) fn lock(options: &OpenOptions, path: &Path) -> io::Result<File> {
-        let file = options.open(path)?;
-        rustix::fs::flock(&file, FlockOperation::NonBlockingLockExclusive)?;
+    use super::{lock_options, retry};
+
+    /// Opens a file and locks it until it is closed. A reader's lock is shared: NFS grants an
+    /// exclusive one only on a file that is open for writing.
+    pub(super) fn lock(path: &Path, writes: bool) -> io::Result<File> {
+        let file = lock_options(writes).open(path)?;
+        let operation = if writes {
+            FlockOperation::NonBlockingLockExclusive
+        } else {
+            FlockOperation::NonBlockingLockShared
+        };
+        retry(|| rustix::fs::flock(&file, operation))?;
         Ok(file)
     }
 
     pub(super) fn unlock(file: &File) {
         // If this fails, the lock ends with the last process that has the file open.
-        let _ = rustix::fs::flock(file, FlockOperation::Unlock);
+        let _ = retry(|| rustix::fs::flock(file, FlockOperation::Unlock));
     }
 
-    pub(super) fn sync_folder(path: &Path) -> io::Result<()> {
-        File::open(path)?.sync_all()
+    /// An absolute path without symbolic links.
+    pub(super) fn resolve(path: &Path) -> io::Result<PathBuf> {
+        path.canonicalize()
+    }
+
+    /// Fails if no file can be created in the folder. Sandboxes may refuse the question itself.
+    pub(super) fn check_writable(path: &Path) -> io::Result<()> {
+        match rustix::fs::accessat(CWD, path, Access::WRITE_OK, AtFlags::EACCESS) {
+            Err(error @ (Errno::ACCESS | Errno::ROFS)) => Err(error.into()),
+            _ => Ok(()),
+        }
+    }
+
+    pub(super) fn is_out_of_descriptors(error: &io::Error) -> bool {
+        matches!(Errno::from_io_error(error), Some(Errno::MFILE | Errno::NFILE))
+    }
+
+    /// Syncs a file by this call of the standard library, which is `F_FULLFSYNC` on macOS.
+    pub(super) fn sync(file: &File, call: fn(&File) -> io::Result<()>) -> io::Result<()> {
+        if cfg!(target_vendor = "apple") { sync_or_fsync(file, call) } else { call(file) }
+    }
+
+    /// SMB, WebDAV and FUSE volumes lack `F_FULLFSYNC`, and each says so with another code. `fsync`
+    /// is the most that they offer. Any other failure stays one: a second sync could hide it.
+    fn sync_or_fsync(file: &File, full_sync: fn(&File) -> io::Result<()>) -> io::Result<()> {
+        let unsupported = [Errno::NOTSUP, Errno::OPNOTSUPP, Errno::NOTTY, Errno::INVAL];
+        match full_sync(file) {
+            Err(error)
+                if Errno::from_io_error(&error).is_some_and(|it| unsupported.contains(&it)) =>
+            {
+                retry(|| rustix::fs::fsync(file))
+            }
+            result => result,
+        }
+    }
+
+    /// An open folder.
+    #[derive(Debug)]
+    pub(super) struct Directory(File);
+
+    impl Directory {
+        pub(super) fn open(path: &Path) -> io::Result<Self> {
+            let flags = OFlags::DIRECTORY.bits() as i32;
+            OpenOptions::new().read(true).custom_flags(flags).open(path).map(Self)
+        }
+
+        /// Whether the path still leads to this folder.
+        pub(super) fn is_at(&self, path: &Path) -> io::Result<bool> {
+            let (open, named) = (self.0.metadata()?, path.metadata()?);
+            Ok((open.dev(), open.ino()) == (named.dev(), named.ino()))
+        }
+
+        pub(super) fn sync(&self) -> io::Result<()> {
+            sync(&self.0, File::sync_all)
+        }
     }
 
     /// Syncing the folder is enough.
@@ -293,10 +424,16 @@ mod system {
         use rustix::fs::{FallocateFlags, OFlags};
         use rustix::io::{Errno, ReadWriteFlags};
 
+        use crate::platform::{is_exhaustion, retry};
+
         /// `None` where the file system has no direct writes, as tmpfs before Linux 6.6.
-        pub(in super::super) fn open_direct(path: &Path) -> Option<File> {
+        pub(in super::super) fn open_direct(path: &Path) -> io::Result<Option<File>> {
             let flags = OFlags::DIRECT.bits() as i32;
-            OpenOptions::new().write(true).custom_flags(flags).open(path).ok()
+            match OpenOptions::new().write(true).custom_flags(flags).open(path) {
+                // The file would stay slow for as long as the log reuses it.
+                Err(error) if is_exhaustion(&error) => Err(error),
+                opened => Ok(opened.ok()),
+            }
         }
 
         /// Takes the file out of the page cache. Pages that are not on the disk yet stay.
@@ -304,7 +441,7 @@ mod system {
             let _ = rustix::fs::fadvise(file, 0, None, rustix::fs::Advice::DontNeed);
         }
 
-        /// Whether there are huge pages is up to the system's settings.
+        /// The system's settings decide whether huge pages are used.
         pub(in super::super) fn prefer_huge_pages(memory: &MmapMut) {
             let _ = memory.advise(Advice::HugePage);
         }
@@ -318,19 +455,33 @@ mod system {
             is_synced: bool,
         ) -> io::Result<usize> {
             let flags = if is_synced { ReadWriteFlags::DSYNC } else { ReadWriteFlags::empty() };
-            match rustix::io::pwritev2(file, &[IoSlice::new(bytes)], offset, flags) {
+            retry(|| match rustix::io::pwritev2(file, &[IoSlice::new(bytes)], offset, flags) {
                 Err(Errno::INVAL | Errno::OPNOTSUPP | Errno::NOSYS) => Ok(0),
-                written => Ok(written?),
-            }
+                written => written,
+            })
         }
 
         /// Fails at once when the disk has no space left. Where nothing can be reserved, the
         /// writes that follow find out. The length of the file stays.
         pub(in super::super) fn reserve(file: &File, bytes: u64) -> io::Result<()> {
-            match rustix::fs::fallocate(file, FallocateFlags::KEEP_SIZE, 0, bytes) {
+            retry(|| match rustix::fs::fallocate(file, FallocateFlags::KEEP_SIZE, 0, bytes) {
                 Err(Errno::OPNOTSUPP | Errno::NOSYS | Errno::INVAL) => Ok(()),
-                reserved => Ok(reserved?),
-            }
+                reserved => reserved,
+            })
+        }
+    }
+
+    #[cfg(test)]
+    mod tests {
+        use super::*;
+
+        #[test]
+        fn only_a_full_sync_that_is_not_supported_becomes_a_plain_one() {
+            let folder = File::open(std::env::temp_dir()).unwrap();
+            sync_or_fsync(&folder, |_| Err(Errno::NOTSUP.into())).unwrap();
+            sync_or_fsync(&folder, |_| Err(Errno::NOTTY.into())).unwrap();
+            sync_or_fsync(&folder, |_| Err(Errno::INVAL.into())).unwrap();
+            sync_or_fsync(&folder, |_| Err(Errno::IO.into())).unwrap_err();
         }
     }
 }
@@ -340,18 +491,18 @@ mod system {
     use std::fs::{File, OpenOptions};
     use std::io;
     use std::os::windows::fs::{FileExt, OpenOptionsExt};
-    use std::path::Path;
+    use std::path::{Path, PathBuf};
 
     pub(super) use super::plain::{
         drop_cache, open_direct, prefer_huge_pages, reserve, write_direct,
     };
 
-    /// Opens a file that nobody else can open for writing until it is closed. Who copies the folder
-    /// can read it.
-    pub(super) fn lock(options: &OpenOptions, path: &Path) -> io::Result<File> {
+    /// Opens a file that no other process can open for writing until it is closed. A backup program
+    /// can still read it.
+    pub(super) fn lock(path: &Path, writes: bool) -> io::Result<File> {
         const FILE_SHARE_READ: u32 = 1;
         const ERROR_SHARING_VIOLATION: i32 = 32;
-        options.clone().share_mode(FILE_SHARE_READ).open(path).map_err(|error| {
+        super::lock_options(writes).share_mode(FILE_SHARE_READ).open(path).map_err(|error| {
             match error.raw_os_error() {
                 Some(ERROR_SHARING_VIOLATION) => io::ErrorKind::WouldBlock.into(),
                 _ => error,
@@ -362,10 +513,45 @@ mod system {
     /// No other process can have it open.
     pub(super) fn unlock(_: &File) {}
 
-    /// Windows cannot sync a folder. A file's name is durable once the file is synced, and removed
-    /// files stay removed in the order in which that was logged.
-    pub(super) fn sync_folder(_: &Path) -> io::Result<()> {
+    /// `canonicalize` fails on some drives.
+    pub(super) fn resolve(path: &Path) -> io::Result<PathBuf> {
+        std::path::absolute(path)
+    }
+
+    /// Only an attempt to create a file can tell.
+    pub(super) fn check_writable(_: &Path) -> io::Result<()> {
         Ok(())
+    }
+
+    pub(super) fn is_out_of_descriptors(error: &io::Error) -> bool {
+        const ERROR_TOO_MANY_OPEN_FILES: i32 = 4;
+        const ERROR_NO_SYSTEM_RESOURCES: i32 = 1450;
+        matches!(error.raw_os_error(), Some(ERROR_TOO_MANY_OPEN_FILES | ERROR_NO_SYSTEM_RESOURCES))
+    }
+
+    pub(super) fn sync(file: &File, call: fn(&File) -> io::Result<()>) -> io::Result<()> {
+        call(file)
+    }
+
+    /// A folder needs no handle here.
+    #[derive(Debug)]
+    pub(super) struct Directory;
+
+    impl Directory {
+        pub(super) fn open(_: &Path) -> io::Result<Self> {
+            Ok(Self)
+        }
+
+        /// Windows does not rename a folder with open files.
+        pub(super) fn is_at(&self, _: &Path) -> io::Result<bool> {
+            Ok(true)
+        }
+
+        /// Windows cannot sync a folder. A file's name is durable once the file is synced, and
+        /// removed files stay removed in the order in which that was logged.
+        pub(super) fn sync(&self) -> io::Result<()> {
+            Ok(())
+        }
     }
 
     /// Makes the new name of a file durable.
@@ -404,8 +590,8 @@ mod plain {
 
     use memmap2::MmapMut;
 
-    pub(super) fn open_direct(_: &Path) -> Option<File> {
-        None
+    pub(super) fn open_direct(_: &Path) -> io::Result<Option<File>> {
+        Ok(None)
     }
 
     pub(super) const fn drop_cache(_: &File) {}

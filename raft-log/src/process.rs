@@ -1,9 +1,9 @@
-//! Which process this is. A forked child has what its parent opened, but none of its threads.
+//! Fork detection. A forked child has its parent's open files, but none of its threads.
 //!
 //! The process id would do, but on Linux it is a system call, and each write asks for it.
 #![cfg_attr(unix, allow(unsafe_code, reason = "the one function of libc that is told of forks"))]
 
-/// A number that a forked child does not have in common with its parent.
+/// A number that differs between a forked child and its parent.
 #[must_use]
 pub fn this_process() -> u32 {
     #[cfg(unix)]
@@ -25,7 +25,7 @@ mod forks {
         FORKS.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Whether libc could take note of the function.
+    /// Whether the fork handler is registered.
     pub(super) fn are_counted() -> bool {
         static ARE_COUNTED: OnceLock<bool> = OnceLock::new();
         // SAFETY: the function may run between a fork and whatever follows: it changes one number.

@@ -13,8 +13,8 @@ use crate::sector::{self, PAYLOAD, SECTOR};
 use crate::writer::segment_name;
 
 impl Shared {
-    /// Reads the entries of a run, as far as they are durable. Those that the rest of it replaces
-    /// are among them.
+    /// Reads the durable entries of a run. The result includes entries that the rest of the run
+    /// replaces.
     pub(crate) fn read_run(&self, id: u64, run: &Run) -> Result<Entries, Error> {
         let end = lock(&self.state).synced_address.min(run.address + u64::from(run.len));
         let (mut address, mut found) = (run.address, Vec::new());
@@ -76,23 +76,35 @@ impl Shared {
         Ok(end + BATCH_HEADER as u64)
     }
 
-    /// These entries of a run, as many as one read returns.
+    /// Adds these entries of a run to `found`, as many as one read returns. Adds none if the run
+    /// was copied or compacted since it was looked up: the caller then looks again.
     pub(crate) fn read_part(
         &self,
         id: u64,
         run: &Run,
         wanted: Range<Index>,
-    ) -> Result<Entries, Error> {
-        let (entries, first) = (self.read_run(id, run)?, Index(run.first));
+        found: &mut Found,
+    ) -> Result<(), Error> {
+        let has_moved = || {
+            let state = lock(&self.state);
+            state.groups.get(&id).and_then(|group| group.run_of(wanted.start)) != Some(run)
+        };
+        let entries = match self.read_run(id, run) {
+            Ok(entries) => entries,
+            Err(error) if error.kind == ErrorKind::Refused && has_moved() => return Ok(()),
+            Err(error) => return Err(self.locate(error)),
+        };
+        let first = Index(run.first);
         let part =
             entries.part(wanted.start.since(first) as usize, wanted.end.since(first) as usize);
         if part.is_empty() {
             return Err(Error::refused(id, StorageError::Unavailable));
         }
-        Ok(part)
+        found.add(part);
+        Ok(())
     }
 
-    /// Reads what nodes asked for and could not have at once.
+    /// Serves the pending read requests of all nodes.
     pub(crate) fn fetch(&self) -> Result<Vec<u64>, Error> {
         let waiting: Vec<u64> = lock(&self.state).requests.keys().copied().collect();
         for id in &waiting {
@@ -136,9 +148,9 @@ impl Shared {
             };
             let run = run.clone();
             drop(state);
-            match self.read_part(id, &run, part) {
-                Ok(part) => found.add(part),
-                // Compacted meanwhile: the node will notice.
+            match self.read_part(id, &run, part, &mut found) {
+                Ok(()) => {}
+                // Replaced meanwhile: the node will ask again.
                 Err(error) if error.kind == ErrorKind::Refused => return Ok(()),
                 Err(error) => return Err(error),
             }

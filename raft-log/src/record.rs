@@ -1,9 +1,9 @@
-//! Records: what a batch says, one after the other, about the groups.
+//! Records: the changes to groups that a batch contains.
 //!
 //! A record is a kind, a group, a length and a body. Numbers are little-endian. A batch is one
 //! length and its records. `docs/src/log-format.md` describes each kind; the numbers below never
-//! change their meaning. Decoding expects anything: the checksums passed, but a program that writes
-//! nonsense passes them too.
+//! change their meaning. The decoder accepts any input, because valid checksums do not prove that a
+//! record is well-formed.
 
 use bytes::Bytes;
 use raftcore::wire;
@@ -25,9 +25,29 @@ pub(crate) const BATCH_HEADER: usize = 4;
 const HEADER: usize = 1 + 8 + 4;
 /// Kind and length of an entry.
 const ENTRY_HEADER: usize = 1 + 4;
-/// Entries of one record are read back together, so that a record is not longer than this, unless
-/// it has a single entry.
+/// Size limit for a record with several entries, because they are read back together.
 const RUN_BYTES: usize = 64 * 1024;
+
+/// The highest index that is read back. It leaves room for arithmetic, as the core wants it too.
+pub(crate) const MAX_INDEX: u64 = u64::MAX >> 1;
+/// The length of a hard state or an extent.
+pub(crate) const FIXED_BYTES: u64 = HEADER as u64 + 3 * 8;
+/// What an entry takes beside its data, at most: it may need a record of its own.
+pub(crate) const MAX_ENTRY_OVERHEAD: u64 = (HEADER + 8 + 8 + 4 + ENTRY_HEADER) as u64;
+
+/// The length of a record of the program.
+pub(crate) const fn program_bytes(value: &[u8]) -> u64 {
+    HEADER as u64 + 8 + value.len() as u64
+}
+
+/// An upper bound of the length of any record with this membership. A snapshot's is the longest.
+pub(crate) fn membership_bytes(members: &ConfState) -> u64 {
+    let ConfState { voters, learners, voters_outgoing, learners_next, .. } = members;
+    let ids = [voters, learners, voters_outgoing, learners_next].into_iter().flatten();
+    // An id is a tag and a varint, and so is `auto_leave`.
+    let ids: u64 = ids.map(|id| 2 + u64::from((id | 1).ilog2() / 7)).sum();
+    HEADER as u64 + 1 + 4 * 8 + ids + 2
+}
 
 /// Consecutive entries of one term as they lie in a batch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -52,10 +72,10 @@ pub(crate) struct StoredSnapshot {
     pub(crate) is_stream: bool,
 }
 
-/// One thing that a batch says about a group.
+/// One change to a group.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) enum Record {
-    /// The group exists; these are its members while nothing else says so.
+    /// The group was created with these members.
     Created(ConfState),
     /// The group and everything about it is gone.
     Deleted,
@@ -197,7 +217,7 @@ pub(crate) struct Records<'a> {
     fields: Fields<'a>,
 }
 
-/// A record that makes no sense: where it lies in the payload, and the group it names.
+/// A malformed record: its offset in the payload, and the group that it names.
 #[derive(PartialEq, Eq, Debug)]
 pub(crate) struct BadRecord {
     pub(crate) offset: usize,
@@ -289,9 +309,8 @@ impl<'a> Fields<'a> {
         Some((header[0], fields.u64()?, fields.u32()? as usize))
     }
 
-    /// An index that leaves room for arithmetic, as the core wants it too.
     fn index(&mut self) -> Option<Index> {
-        self.u64().filter(|index| *index <= u64::MAX >> 1).map(Index)
+        self.u64().filter(|index| *index <= MAX_INDEX).map(Index)
     }
 
     fn position(&mut self) -> Option<Position> {

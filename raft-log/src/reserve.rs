@@ -1,4 +1,4 @@
-//! The reserve: empty files that follow the one in use, so that what was accepted has its space.
+//! The reserve: preallocated files after the one in use, so that accepted writes have space.
 //!
 //! Whether there is space for another file is known at once. Writing zeros to all of it takes as
 //! long as many batches, so the disk may do that in a thread while the log goes on.
@@ -9,21 +9,49 @@ use std::sync::Arc;
 
 use parking_lot::{Condvar, Mutex};
 
+use crate::buffer::AlignedBytes;
 use crate::disk::{Disk, DiskFile};
 use crate::error::{Error, ErrorKind};
 use crate::folder::{Shared, lock};
 use crate::process::this_process;
+use crate::sector::{BLOCK, BLOCK_SECTORS, SECTOR};
 use crate::writer::{NEW_SEGMENT, Writer, segment_name};
 
 /// The files of the reserve, and the next one while it is being created.
-#[derive(Default)]
 pub(crate) struct Reserve {
     pub(crate) files: VecDeque<Arc<dyn DiskFile>>,
     pub(crate) creation: Option<Creation>,
+    /// Why the last attempt to fill it up failed. Every sync tries again.
+    pub(crate) failure: Option<ErrorKind>,
+    /// Whether the first file may have a length that is not durable: a failure or the end of the
+    /// process may have interrupted its growth.
+    is_length_unsure: bool,
 }
 
-/// A file that has its space but not its contents. If the folder is closed meanwhile, the next
-/// start removes it.
+impl Reserve {
+    /// The files that a folder had when it was opened.
+    pub(crate) fn new(files: VecDeque<Arc<dyn DiskFile>>) -> Self {
+        Self { is_length_unsure: !files.is_empty(), files, creation: None, failure: None }
+    }
+}
+
+/// The length of a file in whole blocks, counted in sectors.
+pub(crate) fn capacity(file: &dyn DiskFile) -> io::Result<u64> {
+    Ok(file.bytes()? / BLOCK as u64 * BLOCK_SECTORS)
+}
+
+/// Makes the capacity of a file durable, by writing its last block again. A sync is not enough
+/// after one that failed.
+pub(crate) fn confirm_capacity(file: &dyn DiskFile) -> io::Result<()> {
+    let Some(last) = capacity(file)?.checked_sub(BLOCK_SECTORS) else { return Ok(()) };
+    let mut buffer = AlignedBytes::new();
+    let block = buffer.get(BLOCK)?;
+    file.read(last * SECTOR as u64, block)?;
+    file.write_synced(last * SECTOR as u64, block)
+}
+
+/// A file that is allocated but not yet filled with zeros. If the folder is closed meanwhile, the
+/// next start removes it.
 pub(crate) struct Creation {
     file: Arc<dyn DiskFile>,
     allocation: Arc<Allocation>,
@@ -31,8 +59,8 @@ pub(crate) struct Creation {
     process: u32,
 }
 
-/// What became of the work in the thread. Not a channel of the standard library: that leaves a few
-/// bytes behind in a program whose main thread is not Rust's.
+/// The result of the background work. A channel of the standard library would leak a few bytes in a
+/// program whose main thread is not Rust's.
 #[derive(Default)]
 struct Allocation {
     outcome: Mutex<Outcome>,
@@ -44,7 +72,7 @@ enum Outcome {
     #[default]
     Running,
     Ended(io::Result<()>),
-    /// There was no thread to be had.
+    /// No thread could be started.
     NotStarted,
 }
 
@@ -77,7 +105,7 @@ impl Creation {
         Ok(Self { file, allocation, process: this_process() })
     }
 
-    /// Whether the file is ready. With `waits` it is, or this fails.
+    /// Whether the file is ready. With `waits`, it blocks until the file is ready or has failed.
     fn poll(&self, bytes: u64, waits: bool) -> io::Result<bool> {
         if self.process != this_process() {
             return Err(io::Error::other(Error::new(ErrorKind::Forked)));
@@ -95,9 +123,44 @@ impl Creation {
 }
 
 impl Shared {
-    /// Adds a file to the reserve. Returns whether it is there: it may still be created, unless
-    /// this waits for it.
-    pub(crate) fn add_to_reserve(&self, writer: &mut Writer, waits: bool) -> Result<bool, Error> {
+    /// Ensures that the reserve's first file can hold a batch of this number of sectors. Returns
+    /// the file and its capacity, which is durable.
+    pub(crate) fn prepare_next_file(
+        &self,
+        writer: &mut Writer,
+        sectors: u64,
+    ) -> Result<(Arc<dyn DiskFile>, u64), Error> {
+        if writer.reserve.creation.is_some() {
+            // Whether there is space is known before the reserve is used.
+            self.fill_reserve(writer, true);
+        }
+        let file = loop {
+            match writer.reserve.files.front() {
+                Some(file) => break file.clone(),
+                None => self.add_to_reserve(writer, true)?,
+            };
+        };
+        let (name, reserve) = (segment_name(writer.segment + 1), &mut writer.reserve);
+        let failed = |error| Error::io(&name, error);
+        let needed = sectors.next_multiple_of(BLOCK_SECTORS) * SECTOR as u64;
+        let usual = lock(&self.state).file_bytes(self.options.segment_bytes);
+        if usual > self.options.segment_bytes && reserve.failure.is_none() {
+            // Without room behind a long summary, every batch would begin a file and repeat it.
+            let wanted = (needed + usual / 4 * 3).next_multiple_of(BLOCK as u64);
+            reserve.is_length_unsure |= file.allocate(wanted).is_err();
+        }
+        file.allocate(needed).inspect_err(|_| reserve.is_length_unsure = true).map_err(failed)?;
+        if reserve.is_length_unsure {
+            confirm_capacity(&*file).map_err(failed)?;
+            reserve.is_length_unsure = false;
+        }
+        let capacity = capacity(&*file).map_err(failed)?;
+        Ok((file, capacity))
+    }
+
+    /// Adds a file to the reserve. Returns whether the file is ready; without waiting, it may still
+    /// be in preparation.
+    fn add_to_reserve(&self, writer: &mut Writer, waits: bool) -> Result<bool, Error> {
         let name = segment_name(writer.next_reserve_number());
         let bytes = self.options.segment_bytes;
         let mut create = || {
@@ -113,7 +176,7 @@ impl Shared {
             Ok(Some(creation.file))
         };
         let created = create().map_err(|error| {
-            // It may have taken the last space there was.
+            // The failed file may have taken the last free space.
             let _ = self.disk.remove(NEW_SEGMENT);
             Error::io(&name, error)
         });
@@ -123,7 +186,7 @@ impl Shared {
         Ok(true)
     }
 
-    /// Fills up the reserve, and notes whether the disk has no space for it.
+    /// Fills up the reserve, and notes why that is not possible.
     pub(crate) fn fill_reserve(&self, writer: &mut Writer, waits: bool) {
         let mut result = Ok(true);
         while writer.reserve.files.len() < self.options.reserve_files() && result.is_ok() {
@@ -132,13 +195,14 @@ impl Shared {
                 return;
             }
         }
-        let is_short = result.is_err();
-        if is_short == std::mem::replace(&mut lock(&self.state).is_space_short, is_short) {
+        let failure = result.as_ref().err().map(|error| error.kind);
+        if failure == std::mem::replace(&mut writer.reserve.failure, failure) {
             return;
         }
-        self.report(&match result {
-            Ok(_) => "the reserve is complete again".to_owned(),
-            Err(error) => format!("only the reserve is left for the log: {error}"),
-        });
+        lock(&self.state).is_space_short = failure == Some(ErrorKind::Full);
+        match result {
+            Ok(_) => self.report("the reserve is complete again"),
+            Err(error) => self.report_error("only the reserve is left for the log", error),
+        }
     }
 }

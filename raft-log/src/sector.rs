@@ -1,4 +1,4 @@
-//! Sectors: how bytes are laid out so that a write that never finished is told from damage.
+//! Sectors: the layout that distinguishes an unfinished write from damage.
 //!
 //! Everything that the log and the snapshots store is cut into sectors of 512 bytes. Each carries
 //! 500 bytes of payload, the number of the batch that wrote it, and a checksum of both and of its
@@ -12,7 +12,7 @@ use std::cmp::Ordering;
 pub(crate) const SECTOR: usize = 512;
 /// The payload of a sector.
 pub(crate) const PAYLOAD: usize = 500;
-/// Where the checksum stands; before it stands the number.
+/// The offset of the checksum. The batch number comes before it.
 const CHECKSUM: usize = SECTOR - 4;
 /// The log is written in blocks of this size: the unit in which direct writes must be aligned on
 /// every usual disk.
@@ -33,7 +33,7 @@ pub(crate) enum Content {
     Damaged,
 }
 
-/// How many sectors hold this many bytes of payload.
+/// The number of sectors that this much payload needs.
 pub(crate) const fn sectors_for(payload_bytes: usize) -> u64 {
     payload_bytes.div_ceil(PAYLOAD) as u64
 }
@@ -51,8 +51,7 @@ pub(crate) fn encode(payload: &[u8], number: u64, place: u64, out: &mut [u8]) {
     }
 }
 
-/// The place is the checksum's starting value, so that a sector that the disk put elsewhere does
-/// not pass.
+/// The checksum is seeded with the sector's position, so that a misdirected write is detected.
 fn checksum(sector: &[u8; SECTOR], place: u64) -> u32 {
     crc32c::crc32c_append(place as u32, &sector[..CHECKSUM])
 }

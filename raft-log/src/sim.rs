@@ -31,7 +31,7 @@ pub struct SimDisk {
 
 struct Inner {
     state: Mutex<State>,
-    /// Told when a hung sync may go on.
+    /// Notified when a blocked sync may continue.
     resumed: Condvar,
 }
 
@@ -101,7 +101,7 @@ impl Contents {
 }
 
 impl State {
-    /// A number below `limit` (splitmix64).
+    /// A random number below `limit` (splitmix64).
     fn random(&mut self, limit: u64) -> u64 {
         self.random = self.random.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut x = self.random;
@@ -114,7 +114,7 @@ impl State {
         self.names.values().map(|&file| self.files[file].bytes.len() as u64).sum()
     }
 
-    /// Counts an operation. Whether the power fails in it.
+    /// Counts an operation. Returns whether the power fails in it.
     fn begin(&mut self) -> bool {
         self.operations += 1;
         if self.full_at == Some(self.operations) {
@@ -171,7 +171,7 @@ impl SimDisk {
         if has_power { Ok(state) } else { Err(power_failed()) }
     }
 
-    /// How many operations there were that change something.
+    /// The number of modifying operations so far.
     #[must_use]
     pub fn operations(&self) -> u64 {
         self.lock().operations
@@ -189,8 +189,8 @@ impl SimDisk {
         self.lock().sync_fails_at = Some((operation, error));
     }
 
-    /// Lets the disk have no space left from the operation with this number on. It has again after
-    /// [`set_capacity`](Self::set_capacity).
+    /// Makes the disk full from the operation with this number on, until
+    /// [`set_capacity`](Self::set_capacity) is called.
     pub fn fill_up_at(&self, operation: u64) {
         self.lock().full_at = Some(operation);
     }
@@ -224,8 +224,8 @@ impl SimDisk {
         contents.synced[offset as usize] ^= 1 << (bit % 8);
     }
 
-    /// Writes a batch with any payload into a file of the log, with valid checksums: what a program
-    /// could have written that has a mistake, or means harm. `place` counts sectors.
+    /// Writes a batch with any payload and valid checksums into a log file, as a faulty or
+    /// malicious program could. `place` counts sectors.
     ///
     /// # Errors
     /// If there is no such file.

@@ -4,21 +4,24 @@
 //! with everything else in that batch. In a [`Snapshot`] of the core a reference can stand for the
 //! contents; the transport then streams the file.
 
+use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use raftcore::{ConfState, Position, Snapshot};
+use raftcore::{ConfState, Index, Position, Snapshot};
 
-use crate::disk::DiskFile;
+use crate::disk::{Disk, DiskFile};
 use crate::error::{Error, ErrorKind};
 use crate::folder::{Folder, Shared, lock};
+use crate::group::Groups;
 use crate::record::StoredSnapshot;
 use crate::sector::{self, Content, PAYLOAD, SECTOR};
 
-/// What a reference begins with.
+/// The prefix of a reference.
 const REFERENCE: &[u8; 16] = b"raftcore-snap-1\0";
-/// So much payload is written or read at a time.
+/// The payload size of one read or write.
 const PART: usize = 2048 * PAYLOAD;
 
 /// Whether the data of a snapshot is a reference to its contents, which the transport has to
@@ -38,12 +41,74 @@ pub(crate) fn number(name: &str) -> Option<u64> {
 }
 
 /// The length of the file of a snapshot with this many bytes.
-pub(crate) const fn file_bytes(bytes: u64) -> u64 {
+const fn file_bytes(bytes: u64) -> u64 {
     bytes.div_ceil(PAYLOAD as u64) * SECTOR as u64
 }
 
+/// Fails if the file of a snapshot is missing or cut short.
+pub(crate) fn check_file(disk: &dyn Disk, stored: &StoredSnapshot) -> Result<(), Error> {
+    let name = file_name(stored.file);
+    match disk.open(&name).and_then(|file| file.bytes()) {
+        Ok(bytes) if bytes < file_bytes(stored.bytes) => Err(Error::damaged(&name, bytes, None)),
+        Ok(_) => Ok(()),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Err(Error::missing(&name)),
+        Err(error) => Err(Error::io(&name, error)),
+    }
+}
+
+/// The owners of the snapshot files. A file belongs to one group, which removes it with its next
+/// snapshot.
+pub(crate) struct SnapshotFiles {
+    next_number: u64,
+    /// Files that no record refers to yet, by group and number: their last entries and lengths.
+    staged: BTreeMap<(u64, u64), (Index, u64)>,
+    /// Earlier releases let several groups adopt one file: how many still refer to it.
+    shared: BTreeMap<u64, usize>,
+}
+
+impl SnapshotFiles {
+    /// For a folder with these files and groups.
+    pub(crate) fn new(names: &[String], groups: &Groups) -> Self {
+        let last = names.iter().filter_map(|name| number(name)).max();
+        let mut shared = BTreeMap::new();
+        for stored in groups.values().filter_map(|group| group.snapshot.as_ref()) {
+            *shared.entry(stored.file).or_default() += 1;
+        }
+        shared.retain(|_, groups| *groups > 1);
+        Self { next_number: last.map_or(1, |last| last + 1), staged: BTreeMap::new(), shared }
+    }
+
+    /// Whether this group has written the file, with this length, and nothing has outdated it.
+    pub(crate) fn is_staged(&self, group: u64, snapshot: &StoredSnapshot) -> bool {
+        self.staged.get(&(group, snapshot.file)).is_some_and(|(_, bytes)| *bytes == snapshot.bytes)
+    }
+
+    /// Forgets a staged file. Returns whether it was still staged.
+    pub(crate) fn unstage(&mut self, group: u64, file: u64) -> bool {
+        self.staged.remove(&(group, file)).is_some()
+    }
+
+    /// Notes that a record refers to the file. Returns the group's staged files that are not newer.
+    pub(crate) fn adopt(&mut self, group: u64, snapshot: &StoredSnapshot) -> Vec<u64> {
+        self.unstage(group, snapshot.file);
+        let staged = self.staged.range((group, 0)..=(group, u64::MAX));
+        let outdated = staged.filter(|(_, (index, _))| *index <= snapshot.position.index);
+        let mut outdated: Vec<u64> = outdated.map(|((_, file), _)| *file).collect();
+        outdated.retain(|file| self.unstage(group, *file));
+        outdated
+    }
+
+    /// Notes that a group no longer refers to the file. Returns whether it can be removed.
+    pub(crate) fn release(&mut self, file: u64) -> bool {
+        self.shared.get_mut(&file).is_none_or(|groups| {
+            *groups -= 1;
+            *groups == 0
+        })
+    }
+}
+
 impl Shared {
-    /// What stands for a stored snapshot in a message: which folder, which file, how long.
+    /// The reference that replaces a stored snapshot in a message: folder, file and length.
     pub(crate) fn reference(&self, file: u64, bytes: u64) -> Bytes {
         let mut out = REFERENCE.to_vec();
         out.extend(self.identity.to_le_bytes());
@@ -57,8 +122,8 @@ impl Shared {
         let Some(rest) = data.strip_prefix(REFERENCE) else { return Ok(None) };
         let (identity, rest) = rest.split_at_checked(16).unwrap_or_default();
         if identity != self.identity.to_le_bytes() || rest.len() != 16 {
-            // It came from another member, which was to stream it.
-            return Err(Error::new(ErrorKind::UnknownSnapshot));
+            // Another member sent its reference instead of streaming the contents.
+            return Err(self.locate(Error::new(ErrorKind::UnknownSnapshot)));
         }
         let number = |bytes: &[u8]| bytes.iter().rev().fold(0, |n, byte| n << 8 | u64::from(*byte));
         Ok(Some((number(&rest[..8]), number(&rest[8..]))))
@@ -79,12 +144,14 @@ impl Shared {
                 Error { file: name.clone(), ..Error::new(ErrorKind::UnknownSnapshot) }
             }
             _ => Error::io(&name, error),
-        })?;
-        Ok(SnapshotReader::new(file, number, bytes))
+        });
+        let file = file.map_err(|error| self.locate(error))?;
+        Ok(SnapshotReader::new(file, number, bytes, self.disk.path()))
     }
 }
 
 /// A snapshot that is being written. Dropped before [`finish`](Self::finish), it leaves nothing.
+/// After a failed write every call fails, because the contents have a gap: begin a new one.
 pub struct SnapshotWriter {
     folder: Folder,
     group: u64,
@@ -95,6 +162,7 @@ pub struct SnapshotWriter {
     /// What is not in the file yet.
     part: Vec<u8>,
     bytes: u64,
+    failure: Option<Box<Error>>,
     is_finished: bool,
 }
 
@@ -108,19 +176,40 @@ impl SnapshotWriter {
         let shared = &folder.shared;
         let mut state = lock(&shared.state);
         state.check_open()?;
-        let number = state.next_snapshot;
-        state.next_snapshot += 1;
+        let number = state.snapshot_files.next_number;
+        state.snapshot_files.next_number += 1;
         drop(state);
         let name = file_name(number);
-        let file = shared.disk.create(&name).map_err(|error| Error::io(&name, error))?;
-        let (part, bytes, is_finished) = (Vec::new(), 0, false);
-        Ok(Self { folder, group, file, number, position, conf_state, part, bytes, is_finished })
+        let file = shared.disk.create(&name);
+        let file = file.map_err(|error| shared.locate(Error::io(&name, error)))?;
+        Ok(Self {
+            folder,
+            group,
+            file,
+            number,
+            position,
+            conf_state,
+            part: Vec::new(),
+            bytes: 0,
+            failure: None,
+            is_finished: false,
+        })
     }
 
     /// How many bytes were written.
     #[must_use]
     pub const fn bytes(&self) -> u64 {
         self.bytes
+    }
+
+    fn check_failure(&self) -> Result<(), Error> {
+        self.failure.as_deref().cloned().map_or(Ok(()), Err)
+    }
+
+    fn fail(&mut self, error: io::Error) -> Error {
+        let error = self.folder.shared.locate(Error::io(&file_name(self.number), error));
+        self.failure = Some(Box::new(error.clone()));
+        error
     }
 
     fn write_part(&mut self) -> io::Result<()> {
@@ -140,12 +229,14 @@ impl SnapshotWriter {
     /// # Errors
     /// [`ErrorKind::Full`] and other errors of the disk. The file is removed.
     pub fn finish(mut self) -> Result<Snapshot, Error> {
+        self.check_failure()?;
         let written = self.write_part().and_then(|()| self.file.sync());
-        written.map_err(|error| Error::io(&file_name(self.number), error))?;
+        written.map_err(|error| self.fail(error))?;
         let shared = &self.folder.shared;
         shared.sync_folder()?;
         self.is_finished = true;
-        lock(&shared.state).staged.insert(self.number, (self.group, self.position.index));
+        let staged = (self.position.index, self.bytes);
+        lock(&shared.state).snapshot_files.staged.insert((self.group, self.number), staged);
         let data = shared.reference(self.number, self.bytes);
         Ok(Snapshot { position: self.position, conf_state: self.conf_state.clone(), data })
     }
@@ -153,11 +244,12 @@ impl SnapshotWriter {
 
 impl Write for SnapshotWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.check_failure().map_err(Error::into_io)?;
         let taken = bytes.len().min(PART - self.part.len());
         self.part.extend_from_slice(&bytes[..taken]);
         self.bytes += taken as u64;
         if self.part.len() == PART {
-            self.write_part()?;
+            self.write_part().map_err(|error| self.fail(error).into_io())?;
         }
         Ok(taken)
     }
@@ -187,11 +279,19 @@ pub struct SnapshotReader {
     /// What was read last, and where it begins.
     part: Vec<u8>,
     part_start: u64,
+    /// Only used in error messages.
+    folder: Option<PathBuf>,
 }
 
 impl SnapshotReader {
-    pub(crate) const fn new(file: Arc<dyn DiskFile>, number: u64, bytes: u64) -> Self {
-        Self { file, number, bytes, offset: 0, part: Vec::new(), part_start: 0 }
+    pub(crate) fn new(
+        file: Arc<dyn DiskFile>,
+        number: u64,
+        bytes: u64,
+        folder: Option<&Path>,
+    ) -> Self {
+        let folder = folder.map(Path::to_owned);
+        Self { file, number, bytes, offset: 0, part: Vec::new(), part_start: 0, folder }
     }
 
     /// The length of the snapshot.
@@ -200,22 +300,22 @@ impl SnapshotReader {
         self.bytes
     }
 
-    /// Goes on at this offset, for example where a connection broke.
+    /// Continues reading at this offset, for example after a broken connection.
     pub fn seek_to(&mut self, offset: u64) {
         self.offset = offset.min(self.bytes);
     }
 
-    fn load(&mut self) -> io::Result<()> {
+    fn load(&mut self) -> Result<(), Error> {
+        let name = || file_name(self.number);
         let place = self.offset / PAYLOAD as u64;
         let start = place * PAYLOAD as u64;
         let payload_bytes = PART.min((self.bytes - start) as usize);
         let mut sectors = vec![0; sector::sectors_for(payload_bytes) as usize * SECTOR];
-        self.file.read(place * SECTOR as u64, &mut sectors)?;
+        let read = self.file.read(place * SECTOR as u64, &mut sectors);
+        read.map_err(|error| Error::io(&name(), error))?;
         for (place, sector) in (place..).zip(sectors.as_chunks().0) {
             if sector::content(sector, place, self.number) != Content::Expected {
-                let name = file_name(self.number);
-                let error = Error::damaged(&name, place * SECTOR as u64, None);
-                return Err(io::Error::new(io::ErrorKind::InvalidData, error));
+                return Err(Error::damaged(&name(), place * SECTOR as u64, None));
             }
         }
         self.part.clear();
@@ -233,7 +333,7 @@ impl Read for SnapshotReader {
         }
         let loaded = self.part_start..self.part_start + self.part.len() as u64;
         if !loaded.contains(&self.offset) {
-            self.load()?;
+            self.load().map_err(|error| error.in_folder(self.folder.as_deref()).into_io())?;
         }
         let part = &self.part[(self.offset - self.part_start) as usize..];
         let len = part.len().min(out.len());

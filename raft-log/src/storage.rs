@@ -2,15 +2,16 @@
 
 use bytes::Bytes;
 use raftcore::{
-    ConfChangeV2, ConfState, Entries, HardState, Index, Membership, Position, Ready, Snapshot,
-    Storage, StorageAppend, StorageError, Term, wire,
+    ConfChangeV2, ConfState, Entries, Event, HardState, Index, Membership, Position, Ready,
+    Snapshot, Storage, StorageAppend, StorageError, Term, wire,
 };
 
+use crate::batch::{WriteSize, check_index};
 use crate::error::{Error, ErrorKind};
 use crate::folder::{Folder, State, lock};
 use crate::group::{Found, Wanted};
-use crate::record::{Record, StoredSnapshot};
-use crate::snapshot::{SnapshotReader, SnapshotWriter};
+use crate::record::{self, Record, StoredSnapshot};
+use crate::snapshot::{self, SnapshotReader, SnapshotWriter};
 
 /// The storage of one group in a [`Folder`]. A clone is another handle of the same group.
 ///
@@ -30,10 +31,10 @@ pub struct GroupStorage {
     has_blocking_reads: bool,
 }
 
-/// So much of the log is read at a time to find membership changes.
+/// The size of one read in the search for membership changes.
 const PAGE_BYTES: u64 = 1 << 20;
 
-/// What a program wants written in one piece.
+/// The parts of one atomic write.
 #[derive(Clone, Copy, Default)]
 struct Work<'a> {
     snapshot: Option<&'a Snapshot>,
@@ -42,7 +43,7 @@ struct Work<'a> {
     program: &'a [(u64, &'a [u8])],
 }
 
-/// What was written when there was no space to sync it: the program persists it again.
+/// A write whose sync failed and can be retried. The program persists the same Ready again.
 #[derive(PartialEq, Debug)]
 pub(crate) struct Unsynced {
     snapshot: Option<Position>,
@@ -79,8 +80,8 @@ impl GroupStorage {
         self
     }
 
-    /// Reads what the node of this group asked for and could not have at once, as [`Folder::fetch`]
-    /// does for all groups.
+    /// Serves the pending read request of this group's node, as [`Folder::fetch`] does for all
+    /// groups.
     ///
     /// # Errors
     /// As [`Folder::fetch`].
@@ -103,14 +104,14 @@ impl GroupStorage {
     /// Writes what a Ready wants persisted, and returns when it is durable if it must be.
     ///
     /// # Errors
-    /// As [`write`](Self::write) and [`Folder::sync`]. After [`ErrorKind::Full`], free some space
-    /// and call it again with the same Ready: it is not written twice.
+    /// As [`write`](Self::write) and [`Folder::sync`]. If [`Error::is_retryable`], call it again
+    /// later with the same Ready: it is not written twice.
     pub fn persist(&self, ready: &Ready) -> Result<(), Error> {
         self.persist_with(ready, &[])
     }
 
-    /// The same, and in one piece with it some small records of the program, which are always
-    /// synced: see [`write_with`](Self::write_with).
+    /// The same, and atomically with it some small records of the program, which are always synced:
+    /// see [`write_with`](Self::write_with).
     ///
     /// # Errors
     /// As [`persist`](Self::persist).
@@ -123,7 +124,7 @@ impl GroupStorage {
             return Ok(());
         }
         let result = self.folder.sync();
-        if matches!(&result, Err(error) if error.kind == ErrorKind::Full) {
+        if matches!(&result, Err(error) if error.is_retryable()) {
             let waiting = Unsynced::new(ready, program);
             lock(&self.folder.shared.state).unsynced.insert(self.id, waiting);
         }
@@ -134,14 +135,15 @@ impl GroupStorage {
     /// [`Folder::sync`], whole or not at all, and never without what was written before.
     ///
     /// # Errors
-    /// [`ErrorKind::Refused`] when it contradicts the log; nothing is changed then.
-    /// [`ErrorKind::Stopped`], [`ErrorKind::UnknownGroup`].
+    /// [`ErrorKind::Refused`] when it contradicts the log, [`ErrorKind::TooLarge`] when the format
+    /// cannot hold it, and those of [`store_snapshot`](Self::store_snapshot); nothing is changed
+    /// then. [`ErrorKind::Stopped`], [`ErrorKind::UnknownGroup`].
     pub fn write(&self, ready: &Ready) -> Result<(), Error> {
         self.write_with(ready, &[])
     }
 
-    /// The same, and in one piece with it some small records of the program: each replaces the
-    /// record with the same key, and an empty one removes it.
+    /// The same, and atomically with it some small records of the program: each replaces the record
+    /// with the same key, and an empty one removes it.
     ///
     /// # Errors
     /// As [`write`](Self::write).
@@ -171,65 +173,83 @@ impl GroupStorage {
     /// Writes small records of the program; see [`write_with`](Self::write_with).
     ///
     /// # Errors
-    /// [`ErrorKind::Stopped`], [`ErrorKind::UnknownGroup`].
+    /// [`ErrorKind::Stopped`], [`ErrorKind::UnknownGroup`], [`ErrorKind::TooLarge`].
     pub fn write_records(&self, program: &[(u64, &[u8])]) -> Result<(), Error> {
         self.write_work(Work { program, ..Work::default() })
     }
 
     fn write_work(&self, work: Work<'_>) -> Result<(), Error> {
-        let stored = match work.snapshot {
-            Some(snapshot) => Some(self.stage(snapshot)?),
-            None => None,
-        };
-        self.with_state(|state| {
-            let group = state.group(self.id)?;
-            let (mut base, mut last) = (group.base.index, group.last);
-            if let Some(stored) = stored {
-                if group.snapshot_index() >= stored.position.index {
-                    return Err(Error::refused(self.id, StorageError::SnapshotOutOfDate));
-                }
-                (base, last) = (stored.position.index, stored.position.index);
-                // Checked before anything is changed.
-                let entries = self.new_entries(work.entries, base, last)?;
-                state.write_snapshot(self.id, stored, true);
-                state.write_entries(self.id, entries);
-            } else {
-                let entries = self.new_entries(work.entries, base, last)?;
-                state.write_entries(self.id, entries);
+        match work.snapshot {
+            Some(snapshot) => {
+                self.adopt(snapshot, |state, stored| self.write_checked(state, work, Some(stored)))
             }
-            if let Some(hard_state) = work.hard_state {
-                state.write(self.id, Record::HardState(hard_state));
-            }
-            for &(key, value) in work.program {
-                let value = Bytes::copy_from_slice(value);
-                state.write(self.id, Record::Program { key, value });
-            }
-            Ok(())
-        })
+            None => self.with_state(|state| self.write_checked(state, work, None)),
+        }
     }
 
-    /// The entries that are not compacted, if they follow the log without a gap.
+    /// Writes all of the work into one batch, or nothing of it.
+    fn write_checked(
+        &self,
+        state: &mut State,
+        work: Work<'_>,
+        snapshot: Option<StoredSnapshot>,
+    ) -> Result<(), Error> {
+        let group = state.group(self.id)?;
+        let (mut base, mut last) = (group.base.index, group.last);
+        let mut size = WriteSize::FIXED;
+        if let Some(stored) = &snapshot {
+            (base, last) = (stored.position.index, stored.position.index);
+            size.replacing = record::membership_bytes(&stored.conf_state);
+        }
+        let (entries, entry_bytes) = self.new_entries(work.entries, base, last)?;
+        size.once += entry_bytes;
+        for (_, value) in work.program {
+            // Removing a record stays possible when the summary has reached its limit.
+            let total = if value.is_empty() { &mut size.once } else { &mut size.lasting };
+            *total += record::program_bytes(value);
+        }
+        check_index(self.id, work.hard_state.unwrap_or_default().commit)?;
+        state.make_room(self.id, size)?;
+
+        if let Some(stored) = snapshot {
+            state.write_snapshot(self.id, stored, true);
+        }
+        state.write_entries(self.id, entries);
+        if let Some(hard_state) = work.hard_state {
+            state.write(self.id, Record::HardState(hard_state));
+        }
+        for &(key, value) in work.program {
+            let value = Bytes::copy_from_slice(value);
+            state.write(self.id, Record::Program { key, value });
+        }
+        Ok(())
+    }
+
+    /// The entries that are not compacted, if they follow the log without a gap, and an upper bound
+    /// of the length of their records.
     fn new_entries(
         &self,
         entries: Option<&Entries>,
         base: Index,
         last: Index,
-    ) -> Result<Entries, Error> {
+    ) -> Result<(Entries, u64), Error> {
         let Some((entries, first)) = entries.and_then(|all| Some((all, all.first()?.index))) else {
-            return Ok(Entries::new());
+            return Ok((Entries::new(), 0));
         };
         let gap = |expected, got| Err(Error::refused(self.id, StorageError::Gap { expected, got }));
         if first > last.next() {
             return gap(last.next(), first);
         }
-        let mut expected = first;
+        let (mut expected, mut bytes) = (first, 0);
         for entry in entries.slices().flatten() {
             if entry.index != expected {
                 return gap(expected, entry.index);
             }
             expected = expected.next();
+            bytes += entry.data.len() as u64 + record::MAX_ENTRY_OVERHEAD;
         }
-        Ok(entries.part(base.next().since(first) as usize, usize::MAX))
+        check_index(self.id, expected.prev())?;
+        Ok((entries.part(base.next().since(first) as usize, usize::MAX), bytes))
     }
 
     fn with_state<T>(&self, act: impl FnOnce(&mut State) -> Result<T, Error>) -> Result<T, Error> {
@@ -240,18 +260,21 @@ impl GroupStorage {
     }
 
     /// Stores the membership that a restarted node begins with, for programs whose own state is
-    /// durable. `index` is the last entry that it counts.
+    /// durable. `index` is the last entry whose change it includes.
     ///
     /// # Errors
-    /// [`ErrorKind::Stopped`], [`ErrorKind::UnknownGroup`].
+    /// [`ErrorKind::Stopped`], [`ErrorKind::UnknownGroup`], [`ErrorKind::TooLarge`].
     pub fn set_conf_state(&self, index: Index, conf_state: ConfState) -> Result<(), Error> {
         self.with_state(|state| {
+            check_index(self.id, index)?;
+            let replacing = record::membership_bytes(&conf_state);
+            state.make_room(self.id, WriteSize { replacing, ..WriteSize::default() })?;
             state.write(self.id, Record::Members { index, conf_state });
             Ok(())
         })
     }
 
-    /// Up to which entry the stored membership counts, whether it comes from
+    /// The last index whose change the stored membership includes, whether it comes from
     /// [`set_conf_state`](Self::set_conf_state) or from a snapshot.
     ///
     /// # Errors
@@ -296,6 +319,7 @@ impl GroupStorage {
                 return Err(Error::needs_snapshot(self.id, index, known));
             }
             let (base, last) = (Position { term, index }, group.last);
+            state.make_room(self.id, WriteSize::FIXED)?;
             state.write(self.id, Record::Extent { base, last });
             Ok(())
         })
@@ -303,8 +327,9 @@ impl GroupStorage {
 
     /// Stores the program's state after the entry at `index` as the snapshot for members that are
     /// behind. `conf_state` is the membership after that entry; `None` takes the stored one and the
-    /// later changes in the log, none of which the program may have rejected. For a state that fits
-    /// into memory; see [`write_snapshot`](Self::write_snapshot) for others.
+    /// later changes in the log, none of which the program may have rejected; the folder's log
+    /// reports them, and a stored one that is too new. For a state that fits into memory; see
+    /// [`write_snapshot`](Self::write_snapshot) for others.
     ///
     /// # Errors
     /// [`ErrorKind::Refused`] when a snapshot as new is stored already, or when there is no such
@@ -315,9 +340,20 @@ impl GroupStorage {
         conf_state: Option<ConfState>,
         data: impl AsRef<[u8]>,
     ) -> Result<(), Error> {
-        let mut snapshot = self.new_snapshot(index, conf_state)?;
+        let (members, warning) = match conf_state {
+            Some(members) => (members, None),
+            None => {
+                let (_, stored) = self.initial_state().map_err(|it| Error::refused(self.id, it))?;
+                self.snapshot_members(&stored, self.membership_index()?, index)?
+            }
+        };
+        let mut snapshot = self.new_snapshot(index, members)?;
         snapshot.data = Bytes::copy_from_slice(data.as_ref());
-        self.store_snapshot(&snapshot)
+        self.store_snapshot(&snapshot)?;
+        if let Some(warning) = warning {
+            self.folder.shared.report(&format!("group {}: {warning}", self.id));
+        }
+        Ok(())
     }
 
     /// The membership after the entry at `index`: the stored one and the later changes up to there,
@@ -326,32 +362,67 @@ impl GroupStorage {
     /// # Errors
     /// [`ErrorKind::Refused`] when there is no such entry; those of the disk.
     pub fn conf_state_at(&self, index: Index) -> Result<ConfState, Error> {
+        let (_, stored) = self.initial_state().map_err(|error| Error::refused(self.id, error))?;
+        self.conf_state_from(&stored, self.membership_index()?, index)
+    }
+
+    /// The members of a snapshot at `index`, from a membership that counts up to `counted`, and a
+    /// warning if they may be wrong. For the bindings, which may hold one that is not stored.
+    #[doc(hidden)]
+    pub fn snapshot_members(
+        &self,
+        known: &ConfState,
+        counted: Index,
+        index: Index,
+    ) -> Result<(ConfState, Option<Event>), Error> {
+        let members = self.conf_state_from(known, counted, index)?;
+        let last = self.last_index().map_err(|error| Error::refused(self.id, error))?;
+        let mut later = None;
+        self.visit_changes(index, counted.min(last), |at, _| later = Some(at))?;
+        let warning = Event::of_snapshot_members(index, known, &members, later);
+        Ok((members, warning))
+    }
+
+    fn conf_state_from(
+        &self,
+        known: &ConfState,
+        counted: Index,
+        index: Index,
+    ) -> Result<ConfState, Error> {
+        let Ok(mut members) = Membership::from_conf_state(known) else { return Ok(known.clone()) };
+        self.visit_changes(counted, index, |_, change| {
+            // Every node skips a change that cannot be applied.
+            if let Ok(changed) = members.apply(&change) {
+                members = changed;
+            }
+        })?;
+        Ok(members.to_conf_state())
+    }
+
+    /// Visits the membership changes in `(after, last]` that can be decoded and are not compacted.
+    fn visit_changes(
+        &self,
+        after: Index,
+        last: Index,
+        mut visit: impl FnMut(Index, ConfChangeV2),
+    ) -> Result<(), Error> {
         let refused = |error| Error::refused(self.id, error);
-        let (_, stored) = self.initial_state().map_err(refused)?;
-        let Ok(mut members) = Membership::from_conf_state(&stored) else { return Ok(stored) };
         let log = self.clone().with_blocking_reads(true);
         let base = self.first_index().map_err(refused)?.prev();
-        let mut next = self.membership_index()?.max(base).next();
-        while next <= index {
-            let entries = log.entries(next, index.next(), PAGE_BYTES).map_err(refused)?;
+        let mut next = after.max(base).next();
+        while next <= last {
+            let entries = log.entries(next, last.next(), PAGE_BYTES).map_err(refused)?;
             for entry in entries.iter() {
-                // Every node skips a change that cannot be decoded or applied.
-                let change = wire::decode_conf_change(entry).ok().flatten();
-                let changed = change.map(|change| members.apply(&ConfChangeV2::from(change)));
-                if let Some(Ok(changed)) = changed {
-                    members = changed;
+                if let Ok(Some(change)) = wire::decode_conf_change(entry) {
+                    visit(entry.index, change.into());
                 }
             }
             next = next.plus(entries.len() as u64);
         }
-        Ok(members.to_conf_state())
+        Ok(())
     }
 
-    fn new_snapshot(&self, index: Index, members: Option<ConfState>) -> Result<Snapshot, Error> {
-        let conf_state = match members {
-            Some(members) => members,
-            None => self.conf_state_at(index)?,
-        };
+    fn new_snapshot(&self, index: Index, conf_state: ConfState) -> Result<Snapshot, Error> {
         self.with_state(|state| {
             let group = state.group(self.id)?;
             let refused = |error| Error::refused(self.id, error);
@@ -380,14 +451,12 @@ impl GroupStorage {
     /// next sync. The log keeps its entries: see [`compact`](Self::compact).
     ///
     /// # Errors
-    /// As [`create_snapshot`](Self::create_snapshot).
+    /// As [`create_snapshot`](Self::create_snapshot). [`ErrorKind::UnknownSnapshot`] when its data
+    /// refers to a file that is gone, or that was written for another group.
     pub fn store_snapshot(&self, snapshot: &Snapshot) -> Result<(), Error> {
-        let stored = self.stage(snapshot)?;
-        self.with_state(|state| {
-            let group = state.group(self.id)?;
-            if group.snapshot_index() >= stored.position.index {
-                return Err(Error::refused(self.id, StorageError::SnapshotOutOfDate));
-            }
+        self.adopt(snapshot, |state, stored| {
+            let replacing = record::membership_bytes(&stored.conf_state);
+            state.make_room(self.id, WriteSize { replacing, ..WriteSize::default() })?;
             state.write_snapshot(self.id, stored, false);
             Ok(())
         })
@@ -405,6 +474,48 @@ impl GroupStorage {
         }
     }
 
+    /// Calls `write` with a snapshot that this group may adopt: it is newer than the stored one,
+    /// and its file is whole and belongs to this group.
+    fn adopt(
+        &self,
+        snapshot: &Snapshot,
+        write: impl FnOnce(&mut State, StoredSnapshot) -> Result<(), Error>,
+    ) -> Result<(), Error> {
+        check_index(self.id, snapshot.position.index)?;
+        let shared = &self.folder.shared;
+        let stored = self.stage(snapshot)?;
+        let (file, is_stream) = (stored.file, stored.is_stream);
+        // A lack of descriptors says nothing about the file.
+        let is_gone = is_stream
+            && snapshot::check_file(&*shared.disk, &stored)
+                .is_err_and(|it| it.os_error().is_none());
+        let result = self.with_state(|state| {
+            let group = state.group(self.id)?;
+            if group.snapshot_index() >= stored.position.index {
+                return Err(Error::refused(self.id, StorageError::SnapshotOutOfDate));
+            }
+            let is_same = |old: &StoredSnapshot| (old.file, old.bytes) == (file, stored.bytes);
+            let is_own = group.snapshot.as_ref().is_some_and(is_same)
+                || state.snapshot_files.is_staged(self.id, &stored);
+            if is_gone || !is_own {
+                let error = Error::of_group(ErrorKind::UnknownSnapshot, self.id).because(
+                    "its file is gone or belongs to another group; write its contents again, \
+                     through this group's storage",
+                );
+                return Err(shared.locate(Error { file: snapshot::file_name(file), ..error }));
+            }
+            write(state, stored)
+        });
+        if result.is_err()
+            && !is_stream
+            && lock(&shared.state).snapshot_files.unstage(self.id, file)
+        {
+            // Nobody has a reference to it. If this fails, the next start removes it.
+            let _ = shared.disk.remove(&snapshot::file_name(file));
+        }
+        result
+    }
+
     /// Puts a snapshot's contents into a file, unless they are in one already.
     fn stage(&self, snapshot: &Snapshot) -> Result<StoredSnapshot, Error> {
         let Snapshot { position, conf_state, data } = snapshot;
@@ -413,8 +524,7 @@ impl GroupStorage {
             Some(reference) => (reference, true),
             None => {
                 let mut writer = self.write_snapshot(*position, conf_state.clone())?;
-                std::io::Write::write_all(&mut writer, data)
-                    .map_err(|error| Error::io("", error))?;
+                std::io::Write::write_all(&mut writer, data)?;
                 let staged = writer.finish()?;
                 (shared.resolve(&staged.data)?.unwrap_or_default(), false)
             }
@@ -465,7 +575,7 @@ impl Storage for GroupStorage {
             }
             let run = run.clone();
             drop(state);
-            found.add(shared.read_part(self.id, &run, part)?);
+            shared.read_part(self.id, &run, part, &mut found)?;
         }
     }
 
@@ -493,7 +603,16 @@ impl Storage for GroupStorage {
             shared.reference(stored.file, stored.bytes)
         } else if self.has_blocking_reads {
             drop(state);
-            shared.read_snapshot(&stored)?
+            let is_replaced = || {
+                let mut state = lock(&shared.state);
+                state.group(self.id).is_ok_and(|group| group.snapshot.as_ref() != Some(&stored))
+            };
+            match shared.read_snapshot(&stored) {
+                Err(error) if error.kind == ErrorKind::UnknownSnapshot && is_replaced() => {
+                    return self.snapshot();
+                }
+                data => data?,
+            }
         } else if let Some((_, data)) = group.fetched_snapshot.take_if(|(f, _)| *f == stored.file) {
             data
         } else {

@@ -14,9 +14,10 @@ import tempfile
 import urllib.parse
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent.parent / "examples" / "demo"))
+sys.path.insert(0, str(HERE.parent.parent / "examples/core/demo"))
 
-from cluster import Cluster, Failure, wait_until  # noqa: E402
+from cluster import Cluster, wait_until  # noqa: E402
+from cluster import Failure as Failure  # noqa: E402
 
 # The members' addresses are a part of what is stored.
 PEER_PORTS = {1: 24831, 2: 24832, 3: 24833}

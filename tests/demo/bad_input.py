@@ -22,7 +22,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(
-    0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "examples", "demo")
+    0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "examples/core/demo")
 )
 
 from cluster import Client, Cluster, wait_until  # noqa: E402

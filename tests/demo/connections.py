@@ -7,7 +7,7 @@ import sys
 import unittest
 
 sys.path.insert(
-    0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "examples", "demo")
+    0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "examples/core/demo")
 )
 
 from cluster import Client, Cluster, free_port  # noqa: E402

@@ -14,7 +14,7 @@ import tempfile
 import unittest
 
 sys.path.insert(
-    0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "examples", "demo")
+    0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "examples/core/demo")
 )
 
 from cluster import Cluster, NoAnswer, free_port, wait_until  # noqa: E402
@@ -295,11 +295,11 @@ class Disks(unittest.TestCase):
         self.assertEqual(leader.ask("PUT", "/long", b"x" * 5000).status, 503)
         leader.kill()
         mark_of(leader, mark)
-        path, end = max(written(leader.data), key=lambda found: os.stat(found[0]).st_mtime_ns)
+        path, _ = max(written(leader.data), key=lambda found: os.stat(found[0]).st_mtime_ns)
         with open(path, "r+b") as file:
             size = os.fstat(file.fileno()).st_size
-            # Some sectors of the last record are on the disk; the others are zeros.
-            file.truncate((end - 2000) // 512 * 512)
+            # Some sectors of the long value are on the disk; the rest of the file is zeros.
+            file.truncate((file.read().index(b"x" * 600) + 600) // 512 * 512)
             file.truncate(size)
         for node in self.cluster.nodes.values():
             self.cluster.start(node)

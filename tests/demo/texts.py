@@ -1,10 +1,10 @@
-"""The texts of refusals, as examples/PROTOCOL.md lists them: a part of bad_input.py."""
+"""The texts of refusals, as examples/core/PROTOCOL.md lists them: a part of bad_input.py."""
 
 import os
 import re
 
 PROTOCOL = os.path.join(
-    os.path.dirname(os.path.abspath(__file__)), "..", "..", "examples", "PROTOCOL.md"
+    os.path.dirname(os.path.abspath(__file__)), "..", "..", "examples/core/PROTOCOL.md"
 )
 
 

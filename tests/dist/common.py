@@ -3,14 +3,20 @@
 import os
 import re
 import shutil
-import socket
 import subprocess
+import sys
 import tempfile
 import time
 import urllib.request
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Callable, Mapping
 from pathlib import Path
+
+sys.path.append(str(Path(__file__).resolve().parents[2] / "tools"))
+
+from processes import answer, free_port, running, with_free_ports
+
+# The tests take these from this module too.
+__all__ = ["answer", "free_port", "running"]
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 # A user's project takes the crates of others as this repository has compiled them. Ours come from
@@ -68,35 +74,6 @@ def repository(folder: Path) -> Path:
     return folder
 
 
-def free_port() -> int:
-    with socket.socket() as listener:
-        listener.bind(("127.0.0.1", 0))
-        port: int = listener.getsockname()[1]
-        return port
-
-
-@contextmanager
-def running(*command: str | Path, folder: Path) -> Iterator[subprocess.Popen[str]]:
-    """A process that reads lines and prints lines. It is killed at the end."""
-    process = subprocess.Popen([str(word) for word in command], cwd=folder, text=True,
-                               stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                               stderr=subprocess.DEVNULL)
-    try:
-        yield process
-    finally:
-        process.kill()
-        process.wait()
-
-
-def answer(process: subprocess.Popen[str], line: str = "") -> str:
-    """Types a line, if there is one, and returns the next line that the program prints."""
-    assert process.stdin and process.stdout
-    if line:
-        process.stdin.write(f"{line}\n")
-        process.stdin.flush()
-    return process.stdout.readline().strip()
-
-
 def wait_for_page(url: str) -> str:
     """What a service answers once it has started."""
     for _ in range(600):
@@ -139,10 +116,7 @@ def try_first_python_program(python: Path) -> None:
 
 def move_ports(source: Path) -> None:
     """Gives the members of a job queue other ports: its own may be in use on this machine."""
-    text = source.read_text()
-    # 7101 to 7103 in Go, 7100 and the member's number in Rust.
-    base = 11000 + os.getpid() % 2000 * 10  # below those that connections get
-    source.write_text(re.sub(r"\b71(0[0-3])\b", lambda found: str(base + int(found[1])), text))
+    source.write_text(with_free_ports(source.read_text()))
 
 
 def main(suite: Callable[[Path], object]) -> int:
@@ -154,7 +128,7 @@ def main(suite: Callable[[Path], object]) -> int:
             started = time.monotonic()
             try:
                 getattr(tests, name)()
-            except Failed as problem:
+            except (Failed, EOFError) as problem:
                 failed += 1
                 print(f"FAILED  {name[5:]}\n{problem}", flush=True)
             else:

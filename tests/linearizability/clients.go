@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
+	"github.com/raftcore/raftcore/tests/linearizability/register"
 )
 
 const (
@@ -125,7 +126,7 @@ func get(url string) (string, bool) {
 func (c *clients) read(number, slot int, key string) {
 	call := c.now()
 	if value, ok := get(c.keyURL(slot, key)); ok {
-		c.note(number, call, input{key: key}, output{value: value})
+		c.note(number, call, register.Input{Key: key}, register.Output{Value: value})
 	}
 }
 
@@ -140,7 +141,7 @@ func (c *clients) readStale(slot int, key string) {
 	c.tally.stale++
 	if _, isSent := c.sent[[2]string{key, value}]; !isSent && value != "" {
 		c.problem = fmt.Errorf("%w: a stale read of %s found %q, which nobody has written",
-			errViolation, key, value)
+			register.ErrViolation, key, value)
 	}
 }
 
@@ -155,11 +156,11 @@ func (c *clients) write(number, slot int, key, value string, how sending) {
 	c.mu.Lock()
 	c.sent[[2]string{key, value}] = call
 	c.mu.Unlock()
-	in, mayBeApplied := input{key: key, write: true, value: value}, false
+	in, mayBeApplied := register.Input{Key: key, IsWrite: true, Value: value}, false
 	for try := range tries {
 		index, unknown := put(c.keyURL((slot+try)%len(c.cluster.nodes()), key), value, headers)
 		if index != 0 {
-			c.note(number, call, in, output{index: index})
+			c.note(number, call, in, register.Output{Index: index})
 			if how == onceMore {
 				c.repeat(slot, in, index, headers)
 			}
@@ -174,7 +175,7 @@ func (c *clients) write(number, slot int, key, value string, how sending) {
 		}
 	}
 	if mayBeApplied {
-		c.note(number, call, in, output{unknown: true})
+		c.note(number, call, in, register.Output{IsUnknown: true})
 		return
 	}
 	c.mu.Lock()
@@ -183,15 +184,15 @@ func (c *clients) write(number, slot int, key, value string, how sending) {
 }
 
 // repeat sends a write that was answered: nothing may come of it, except the same answer.
-func (c *clients) repeat(slot int, in input, index uint64, headers map[string]string) {
+func (c *clients) repeat(slot int, in register.Input, index uint64, headers map[string]string) {
 	time.Sleep(20 * time.Millisecond)
-	again, _ := put(c.keyURL(slot, in.key), in.value, headers)
+	again, _ := put(c.keyURL(slot, in.Key), in.Value, headers)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.tally.retried++
 	if again != 0 && again != index {
 		c.problem = fmt.Errorf("%w: %v was applied at index %d, and its repetition at %d",
-			errViolation, in, index, again)
+			register.ErrViolation, in, index, again)
 	}
 }
 
@@ -216,14 +217,14 @@ func put(url, value string, headers map[string]string) (uint64, bool) {
 	return 0, response.Header.Get("Raft-Outcome") != "refused"
 }
 
-func (c *clients) note(number int, call int64, in input, out output) {
+func (c *clients) note(number int, call int64, in register.Input, out register.Output) {
 	end := c.now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
-	case out.unknown:
+	case out.IsUnknown:
 		c.tally.unknown++
-	case in.write:
+	case in.IsWrite:
 		c.tally.writes++
 	default:
 		c.tally.reads++
@@ -255,7 +256,7 @@ func (c *clients) readUntil(end time.Time, slot int, key string) bool {
 	for time.Now().Before(end) {
 		call := c.now()
 		if value, ok := get(c.keyURL(slot, key)); ok {
-			c.note(clientCount, call, input{key: key}, output{value: value})
+			c.note(clientCount, call, register.Input{Key: key}, register.Output{Value: value})
 			if stale, ok := get(c.keyURL(slot, key) + "?stale=1"); ok && stale == value {
 				return true
 			}
@@ -269,7 +270,7 @@ func (c *clients) readUntil(end time.Time, slot int, key string) bool {
 func (c *clients) ended() []porcupine.Operation {
 	end := c.now()
 	for i := range c.history {
-		if c.history[i].Output.(output).unknown {
+		if c.history[i].Output.(register.Output).IsUnknown {
 			c.history[i].Return = end
 		}
 	}

@@ -13,7 +13,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,6 +20,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/raftcore/raftcore/tests/processes"
 )
 
 const (
@@ -59,19 +60,6 @@ type cluster struct {
 	failed error // a node that ended by itself
 }
 
-// starter starts all processes from one thread that never ends: the kernel kills them when the
-// thread which started them is gone, and so when this program is killed.
-var starter = func() chan func() {
-	calls := make(chan func())
-	go func() {
-		runtime.LockOSThread()
-		for f := range calls {
-			f()
-		}
-	}()
-	return calls
-}()
-
 func newCluster(directory string, commands [][]string, shim string, size int) (*cluster, error) {
 	c := &cluster{directory: directory, commands: commands, shim: shim,
 		network: &network{links: map[[2]uint64]*link{}}}
@@ -109,7 +97,7 @@ func (c *cluster) newNode(slot int) (*node, error) {
 	}
 	n := &node{
 		id: id, slot: slot, command: c.commands[slot%len(c.commands)], proxy: proxy,
-		url: "http://" + freeAddress(), peers: freeAddress(), tick: tick,
+		url: "http://" + processes.FreeAddress(), peers: processes.FreeAddress(), tick: tick,
 		data:     filepath.Join(c.directory, fmt.Sprintf("node%d", id)),
 		diskFile: filepath.Join(c.directory, fmt.Sprintf("node%d.disk", id)),
 	}
@@ -121,30 +109,8 @@ func (n *node) peerURL() string { return "http://" + n.proxy.Addr().String() }
 
 func (n *node) log() string { return n.data + ".log" }
 
-var given sync.Map
-
-// freeAddress finds a port that nobody has, below those that the kernel gives out by itself: it
-// stays free while its node is down.
-func freeAddress() string {
-	for {
-		address := fmt.Sprintf("127.0.0.1:%d", 20000+rand.IntN(12000))
-		if _, isGiven := given.LoadOrStore(address, true); isGiven {
-			continue
-		}
-		if l, err := net.Listen("tcp", address); err == nil {
-			_ = l.Close()
-			return address
-		}
-	}
-}
-
 // start starts a node that is not running.
 func (c *cluster) start(n *node) error {
-	log, err := os.OpenFile(n.log(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
-	if err != nil {
-		return err
-	}
-	defer log.Close()
 	arguments := append(slices.Clone(n.command[1:]),
 		"--id", strconv.FormatUint(n.id, 10), "--listen", n.url, "--data", n.data,
 		"--listen-peers", "http://"+n.peers,
@@ -159,16 +125,13 @@ func (c *cluster) start(n *node) error {
 		arguments = append(arguments, "--cluster", c.first)
 	}
 	process := exec.Command(n.command[0], arguments...)
-	process.Stdout, process.Stderr = log, log
 	process.Env = append(os.Environ(), "LD_PRELOAD="+c.shim, "DISK_ORDERS="+n.diskFile,
 		"DISK_BELOW="+n.data)
 	if isGo(n) {
 		process.Env = append(process.Env, "DISK_SYSCALLS=1") // it does not sync through libc
 	}
-	process.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
-	started := make(chan error, 1)
-	starter <- func() { started <- process.Start() }
-	if err := <-started; err != nil {
+	process.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	if err := processes.Start(process, n.log()); err != nil {
 		return err
 	}
 	gone := make(chan struct{})

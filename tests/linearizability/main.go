@@ -14,6 +14,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/raftcore/raftcore/tests/linearizability/register"
 )
 
 const (
@@ -171,7 +173,7 @@ func play(p *plan) bool {
 	}
 	fmt.Printf("seeds %d to %d, %d operations: %s\n", p.seed, seed-1, all.operations(), verdict)
 	if p.isPlanted {
-		return errors.Is(failure, errViolation)
+		return errors.Is(failure, register.ErrViolation)
 	}
 	return failure == nil
 }

@@ -8,7 +8,7 @@ import { join } from "node:path";
 const COMMANDS = [
   ["target/kv-c/kv-c"],
   ["target/kv-go/kv-go"],
-  ["target/python-env/bin/python", "examples/kv-python/main.py"],
+  ["target/python-env/bin/python", "examples/core/kv-python/main.py"],
 ];
 
 export const pause = ms => new Promise(resolve => setTimeout(resolve, ms));

@@ -6,17 +6,20 @@ Each method of `Consumers` raises `Failed`, or has passed.
 import os
 import shlex
 import shutil
-import socket
+import sys
 from collections.abc import Mapping
 from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
 
+sys.path.append(str(Path(__file__).resolve().parents[1]))
+
 from commands import Failed, check, running, script, wait_for_text
 from interpreters import Interpreter
 from platforms import ROOT, Platform
+from processes import with_free_ports
 
-QUICKSTART = ROOT / "examples/c/quickstart.c"
+QUICKSTART = ROOT / "examples/core/c/quickstart.c"
 GREETING = "member 3 applies: hello"
 GO_MODULE = "github.com/raftcore/raftcore/bindings/go"
 
@@ -29,15 +32,6 @@ def empty_apple_libraries(folder: Path) -> str:
         stub.write_text("--- !tapi-tbd\ntbd-version: 4\ntargets: [ arm64-macos ]\n"
                         f"install-name: '/{name}'\n...\n")
     return f"-L{folder} -F{folder}"
-
-
-def with_free_ports(program: str) -> str:
-    """The ports of the examples may be in use on this machine."""
-    with ExitStack() as listeners:
-        for port in (7101, 7102, 7103):
-            listener = listeners.enter_context(socket.create_server(("127.0.0.1", 0)))
-            program = program.replace(f":{port}", f":{listener.getsockname()[1]}")
-    return program
 
 
 @dataclass(frozen=True)

@@ -84,11 +84,11 @@ class Tests:
         return Result(passed, failed)
 
     def c(self) -> Result:
-        sources = [*C_TESTS.glob("c/*.c"), *ROOT.glob("examples/c/*.c")]
+        sources = [*C_TESTS.glob("c/*.c"), *ROOT.glob("examples/core/c/*.c")]
         return self.programs("cc", sources, C_FLAGS)
 
     def cpp(self) -> Result:
-        sources = [*C_TESTS.glob("cpp/*.cpp"), ROOT / "examples/kv-cpp/main.cpp"]
+        sources = [*C_TESTS.glob("cpp/*.cpp"), ROOT / "examples/core/kv-cpp/main.cpp"]
         return self.programs("c++", sources, CPP_FLAGS)
 
     def programs(self, language: str, sources: list[Path], flags: list[str]) -> Result:

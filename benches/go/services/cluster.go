@@ -3,14 +3,14 @@ package main
 import (
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
+
+	"github.com/raftcore/raftcore/tests/processes"
 )
 
 const members = 3
@@ -87,7 +87,7 @@ const (
 	kvC      = "target/kv-c/kv-c"
 	kvGo     = "target/kv-go/kv-go"
 	python   = "target/python-env/bin/python"
-	kvPython = "examples/kv-python/main.py"
+	kvPython = "examples/core/kv-python/main.py"
 )
 
 // systemOf says how the node with this number runs: of the mixed cluster each is another.
@@ -126,11 +126,7 @@ type cluster struct {
 func startCluster(name, root, folder string) (*cluster, error) {
 	c := &cluster{folder: folder}
 	for number := range members {
-		ports, err := freePorts(2)
-		if err != nil {
-			return nil, err
-		}
-		n := &node{id: number + 1, url: ports[0], peer: ports[1]}
+		n := &node{id: number + 1, url: freeURL(), peer: freeURL()}
 		n.folder = filepath.Join(folder, fmt.Sprintf("node%d", n.id))
 		c.nodes = append(c.nodes, n)
 	}
@@ -141,16 +137,9 @@ func startCluster(name, root, folder string) (*cluster, error) {
 		}
 		c.system = s
 		words := append(s.command(root), s.flags(n, c.nodes)...)
-		log, err := os.Create(n.folder + ".log")
-		if err != nil {
-			return nil, err
-		}
-		defer log.Close()
 		n.process = exec.Command(words[0], words[1:]...)
-		n.process.Dir, n.process.Stdout, n.process.Stderr = folder, log, log
-		// Nothing outlives this process, however it ends.
-		n.process.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-		if err := n.process.Start(); err != nil {
+		n.process.Dir = folder
+		if err := processes.Start(n.process, n.folder+".log"); err != nil {
 			c.stop()
 			return nil, err
 		}
@@ -158,18 +147,7 @@ func startCluster(name, root, folder string) (*cluster, error) {
 	return c, nil
 }
 
-func freePorts(count int) ([]string, error) {
-	var urls []string
-	for range count {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return nil, err
-		}
-		defer listener.Close()
-		urls = append(urls, "http://"+listener.Addr().String())
-	}
-	return urls, nil
-}
+func freeURL() string { return "http://" + processes.FreeAddress() }
 
 // waitUntilReady waits until each node takes a write.
 func (c *cluster) waitUntilReady(patience time.Duration) error {

@@ -11,7 +11,7 @@ var (
 	// ErrNotAccepted: nothing happened and nothing will. The call can be repeated.
 	ErrNotAccepted = errors.New("not accepted")
 	// ErrOutcomeUnknown: the command may have been applied, or may still be. Repeat it only in a
-	// [Session].
+	// [Session], or with its request id ([Group.ProposeOnce]).
 	ErrOutcomeUnknown = errors.New("the outcome is unknown")
 	// ErrCannotContinue: this process cannot continue, in this group or in all of them. Restart it
 	// when the cause is removed.
@@ -21,7 +21,8 @@ var (
 )
 
 // Rejection is what [StateMachine.Apply] returns to refuse a command, before it has changed
-// anything. The caller of Propose gets the same error: find it with [errors.As].
+// anything. The caller of Propose gets the same error: find it with [errors.As]. The caller of a
+// read gets one when [Querier.Query] or its function panics.
 type Rejection string
 
 func (r Rejection) Error() string { return string(r) }
@@ -48,6 +49,13 @@ func (e *Error) Unwrap() []error {
 	return []error{e.Kind}
 }
 
+func misuse(text string) error { return &Error{Kind: ErrMisuse, Text: text} }
+
+// ended is the error of a call whose context has ended.
+func ended(kind, cause error) error {
+	return &Error{Kind: kind, Text: kind.Error() + ": " + cause.Error(), Cause: cause}
+}
+
 func kindOf(status int32) error {
 	switch status {
 	case capi.StatusNotAccepted:
@@ -62,35 +70,18 @@ func kindOf(status int32) error {
 
 // translate returns the error of this package for one of the library.
 func translate(err error) error {
-	var failed *capi.Error
-	var abandoned *capi.Abandoned
-	switch {
-	case err == nil:
+	if err == nil {
 		return nil
+	}
+	var failed *capi.Error
+	switch {
 	case errors.As(err, &failed) && failed.Status == capi.StatusRejected:
 		return Rejection(failed.Text)
 	case errors.As(err, &failed):
-		return &Error{Kind: kindOf(failed.Status), Text: failed.Text}
-	case errors.As(err, &abandoned):
-		text := ErrOutcomeUnknown.Error() + ": " + abandoned.Error()
-		return &Error{Kind: ErrOutcomeUnknown, Text: text, Cause: abandoned.Err}
+		return &Error{Kind: kindOf(failed.Status), Text: failed.Text, Silent: failed.Silent}
 	case err == capi.ErrClosed:
 		return &Error{Kind: ErrCannotContinue, Text: err.Error()}
 	}
 	// The context had ended before the call began.
-	text := ErrNotAccepted.Error() + ": " + err.Error()
-	return &Error{Kind: ErrNotAccepted, Text: text, Cause: err}
-}
-
-// answer returns what a call returns.
-func answer(got capi.Answer, err error) ([]byte, error) {
-	switch {
-	case err != nil:
-		return nil, translate(err)
-	case got.Status == capi.StatusOK:
-		return got.Data, nil
-	case got.Status == capi.StatusRejected:
-		return nil, Rejection(got.Data)
-	}
-	return nil, &Error{Kind: kindOf(got.Status), Text: got.Message, Silent: got.Silent}
+	return ended(ErrNotAccepted, err)
 }

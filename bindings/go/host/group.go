@@ -2,130 +2,142 @@ package host
 
 import (
 	"context"
-	"time"
+	"fmt"
 
 	"github.com/raftcore/raftcore/bindings/go/host/internal/capi"
 )
 
-// Group is a replicated state machine. It is closed with its host.
+// Group is a replicated state machine. It is closed with its host at the latest.
 //
-// Each call ends with its context. An [Error] then says whether the command may be applied.
-type Group struct{ group *capi.Group }
+// Each call ends with its context. An [Error] then says whether the command may be applied. Each
+// call also has a form that returns a [Pending] at once, and has copied its arguments by then.
+type Group struct {
+	host     *capi.Host
+	group    *capi.Group
+	locality capi.Locality
+	// noQuerier is nil if the state machine answers queries.
+	noQuerier *queryWarning
+}
+
+// NewGroup is a group for [Host.Groups] to open.
+type NewGroup struct {
+	// ID is above zero.
+	ID      uint64
+	Machine StateMachine
+	// Members has the group's own first members and their addresses, the same on all its hosts.
+	// Default: [Options.Members].
+	Members map[uint64]string
+}
 
 // Group opens a group with its state machine; id is above zero. The state is restored first, so
 // this takes as long as that does; whether the group has a leader is another matter.
 func (h *Host) Group(id uint64, machine StateMachine) (*Group, error) {
-	group, err := h.host.Open(id, adapter{machine})
+	groups, err := h.Groups(NewGroup{ID: id, Machine: machine})
+	if err != nil {
+		return nil, err
+	}
+	return groups[0], nil
+}
+
+// Groups opens groups, all or none, and returns them in the same order. They share their syncs, so
+// this is much faster than a call of [Host.Group] for each.
+func (h *Host) Groups(groups ...NewGroup) ([]*Group, error) {
+	list := make([]capi.NewGroup, len(groups))
+	for i, group := range groups {
+		if group.Machine == nil {
+			return nil, misuse(fmt.Sprintf("the state machine is nil in group %d", group.ID))
+		}
+		list[i] = capi.NewGroup{
+			ID: group.ID, Machine: adapter{group.Machine}, Members: group.Members}
+	}
+	handles, err := h.host.Open(list)
 	if err != nil {
 		return nil, translate(err)
 	}
-	return &Group{group}, nil
+	opened := make([]*Group, len(groups))
+	for i, group := range groups {
+		opened[i] = &Group{host: h.host, group: handles[i]}
+		if _, ok := (adapter{group.Machine}).program().(Querier); !ok {
+			opened[i].noQuerier = &queryWarning{logger: h.logger, group: group.ID}
+		}
+	}
+	return opened, nil
 }
 
 // Propose replicates a command, and returns what the state machine answered here. It is durable on
 // a quorum then.
 func (g *Group) Propose(ctx context.Context, command []byte) ([]byte, error) {
-	return answer(g.group.Propose(ctx, command))
+	return wait(ctx, g.host, func() *Pending[[]byte] { return g.ProposeAsync(ctx, command) })
 }
 
-// Read lets the state machine of this host, a [Querier], answer a query. It has applied everything
-// by then that was acknowledged anywhere before this call. A read can always be repeated.
-func (g *Group) Read(ctx context.Context, query []byte) ([]byte, error) {
-	return answer(g.group.Read(ctx, query))
+// ProposeAsync is [Group.Propose] without waiting.
+func (g *Group) ProposeAsync(ctx context.Context, command []byte) *Pending[[]byte] {
+	return withData(g.group.Propose(ctx, command))
 }
 
-// AddMember adds a host. It receives the state and votes as soon as it has caught up; until then it
-// is in nobody's way. Its program must be running, or be started, with Members that do not name it.
-// Returns its member number.
-func (g *Group) AddMember(ctx context.Context, host uint64, address string) (uint64, error) {
-	number, err := g.group.AddMember(ctx, host, address)
-	return number, translate(err)
+// ProposeOnce is [Group.Propose] for a command with a request id of 1 to 128 bytes that the client
+// chose. The command is applied exactly once: a repetition on any member returns the first result,
+// for [Options.RequestWindow]. So the call can be repeated after [ErrOutcomeUnknown].
+//
+// The error is [ErrMisuse] if the id was used with another command, and [ErrNotAccepted] for a new
+// id while the table of ids is full ([Options.MaxRequestBytes]).
+func (g *Group) ProposeOnce(ctx context.Context, id string, command []byte) ([]byte, error) {
+	return wait(ctx, g.host, func() *Pending[[]byte] {
+		return g.ProposeOnceAsync(ctx, id, command)
+	})
 }
 
-// RemoveMember removes a host, also one that is gone for good.
-func (g *Group) RemoveMember(ctx context.Context, host uint64) error {
-	return translate(g.group.RemoveMember(ctx, host))
+// ProposeOnceAsync is [Group.ProposeOnce] without waiting.
+func (g *Group) ProposeOnceAsync(ctx context.Context, id string, command []byte) *Pending[[]byte] {
+	return withData(g.group.ProposeOnce(ctx, id, command))
 }
 
-// TransferLeadership lets a host lead the group, and returns when it does.
-func (g *Group) TransferLeadership(ctx context.Context, host uint64) error {
-	return translate(g.group.TransferLeadership(ctx, host))
+// Snapshot stores a snapshot of this member's state, and returns the index of its last command.
+func (g *Group) Snapshot(ctx context.Context) (uint64, error) {
+	return wait(ctx, g.host, func() *Pending[uint64] { return g.SnapshotAsync(ctx) })
 }
 
-// Member is the state of a member.
-type Member struct {
-	Host uint64
-	// Number is its number in the group, which is never used again.
-	Number  uint64
-	Address string
-	// IsVoter is false while it is catching up.
-	IsVoter bool
-	// Lag is how many entries it is behind, as the leader knows; -1 elsewhere.
-	Lag int64
-	// LastContact is how long ago this host last heard from it; negative: never.
-	LastContact time.Duration
+// SnapshotAsync is [Group.Snapshot] without waiting.
+func (g *Group) SnapshotAsync(ctx context.Context) *Pending[uint64] {
+	return withNumber(g.group.Snapshot(ctx))
 }
 
-// Status is the state of a group as this host sees it, a tick old at most.
-type Status struct {
-	Group, Host uint64
-	// Number is that of this host as a member of the group; zero before it is one.
-	Number uint64
-	// Leader is the host that leads, or zero.
-	Leader, Term uint64
-	// Commit, Applied and Last are the last entries that are committed, applied here, and in the
-	// log.
-	Commit, Applied, Last uint64
-	// Commands is how many were applied since the group exists.
-	Commands uint64
-	Members  []Member
-	// WaitsFor has the founders that have not answered yet, before the first start.
-	WaitsFor []uint64
-	// Stopped says why this host has stopped in this group; empty: it has not.
-	Stopped string
+// WaitUntilSafeToStop waits until the other voters are a live and current majority, so that this
+// member can stop without costing the quorum. At its deadline the error is [ErrNotAccepted].
+func (g *Group) WaitUntilSafeToStop(ctx context.Context) error {
+	_, err := wait(ctx, g.host, func() *Pending[struct{}] {
+		return g.WaitUntilSafeToStopAsync(ctx)
+	})
+	return err
 }
 
-// Status returns the state of the group.
-func (g *Group) Status() (Status, error) {
-	s, err := g.group.Status()
-	status := Status{
-		Group: s.Group, Host: s.Host, Number: s.Number, Leader: s.Leader, Term: s.Term,
-		Commit: s.Commit, Applied: s.Applied, Last: s.Last, Commands: s.Commands,
-		WaitsFor: s.WaitsFor, Stopped: s.Stopped,
-	}
-	for _, member := range s.Members {
-		status.Members = append(status.Members, Member(member))
-	}
-	return status, translate(err)
+// WaitUntilSafeToStopAsync is [Group.WaitUntilSafeToStop] without waiting.
+func (g *Group) WaitUntilSafeToStopAsync(ctx context.Context) *Pending[struct{}] {
+	return withoutData(g.group.WaitUntilSafeToStop(ctx).ReadOnly())
 }
 
-// Session applies a command once, however often it is sent. The group forgets a session that was
-// not used for about a million entries; its commands then fail with [ErrOutcomeUnknown], and are
-// not applied.
-type Session struct{ session *capi.Session }
-
-// Session opens a session. The deadline of its context is the time that each call of the session
-// has at most.
-func (g *Group) Session(ctx context.Context) (*Session, error) {
-	session, err := g.group.OpenSession(ctx)
-	if err != nil {
-		return nil, translate(err)
-	}
-	return &Session{session}, nil
+// Close closes the group on this host: it hands leadership over, persists, and releases the state
+// machine. The host stays a member, and can open the group again. Calls that wait end with errors,
+// and later ones fail with [ErrCannotContinue].
+func (g *Group) Close(ctx context.Context) error {
+	_, err := wait(ctx, g.host, func() *Pending[struct{}] { return g.CloseAsync(ctx) })
+	return err
 }
 
-// Propose is as [Group.Propose]. It also returns the number of the command, for Repeat.
-func (s *Session) Propose(ctx context.Context, command []byte) (uint64, []byte, error) {
-	number, got, err := s.session.Propose(ctx, command)
-	data, err := answer(got, err)
-	return number, data, err
+// CloseAsync is [Group.Close] without waiting.
+func (g *Group) CloseAsync(ctx context.Context) *Pending[struct{}] {
+	return withoutData(g.group.Close(ctx))
 }
 
-// Repeat sends a command again whose outcome was unknown. It must be the same command. After
-// 100,000 new commands of the session it is too late: the outcome stays unknown.
-func (s *Session) Repeat(ctx context.Context, number uint64, command []byte) ([]byte, error) {
-	return answer(s.session.Repeat(ctx, number, command))
+// Delete is [Group.Close], and also deletes this host's data of the group for good. Remove the host
+// from the group first, unless all members delete it. This host never founds a group with this id
+// again: if it opens one, it waits to be added.
+func (g *Group) Delete(ctx context.Context) error {
+	_, err := wait(ctx, g.host, func() *Pending[struct{}] { return g.DeleteAsync(ctx) })
+	return err
 }
 
-// Close frees the session. It is also freed with its host.
-func (s *Session) Close() { s.session.Close() }
+// DeleteAsync is [Group.Delete] without waiting.
+func (g *Group) DeleteAsync(ctx context.Context) *Pending[struct{}] {
+	return withoutData(g.group.Delete(ctx))
+}

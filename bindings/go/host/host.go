@@ -7,8 +7,10 @@
 //	h, group, err := host.Start("data", host.Options{ID: 1, Members: members}, &counter{})
 //	answer, err := group.Propose(ctx, []byte("add 1"))
 //
-// Two threads of the host hold a processor of Go's each while they work or wait in C. On few cores
-// that have little else to do, a program answers more calls with GOMAXPROCS two above its default.
+// With [OpenTyped] and [ReadTyped], commands, results and reads have the program's own types.
+//
+// A thread of the host holds a processor of Go's while it works or waits in C. On few cores that
+// have little else to do, a program answers more calls with GOMAXPROCS two above its default.
 //
 // The package needs cgo and libraftcore with its host, which is how it is built by default.
 package host
@@ -19,6 +21,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"runtime/debug"
 	"time"
 
 	"github.com/raftcore/raftcore/bindings/go/host/internal/capi"
@@ -65,8 +68,44 @@ type Options struct {
 	// Logger receives a line about each event. Default: slog.Default().
 	Logger *slog.Logger
 	// OnEvent is told of leaders, members, snapshots and faults. A slow receiver gets the latest.
+	// It must not call [runtime.Goexit]: see [StateMachine].
 	OnEvent func(Event)
+	// FirstStart says whether this host founds its groups or joins them.
+	FirstStart FirstStart
+	// Cluster is the name of the cluster, at most 255 bytes. Hosts with different names refuse each
+	// other; a host without one talks to all. It is not stored.
+	Cluster string
+	// Metadata has up to 1,024 bytes that every member shows in its [Status] for this host, such as
+	// the address of its HTTP server.
+	Metadata string
+	// BalanceLeaders spreads the leaders of the groups evenly over the hosts that are up.
+	BalanceLeaders bool
+	// PersistInterval says how often a [Durable] state machine persists what it has applied.
+	// Default: only with snapshots, and when its group is closed.
+	PersistInterval time.Duration
+	// RequestWindow is how long a group remembers an id of [Group.ProposeOnce]. Default: 10 min.
+	RequestWindow time.Duration
+	// MaxRequestBytes limits the memory of those ids and their results, for each group. Default:
+	// 64 MiB.
+	MaxRequestBytes uint64
 }
+
+// FirstStart says what a host does in a group that its folder has never been a member of. Later
+// starts ignore it.
+type FirstStart int32
+
+const (
+	// FirstStartAuto founds the group if Members names this host, and else waits to be added. A
+	// founder first waits 2.5 election timeouts for members of an earlier group to connect: it may
+	// have lost its disk.
+	FirstStartAuto FirstStart = iota
+	// FirstStartFound founds the group without that wait. Pass it for the cluster's very first
+	// start only.
+	FirstStartFound
+	// FirstStartJoin never founds a group, and waits to be added. It is the safe choice for every
+	// start after the cluster's first.
+	FirstStartJoin
+)
 
 // TLS names three files in PEM form. New ones take effect without a restart.
 type TLS struct {
@@ -80,7 +119,10 @@ type TLS struct {
 
 // Host is a process of a replicated service: one folder, one address, any number of groups. Its
 // methods, and those of its groups, may be called from any goroutine.
-type Host struct{ host *capi.Host }
+type Host struct {
+	host   *capi.Host
+	logger *slog.Logger
+}
 
 // Open opens a host on a folder, which is created if it does not exist.
 func Open(path string, options Options) (*Host, error) {
@@ -88,12 +130,17 @@ func Open(path string, options Options) (*Host, error) {
 	if logger == nil {
 		logger = slog.Default()
 	}
+	warnOfDuration(logger, "Timeout", options.Timeout)
+	warnOfDuration(logger, "ElectionTimeout", options.ElectionTimeout)
+	warnOfDuration(logger, "PersistInterval", options.PersistInterval)
+	warnOfDuration(logger, "RequestWindow", options.RequestWindow)
 	tls := options.TLS
 	if tls == nil {
 		tls = &TLS{}
 	}
 	opened, err := capi.Open(path, capi.Options{
 		ID: options.ID, Members: options.Members, Listen: options.Listen, Address: options.Address,
+		FirstStart: int32(options.FirstStart), Cluster: options.Cluster,
 		Timeout: options.Timeout, ElectionTimeout: options.ElectionTimeout,
 		SnapshotBytes: options.SnapshotBytes, SnapshotEntries: options.SnapshotEntries,
 		SnapshotBytesPerSecond: options.SnapshotBytesPerSecond,
@@ -101,10 +148,14 @@ func Open(path string, options Options) (*Host, error) {
 		ReserveBytes: options.ReserveBytes, MemoryBytes: options.MemoryBytes,
 		TLSAuthority: tls.Authority, TLSCertificate: tls.Certificate, TLSKey: tls.Key,
 		AllowUnencryptedNetwork: options.AllowUnencryptedNetwork,
+		Metadata:                options.Metadata, BalanceLeaders: options.BalanceLeaders,
+		PersistInterval: options.PersistInterval, RequestWindow: options.RequestWindow,
+		MaxRequestBytes: options.MaxRequestBytes,
 		OnEvent: func(raw capi.Event) {
 			event := Event(raw)
 			event.log(logger)
 			if options.OnEvent != nil {
+				defer logPanic(logger)
 				options.OnEvent(event)
 			}
 		},
@@ -112,7 +163,22 @@ func Open(path string, options Options) (*Host, error) {
 	if err != nil {
 		return nil, translate(err)
 	}
-	return &Host{opened}, nil
+	return &Host{opened, logger}, nil
+}
+
+// warnOfDuration reports a duration that the library cannot take. Earlier releases accepted it.
+func warnOfDuration(logger *slog.Logger, name string, value time.Duration) {
+	if value != 0 && value < time.Millisecond {
+		logger.Warn(fmt.Sprintf("Options.%s is %v, which is less than a millisecond and is not "+
+			"used as given: write it with a unit, such as 500 * time.Millisecond", name, value))
+	}
+}
+
+// logPanic ends and reports a panic of [Options.OnEvent]. It must be deferred.
+func logPanic(logger *slog.Logger) {
+	if p := recover(); p != nil {
+		logger.Error("OnEvent panicked", "panic", p, "stack", string(debug.Stack()))
+	}
 }
 
 // Start opens a host and its only group, which has the number 1.
@@ -129,7 +195,11 @@ func Start(path string, options Options, machine StateMachine) (*Host, *Group, e
 }
 
 // Close hands leadership over to other members, for two election timeouts at most, and closes the
-// host. Calls that wait end with errors.
+// host. Calls that wait end with errors. After it has returned nil, no method of a state machine
+// and no OnEvent runs any more. If one of them hangs, it returns an error with [ErrCannotContinue].
+//
+// A Close that begins during another one waits for it, and has the same result. One that begins
+// afterwards does nothing, and returns an error with [ErrCannotContinue].
 func (h *Host) Close() error { return translate(h.host.Close()) }
 
 // Address returns where the host listens, as address:port.
@@ -150,6 +220,39 @@ func (h *Host) Metrics() http.Handler {
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
 		fmt.Fprint(w, metrics)
 	})
+}
+
+// MetricValues is what a host has counted since it was opened, and its present sizes.
+type MetricValues struct {
+	// Answered counts the calls that were answered with a result.
+	Answered uint64
+	// NotAccepted counts the calls that were not accepted.
+	NotAccepted uint64
+	// Unknown counts the calls that ended with an unknown outcome.
+	Unknown uint64
+	// Rejected counts the commands that state machines have rejected.
+	Rejected uint64
+	// Connections is how many other hosts are connected.
+	Connections uint64
+	// LogSyncs counts the batches that the log has written and synced.
+	LogSyncs uint64
+	// LogBytesWritten is what they contained.
+	LogBytesWritten uint64
+	// LogUnfinishedWrites counts those that were cut off when the folder was opened.
+	LogUnfinishedWrites uint64
+	// LogSegments is how many log files are in use.
+	LogSegments uint64
+	// LogBytesInMemory is how much memory recent entries take.
+	LogBytesInMemory uint64
+	// IsSpaceShort says that only the reserve is left of the disk, so that writes are refused.
+	IsSpaceShort bool
+}
+
+// MetricValues returns the host's counters, a tick old at most. [Group.Status] has those of a
+// group.
+func (h *Host) MetricValues() (MetricValues, error) {
+	values, err := h.host.MetricValues()
+	return MetricValues(values), translate(err)
 }
 
 // Event is something that an operator should know. Its text is a line for a log.

@@ -308,6 +308,12 @@ func TestMembersAndMistakes(t *testing.T) {
 	if _, err := Open("a\x00b", alone()); !errors.Is(err, ErrMisuse) {
 		t.Errorf("a path with a zero byte: %v", err)
 	}
+	for _, wrong := range []Options{{FirstStart: 3}, {Cluster: "a\x00b"}} {
+		wrong.ID, wrong.Members = 1, alone().Members
+		if _, err := Open(path, wrong); !errors.Is(err, ErrMisuse) {
+			t.Errorf("%+v: %v", wrong, err)
+		}
+	}
 	h, group := open(t, path, alone(), &list{})
 	if _, err := Open(path, alone()); !errors.Is(err, ErrCannotContinue) {
 		t.Errorf("an open folder: %v", err)

@@ -3,6 +3,7 @@ package host
 import (
 	"errors"
 	"io"
+	"math"
 	"time"
 
 	"github.com/raftcore/raftcore/bindings/go/host/internal/capi"
@@ -12,7 +13,12 @@ import (
 // order, so Apply must depend on nothing else: no clock, no randomness, no order of a map.
 //
 // The host calls its methods one at a time. In them, calls on the host fail with [ErrMisuse],
-// because they would wait for themselves. It may also be a [Querier], a [Freezer] and a [Durable].
+// except those that return a [Pending]. A panic counts as an error, and the text of an error is
+// reported. A state machine may also be a [Querier], a [Batcher], a [Freezer], a [Durable] and a
+// [Timed]. The state machines of different groups can run at the same time.
+//
+// The methods run on threads of the host, where [runtime.Goexit] ends the whole process. So a test
+// must not call t.Fatal, t.FailNow or t.Skip in them: use t.Error, or return an error.
 type StateMachine interface {
 	// Apply applies a command. What it returns goes to the caller of Propose, on whichever member
 	// that is. A [Rejection] goes to the caller as well; it must be returned before anything is
@@ -37,13 +43,37 @@ type At struct {
 // Querier is a [StateMachine] that answers [Group.Read].
 type Querier interface {
 	// Query answers a query. It sees everything that was acknowledged before the query was asked.
+	// If it panics, the caller gets a [Rejection] with the text, and this member goes on.
 	Query(query []byte) []byte
+}
+
+// Batcher is a [StateMachine] for which a batch is cheaper than its commands one by one, such as
+// one transaction. The host calls ApplyMany in the place of Apply.
+type Batcher interface {
+	// ApplyMany applies commands that were committed together, in order, and sets results[i] to
+	// what Apply would return for commands[i]. It may keep the commands' Data, but not the two
+	// slices. The answers are read when it returns, so later commands must not change them. If it
+	// returns an error, no result counts and this member stops.
+	ApplyMany(commands []Command, results []Result) error
+}
+
+// Command is a command of a batch.
+type Command struct {
+	Data []byte
+	At   At
+}
+
+// Result is what [StateMachine.Apply] returns.
+type Result struct {
+	Answer []byte
+	Err    error
 }
 
 // Freezer is a [StateMachine] that is saved while commands go on.
 type Freezer interface {
-	// Freeze takes a picture of the state: a function that writes what Save would, called by
-	// another goroutine. Nil: there is no quick way to take one now.
+	// Freeze returns a point-in-time copy of the state: a function that writes what Save would,
+	// called by another goroutine. It returns nil if there is no cheap copy now. A panic is
+	// reported as a warning, and Save writes the next snapshot.
 	Freeze() func(io.Writer) error
 }
 
@@ -57,43 +87,117 @@ type Durable interface {
 	Persisted() ([]byte, error)
 }
 
+// Timed is a [StateMachine] with timers, such as leases that expire.
+type Timed interface {
+	// NextDeadline returns when OnDeadline is to be called next, or the zero time for never. The
+	// result must depend on the state alone. The host asks after each batch of commands, and after
+	// Restore. A panic stops this member.
+	NextDeadline() time.Time
+	// OnDeadline handles everything that is due at at.Time, so that NextDeadline then returns a
+	// later time or none. All members call it at the same place among the commands. It counts as a
+	// command, and has an index of its own. An error stops this member.
+	OnDeadline(at At) error
+}
+
 // adapter is a StateMachine as the library sees it.
 type adapter struct{ StateMachine }
 
+// program returns the value that may have optional methods: the program's own state machine.
+func (a adapter) program() any {
+	if wrapper, ok := a.StateMachine.(interface{ typedMachine() any }); ok {
+		return wrapper.typedMachine()
+	}
+	return a.StateMachine
+}
+
 func (a adapter) Apply(commands []capi.Command, applied []capi.Applied) {
+	if batcher, ok := a.StateMachine.(Batcher); ok {
+		applyMany(batcher, commands, applied)
+		return
+	}
+	var copies []byte
 	for i, command := range commands {
-		at := At{Index: command.Index, Time: time.UnixMicro(int64(command.TimeMicros))}
-		answer, err := a.StateMachine.Apply(command.Data, at)
-		applied[i].Data = answer
-		if err != nil {
-			applied[i] = capi.Applied{Status: capi.StatusStorage, Data: []byte(err.Error())}
-			var rejection Rejection
-			if !errors.As(err, &rejection) {
-				return
-			}
-			applied[i] = capi.Applied{Status: capi.StatusRejected, Data: []byte(rejection)}
+		applied[i] = toApplied(a.StateMachine.Apply(command.Data, atOf(command)))
+		if applied[i].Status == capi.StatusStorage || i == len(commands)-1 {
+			return
 		}
+		// The answers go to C after the batch, and the next command may change this one's memory.
+		start := len(copies)
+		copies = append(copies, applied[i].Data...)
+		applied[i].Data = copies[start:]
 	}
 }
 
+func applyMany(batcher Batcher, commands []capi.Command, applied []capi.Applied) {
+	batch, results := make([]Command, len(commands)), make([]Result, len(commands))
+	for i, command := range commands {
+		batch[i] = Command{command.Data, atOf(command)}
+	}
+	if err := batcher.ApplyMany(batch, results); err != nil {
+		applied[0] = capi.Applied{Status: capi.StatusStorage, Data: []byte(err.Error())}
+		return
+	}
+	for i, result := range results {
+		applied[i] = toApplied(result.Answer, result.Err)
+	}
+}
+
+func atOf(command capi.Command) At {
+	return At{Index: command.Index, Time: time.UnixMicro(int64(command.TimeMicros))}
+}
+
+func toApplied(answer []byte, err error) capi.Applied {
+	if err == nil {
+		return capi.Applied{Data: answer}
+	}
+	if rejection, ok := errors.AsType[Rejection](err); ok {
+		return capi.Applied{Status: capi.StatusRejected, Data: []byte(rejection)}
+	}
+	return capi.Applied{Status: capi.StatusStorage, Data: []byte(err.Error())}
+}
+
 func (a adapter) Query(query []byte) []byte {
-	if querier, ok := a.StateMachine.(Querier); ok {
+	if querier, ok := a.program().(Querier); ok {
 		return querier.Query(query)
 	}
 	return nil
 }
 
 func (a adapter) Freeze() func(io.Writer) error {
-	if freezer, ok := a.StateMachine.(Freezer); ok {
+	if freezer, ok := a.program().(Freezer); ok {
 		return freezer.Freeze()
 	}
 	return nil
 }
 
 func (a adapter) IsDurable() bool {
-	_, ok := a.StateMachine.(Durable)
+	_, ok := a.program().(Durable)
 	return ok
 }
 
-func (a adapter) Persist(mark []byte) error  { return a.StateMachine.(Durable).Persist(mark) }
-func (a adapter) Persisted() ([]byte, error) { return a.StateMachine.(Durable).Persisted() }
+func (a adapter) Persist(mark []byte) error  { return a.program().(Durable).Persist(mark) }
+func (a adapter) Persisted() ([]byte, error) { return a.program().(Durable).Persisted() }
+
+func (a adapter) HasTimers() bool {
+	_, ok := a.program().(Timed)
+	return ok
+}
+
+func (a adapter) NextDeadline() uint64 { return deadlineMicros(a.program().(Timed).NextDeadline()) }
+
+func (a adapter) OnDeadline(at capi.Command) error {
+	return a.program().(Timed).OnDeadline(atOf(at))
+}
+
+// deadlineMicros rounds up, so that OnDeadline never gets a time before the deadline.
+func deadlineMicros(deadline time.Time) uint64 {
+	switch {
+	case deadline.IsZero():
+		return 0
+	case deadline.Before(time.UnixMicro(1)):
+		return 1
+	case deadline.After(time.UnixMicro(math.MaxInt64)):
+		return math.MaxInt64
+	}
+	return uint64(deadline.Add(time.Microsecond - 1).UnixMicro())
+}

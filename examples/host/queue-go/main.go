@@ -1,7 +1,8 @@
 // A replicated job queue: three processes, each of which takes commands from standard input.
 //
 // `queue 1`, `queue 2` and `queue 3` in one folder form the group. `push JOB` prints the number of
-// the job, `pop` takes the oldest one, and `list` shows what is left.
+// the job, `pop` takes the oldest one, and `list` shows what is left. Three more arguments name the
+// files for TLS: authority, certificate and key.
 package main
 
 import (
@@ -24,6 +25,9 @@ func (q *queue) Apply(command []byte, at host.At) ([]byte, error) {
 		*q = fmt.Appendf(*q, "%d %s\n", at.Index, job)
 		return fmt.Append(nil, at.Index), nil
 	}
+	if string(command) != "pop" {
+		return nil, host.Rejection("the commands are: push JOB, pop, list")
+	}
 	first, rest, ok := bytes.Cut(*q, []byte("\n"))
 	if !ok {
 		return nil, host.Rejection("no job")
@@ -37,15 +41,23 @@ func (q *queue) Save(w io.Writer) error          { _, err := w.Write(*q); return
 func (q *queue) Restore(r io.Reader) (err error) { *q, err = io.ReadAll(r); return err }
 
 func main() {
+	if len(os.Args) < 2 {
+		log.Fatal("usage: queue ID")
+	}
 	options := host.Options{Members: map[uint64]string{
 		1: "127.0.0.1:7101", 2: "127.0.0.1:7102", 3: "127.0.0.1:7103"}}
 	fmt.Sscan(os.Args[1], &options.ID)
+	if len(os.Args) == 5 {
+		options.TLS = &host.TLS{Authority: os.Args[2], Certificate: os.Args[3], Key: os.Args[4]}
+	}
 	h, group, err := host.Start("queue-"+os.Args[1], options, &queue{})
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer h.Close()
-	for in := bufio.NewScanner(os.Stdin); in.Scan(); {
+	in := bufio.NewScanner(os.Stdin)
+	in.Buffer(nil, 8<<20) // more than the host's limit for a command
+	for in.Scan() {
 		call := group.Propose
 		if in.Text() == "list" {
 			call = group.Read
@@ -55,5 +67,8 @@ func main() {
 			answer = []byte(err.Error())
 		}
 		fmt.Printf("%s\n", answer)
+	}
+	if err := in.Err(); err != nil {
+		log.Print(err)
 	}
 }

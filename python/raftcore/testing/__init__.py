@@ -1,11 +1,13 @@
-"""Simulated clusters in one thread and in virtual time, to test a state machine or a storage.
+"""Simulated clusters in virtual time, to test a state machine or a storage.
 
-A run of `SimCluster` is repeated exactly by the same seed and the same calls.
-`check_storage` tests a storage of your own. `raftcore.testing.plugin` has a pytest fixture,
+`Simulation` tests a StateMachine of the host, `SimCluster` a program on the core. The same seed
+and the same calls repeat a run exactly.
+`check_storage` tests a storage of your own. `raftcore.testing.plugin` has pytest fixtures,
 `raftcore.testing.stateful` a Hypothesis state machine.
 """
 
 from ._cluster import Machine, RegisterMachine, SimCluster
+from ._simulation import Simulation, SimulationFailure
 from ._storage import check_storage
 from ._svg import timeline
 from ._violation import Violation
@@ -14,6 +16,8 @@ __all__ = [
     "Machine",
     "RegisterMachine",
     "SimCluster",
+    "Simulation",
+    "SimulationFailure",
     "Violation",
     "check_storage",
     "timeline",

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from .. import Group, Host, StateMachine
-from . import SimCluster
+from . import SimCluster, Simulation
 
 _MADE = pytest.StashKey[list[SimCluster]]()
 
@@ -28,6 +28,26 @@ def sim_cluster(request: pytest.FixtureRequest) -> Callable[..., SimCluster]:
         return cluster
 
     return make
+
+
+@pytest.fixture
+def simulate() -> Generator[Callable[..., Simulation[Any]]]:
+    """Run a state machine on simulated hosts: `simulation = simulate(Queue, seed=7)`.
+
+    Options are those of Simulation. After the test, each simulation is closed, and first checked
+    if the test has not done that.
+    """
+    made: list[Simulation[Any]] = []
+    with contextlib.ExitStack() as simulations:
+
+        def make(machine: Callable[..., StateMachine], **options: Any) -> Simulation[Any]:
+            made.append(simulations.enter_context(Simulation(machine, **options)))
+            return made[-1]
+
+        yield make
+        for simulation in made:
+            if simulation._needs_check:
+                simulation.check()
 
 
 @pytest.fixture

@@ -1,21 +1,19 @@
-//! Calls on the host: waiting for an answer without the interpreter's lock, or getting it in an
-//! event loop.
+//! The one path of all calls on the host: a caller waits for its answer without the interpreter's
+//! lock, or gets a future.
 
 use std::cell::Cell;
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
-#[cfg(unix)]
-use std::{
-    io::{Read, Write},
-    os::{fd::AsRawFd, unix::net::UnixStream},
-};
 
 use pyo3::prelude::*;
-use raftcore_host::{Answer, Callback, Error, ErrorKind};
+use raftcore_host::{Callback, Error, ErrorKind};
 
-use super::machine::{Query, Shared};
-use super::plain;
+use super::check_process;
+use super::mailbox::_Mailbox;
+use super::plain::Values;
+use super::shared::Shared;
 use crate::errors::{exception, plain as plain_error};
+use crate::node::forks;
 
 /// How often a call that waits looks for Ctrl-C.
 const SIGNAL_INTERVAL: Duration = Duration::from_millis(50);
@@ -38,12 +36,14 @@ impl Drop for Inside {
     }
 }
 
+/// Never take or release the interpreter's lock while the guard lives: a thread that has the
+/// interpreter may be waiting for this mutex.
 pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// A value that another thread will give.
-pub(super) struct Waiter<T>(Arc<(Mutex<Option<T>>, Condvar)>);
+struct Waiter<T>(Arc<(Mutex<Option<T>>, Condvar)>);
 
 impl<T> Clone for Waiter<T> {
     fn clone(&self) -> Self {
@@ -52,17 +52,17 @@ impl<T> Clone for Waiter<T> {
 }
 
 impl<T: Send> Waiter<T> {
-    pub(super) fn new() -> Self {
+    fn new() -> Self {
         Self(Arc::new((Mutex::new(None), Condvar::new())))
     }
 
-    pub(super) fn give(&self, value: T) {
+    fn give(&self, value: T) {
         *lock(&self.0.0) = Some(value);
         self.0.1.notify_all();
     }
 
     /// Waits for the value, for so long at most.
-    pub(super) fn wait_at_most(&self, time: Duration) -> Option<T> {
+    fn wait_at_most(&self, time: Duration) -> Option<T> {
         let (value, given) = &*self.0;
         let waited = given.wait_timeout_while(lock(value), time, |value| value.is_none());
         waited.unwrap_or_else(PoisonError::into_inner).0.take()
@@ -70,7 +70,7 @@ impl<T: Send> Waiter<T> {
 
     /// Waits for the value. Raises what a signal handler raises, such as `KeyboardInterrupt`; the
     /// value is dropped then when it comes.
-    pub(super) fn wait(&self, py: Python<'_>) -> PyResult<T> {
+    fn wait(&self, py: Python<'_>) -> PyResult<T> {
         loop {
             match py.detach(|| self.wait_at_most(SIGNAL_INTERVAL)) {
                 Some(value) => return Ok(value),
@@ -108,7 +108,9 @@ pub(super) fn raise(py: Python<'_>, error: &Error, shared: Option<&Shared>) -> P
     let text = error.to_string();
     let name = match error.kind {
         ErrorKind::Rejected => {
-            let reason = plain::decode_rejection(py, &error.rejection);
+            let plain = Values::default();
+            let values = shared.map_or(&plain, |shared| &shared.values);
+            let reason = values.decode_rejection(py, &error.rejection);
             return reason
                 .map_or_else(|error| error, |reason| exception(py, "Rejected", (reason,)));
         }
@@ -121,127 +123,72 @@ pub(super) fn raise(py: Python<'_>, error: &Error, shared: Option<&Shared>) -> P
         "StoppedError" => exception(py, name, (text,)),
         _ => exception(py, name, (text, error.silent.clone())),
     };
-    let failure = shared
-        .and_then(|shared| lock(&shared.failure).as_ref().map(|failure| failure.clone_ref(py)));
-    raised.set_cause(py, failure);
+    raised.set_cause(py, shared.and_then(|shared| shared.cause(py)));
     raised
 }
 
-/// What the host has answered, and for a read what its function has returned.
-pub(super) struct Outcome {
-    answer: Answer,
-    read: Option<Query>,
-    shared: Arc<Shared>,
+/// What a call returns or raises in Python.
+pub(super) type Returned = PyResult<Py<PyAny>>;
+
+/// An answer of the host, which becomes a result in the thread of its caller.
+pub(super) type Outcome = Box<dyn FnOnce(Python<'_>) -> Returned + Send>;
+
+/// Makes the calls of a group or a session.
+pub(super) struct Caller {
+    process: u64,
+    pub(super) shared: Arc<Shared>,
+    /// The host, which would close if nobody had it.
+    owner: Py<PyAny>,
+    /// The mailbox of an event loop and its `create_future`; `None`: calls wait.
+    futures: Option<(Py<_Mailbox>, Py<PyAny>)>,
 }
 
-impl Outcome {
-    /// Makes a callback of the host that passes on the outcome of a call.
-    pub(super) fn callback(
-        shared: &Arc<Shared>,
-        query: Option<u64>,
-        pass_on: impl FnOnce(Self) + Send + 'static,
-    ) -> Callback {
-        let shared = Arc::clone(shared);
-        Box::new(move |answer| {
-            let read = query.and_then(|number| lock(&shared.queries).remove(&number));
-            pass_on(Self { answer, read, shared });
-        })
+impl Caller {
+    pub(super) fn new(shared: Arc<Shared>, owner: Py<PyAny>) -> Self {
+        Self { process: forks(), shared, owner, futures: None }
     }
 
-    /// What the call returns or raises in Python.
-    pub(super) fn finish<'py>(self, py: Python<'py>) -> PyResult<Bound<'py, PyAny>> {
-        match (self.answer, self.read) {
-            (Ok(_), Some(Query::Answered(answer))) => plain::decode(py, &answer?),
-            (Ok(answer), _) => plain::decode_result(py, &answer),
-            (Err(error), _) => Err(raise(py, &error, Some(&self.shared))),
+    pub(super) fn clone_ref(&self, py: Python<'_>) -> Self {
+        let futures = self.futures.as_ref();
+        Self {
+            process: self.process,
+            shared: Arc::clone(&self.shared),
+            owner: self.owner.clone_ref(py),
+            futures: futures.map(|(mailbox, create)| (mailbox.clone_ref(py), create.clone_ref(py))),
         }
     }
-}
 
-/// Answers on their way into an event loop.
-///
-/// The host's thread does not wait for the interpreter: it writes a byte into a pair of sockets
-/// that the loop watches. A loop that cannot watch sockets is woken by a function.
-#[pyclass(frozen, module = "raftcore._raftcore")]
-pub(crate) struct _Mailbox {
-    answers: Mutex<Vec<(Py<PyAny>, Outcome)>>,
-    #[cfg(unix)]
-    sockets: (UnixStream, UnixStream),
-    wake: OnceLock<Py<PyAny>>,
-}
-
-impl _Mailbox {
-    /// Puts in an answer for this future.
-    pub(super) fn put(&self, future: Py<PyAny>, outcome: Outcome) {
-        let mut answers = lock(&self.answers);
-        answers.push((future, outcome));
-        let is_first = answers.len() == 1;
-        drop(answers);
-        if !is_first {
-            return;
-        }
-        if let Some(wake) = self.wake.get() {
-            // A loop that is closed needs no answers.
-            let _ = Python::try_attach(|py| wake.call0(py).map(drop));
-            return;
-        }
-        // If the socket is full, the loop is awake.
-        #[cfg(unix)]
-        let _ = (&self.sockets.0).write(&[0]);
-    }
-}
-
-#[pymethods]
-impl _Mailbox {
-    #[new]
-    fn new() -> PyResult<Self> {
-        #[cfg(unix)]
-        let sockets = UnixStream::pair()?;
-        #[cfg(unix)]
-        for socket in [&sockets.0, &sockets.1] {
-            socket.set_nonblocking(true)?;
-        }
-        Ok(Self {
-            answers: Mutex::default(),
-            #[cfg(unix)]
-            sockets,
-            wake: OnceLock::new(),
-        })
+    pub(super) fn with_futures(&self, mailbox: &Bound<'_, _Mailbox>, create: Py<PyAny>) -> Self {
+        Self { futures: Some((mailbox.clone().unbind(), create)), ..self.clone_ref(mailbox.py()) }
     }
 
-    /// What the loop is to watch.
-    fn fileno(&self) -> PyResult<i32> {
-        #[cfg(unix)]
-        return Ok(self.sockets.1.as_raw_fd());
-        #[cfg(not(unix))]
-        Err(pyo3::exceptions::PyNotImplementedError::new_err("there is no socket to watch"))
+    pub(super) fn check_process(&self) -> PyResult<()> {
+        check_process(self.process)
     }
 
-    /// Calls this function from now on instead of writing to the socket.
-    fn wake_by(&self, function: Py<PyAny>) {
-        // It is set once.
-        let _ = self.wake.set(function);
-    }
-
-    /// Gives the futures their results.
-    fn deliver(&self, py: Python<'_>) -> PyResult<()> {
-        #[cfg(unix)]
-        let _ = (&self.sockets.1).read(&mut [0; 64]);
-        // The host's thread can put in more meanwhile.
-        let answers = std::mem::take(&mut *lock(&self.answers));
-        for (future, outcome) in answers {
-            let future = future.bind(py);
-            let set = match outcome.finish(py) {
-                Ok(result) => future.call_method1("set_result", (result,)),
-                Err(error) => future.call_method1("set_exception", (error,)),
-            };
-            // A future that was cancelled takes no result.
-            if let Err(error) = set
-                && !future.call_method0("done")?.is_truthy()?
-            {
-                return Err(error);
-            }
+    /// Makes a call. `start` gives the callback to the host, and `finish` makes the result from the
+    /// answer. Returns that result, or a future of it.
+    pub(super) fn call<T: Send + 'static>(
+        &self,
+        py: Python<'_>,
+        start: impl FnOnce(Callback<T>),
+        finish: impl FnOnce(Python<'_>, PyResult<T>) -> Returned + Send + 'static,
+    ) -> Returned {
+        self.check_process()?;
+        let shared = Arc::clone(&self.shared);
+        let outcome = move |answer: Result<T, Error>| -> Outcome {
+            Box::new(move |py| finish(py, answer.map_err(|error| raise(py, &error, Some(&shared)))))
+        };
+        if let Some((mailbox, create_future)) = &self.futures {
+            let future = create_future.call0(py)?;
+            let (mailbox, waiting) = (mailbox.clone_ref(py), future.clone_ref(py));
+            start(Box::new(move |answer| _Mailbox::put(&mailbox, waiting, outcome(answer))));
+            return Ok(future);
         }
-        Ok(())
+        check_may_wait()?;
+        let waiter = Waiter::new();
+        let giver = waiter.clone();
+        start(Box::new(move |answer| giver.give(outcome(answer))));
+        waiter.wait(py)?(py)
     }
 }

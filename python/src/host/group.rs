@@ -3,94 +3,60 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
-use raftcore_host::{Callback, Error};
 
-use super::calls::{_Mailbox, Outcome, Waiter, check_may_wait, lock, raise, wait_for};
-use super::machine::{Query, Shared};
+use super::arguments;
+use super::calls::{Caller, Returned};
+use super::mailbox::_Mailbox;
 use super::status::GroupStatus;
-use super::{check_process, plain, seconds};
-use crate::node::forks;
 
-/// The numbers of reads in this process.
-static QUERIES: AtomicU64 = AtomicU64::new(1);
+/// The `timeout` of a call, as the program gave it.
+type Timeout<'a, 'py> = Option<&'a Bound<'py, PyAny>>;
 
 /// A replicated state machine, as `Host.group` returns it. Any thread may use it.
 ///
 /// Commands, results and what `read` returns are plain values: None, bool, int, float, str, bytes,
-/// and lists, tuples, dicts and sets of them. The caller gets a copy.
+/// and lists, tuples, dicts and sets of them. The state machine's codec adds other types. The
+/// caller gets a copy.
 ///
 /// An error says what is known about the command. NotAccepted: it was not and will not be applied.
 /// OutcomeUnknown: it may be applied, or not. Rejected: the state machine refused it. StoppedError:
 /// this process cannot continue in the group. Every call is answered within its `timeout`, in
 /// seconds, which is that of the host by default.
-#[pyclass(frozen, module = "raftcore", weakref)]
+#[pyclass(frozen, generic, module = "raftcore", weakref)]
 pub(crate) struct Group {
-    process: u64,
     group: raftcore_host::Group,
-    shared: Arc<Shared>,
-    /// The host, which would close if nobody had it.
-    owner: Py<PyAny>,
+    caller: Caller,
 }
 
 impl Group {
-    pub(super) fn new(group: raftcore_host::Group, shared: Arc<Shared>, owner: Py<PyAny>) -> Self {
-        Self { process: forks(), group, shared, owner }
+    pub(super) const fn new(group: raftcore_host::Group, caller: Caller) -> Self {
+        Self { group, caller }
     }
 
-    fn handle(&self, timeout: Option<f64>) -> PyResult<raftcore_host::Group> {
-        check_process(self.process)?;
+    fn handle(&self, timeout: Timeout<'_, '_>) -> PyResult<raftcore_host::Group> {
         Ok(match timeout {
-            Some(timeout) => self.group.with_timeout(seconds(timeout)?),
+            Some(timeout) => self.group.with_timeout(arguments::seconds("timeout", timeout)?),
             None => self.group.clone(),
         })
     }
-
-    /// Runs a call that waits in the crate itself.
-    fn wait_for<T: Send + 'static>(
-        &self,
-        py: Python<'_>,
-        timeout: Option<f64>,
-        call: impl FnOnce(&raftcore_host::Group) -> Result<T, Error> + Send + 'static,
-    ) -> PyResult<T> {
-        let group = self.handle(timeout)?;
-        wait_for(py, move || call(&group))?.map_err(|error| raise(py, &error, Some(&self.shared)))
-    }
-
-    fn start_read(
-        &self,
-        function: Py<PyAny>,
-        timeout: Option<f64>,
-        pass_on: impl FnOnce(Outcome) + Send + 'static,
-    ) -> PyResult<()> {
-        let group = self.handle(timeout)?;
-        let number = QUERIES.fetch_add(1, Ordering::Relaxed);
-        lock(&self.shared.queries).insert(number, Query::Asked(function));
-        let callback = Outcome::callback(&self.shared, Some(number), pass_on);
-        group.read_with(number.to_le_bytes(), callback);
-        Ok(())
-    }
 }
 
-/// Starts a call and waits for its outcome.
-fn wait<'py>(
-    py: Python<'py>,
-    start: impl FnOnce(Box<dyn FnOnce(Outcome) + Send>) -> PyResult<()>,
-) -> PyResult<Bound<'py, PyAny>> {
-    check_may_wait()?;
-    let waiter = Waiter::new();
-    let giver = waiter.clone();
-    start(Box::new(move |outcome| giver.give(outcome)))?;
-    waiter.wait(py)?.finish(py)
+/// Makes what a command returns from its answer.
+fn result(caller: &Caller) -> impl FnOnce(Python<'_>, PyResult<Vec<u8>>) -> Returned + use<> {
+    let shared = Arc::clone(&caller.shared);
+    move |py, answer| Ok(shared.values.decode_result(py, &answer?)?.unbind())
 }
 
-/// Passes the outcome of a call on to a future in an event loop.
-fn into_future(
-    mailbox: &Bound<'_, _Mailbox>,
-    future: Py<PyAny>,
-) -> impl FnOnce(Outcome) + Send + 'static {
-    let mailbox = mailbox.clone().unbind();
-    move |outcome| mailbox.get().put(future, outcome)
+/// What a call returns whose result is an index, a term or the number of a member.
+fn integer(py: Python<'_>, answer: PyResult<u64>) -> Returned {
+    answer?.into_py_any(py)
+}
+
+/// What a call without a result returns.
+fn none(py: Python<'_>, answer: PyResult<()>) -> Returned {
+    answer.map(|()| py.None())
 }
 
 #[pymethods]
@@ -104,91 +70,228 @@ impl Group {
     /// Replicates a command, and returns what `apply` returned for it on this member. It is durable
     /// on a quorum then.
     #[pyo3(signature = (command, *, timeout=None))]
-    fn propose<'py>(
-        &self,
-        command: &Bound<'py, PyAny>,
-        timeout: Option<f64>,
-    ) -> PyResult<Bound<'py, PyAny>> {
-        let (group, data) = (self.handle(timeout)?, plain::encode(command)?);
-        wait(command.py(), |give| {
-            group.propose_with(data, Outcome::callback(&self.shared, None, give));
-            Ok(())
-        })
+    fn propose(&self, command: &Bound<'_, PyAny>, timeout: Timeout<'_, '_>) -> Returned {
+        let group = self.handle(timeout)?;
+        let data = self.caller.shared.values.encode_command(command)?;
+        let start = |callback| group.propose_with(data, callback);
+        self.caller.call(command.py(), start, result(&self.caller))
     }
 
-    /// Calls a function with the state machine of this member, and returns what it returned. It
-    /// sees everything that was acknowledged anywhere before this call. It must change nothing.
-    #[pyo3(signature = (function, *, timeout=None))]
-    fn read<'py>(
+    /// Replicates a command exactly once for an id of 1 to 128 bytes that the client chose. A
+    /// repetition on any member within `request_window` returns the first result. Raises UsageError
+    /// for the same id with another command, and NotAccepted while the table of ids is full.
+    #[pyo3(signature = (request_id, command, *, timeout=None))]
+    fn propose_once(
         &self,
-        py: Python<'py>,
-        function: Py<PyAny>,
-        timeout: Option<f64>,
-    ) -> PyResult<Bound<'py, PyAny>> {
-        wait(py, |give| self.start_read(function, timeout, give))
-    }
-
-    fn _start_propose(
-        &self,
+        request_id: &Bound<'_, PyAny>,
         command: &Bound<'_, PyAny>,
-        timeout: Option<f64>,
-        mailbox: &Bound<'_, _Mailbox>,
-        future: Py<PyAny>,
-    ) -> PyResult<()> {
-        let (group, data) = (self.handle(timeout)?, plain::encode(command)?);
-        let pass_on = into_future(mailbox, future);
-        group.propose_with(data, Outcome::callback(&self.shared, None, pass_on));
-        Ok(())
+        timeout: Timeout<'_, '_>,
+    ) -> Returned {
+        let (group, id) = (self.handle(timeout)?, arguments::request_id(request_id)?);
+        let data = self.caller.shared.values.encode_command(command)?;
+        let start = |callback| group.propose_once_with(&id, &data, callback);
+        self.caller.call(command.py(), start, result(&self.caller))
     }
 
-    fn _start_read(
+    /// Calls a function with the state machine of this member, and returns a copy of what it
+    /// returned. It sees everything that was acknowledged anywhere before this call. It runs in a
+    /// thread of the host, possibly after the timeout, and must change nothing.
+    #[pyo3(signature = (function, *, timeout=None))]
+    fn read(&self, function: &Bound<'_, PyAny>, timeout: Timeout<'_, '_>) -> Returned {
+        let (py, group) = (function.py(), self.handle(timeout)?);
+        let function = arguments::callable("function", function)?;
+        // The engine's thread may drop this unrun. PyO3 then leaves the references to the next
+        // thread that attaches, and does not wait for the interpreter.
+        let shared = Arc::clone(&self.caller.shared);
+        let read = move || shared.read(&function);
+        let shared = Arc::clone(&self.caller.shared);
+        let finish = move |py: Python<'_>, answer: PyResult<PyResult<Vec<u8>>>| {
+            Ok(shared.values.decode(py, &answer??)?.unbind())
+        };
+        self.caller.call(py, |callback| group.read_fn_with(read, callback), finish)
+    }
+
+    /// Returns a handle whose `read` needs no quorum, and may be stale. It waits until this member
+    /// has applied `min_index`, which an earlier `index` on any member gave.
+    #[pyo3(signature = (min_index=None))]
+    fn local(&self, py: Python<'_>, min_index: Option<&Bound<'_, PyAny>>) -> PyResult<Self> {
+        let min_index = min_index.map_or(Ok(0), |index| arguments::number("min_index", index))?;
+        Ok(Self::new(self.group.local(min_index), self.caller.clone_ref(py)))
+    }
+
+    /// The `at.index` of the last command that this member has applied. It is never below that of
+    /// an answer which this member has given. It never waits.
+    fn index(&self) -> PyResult<u64> {
+        self.caller.check_process()?;
+        Ok(self.group.index())
+    }
+
+    /// Waits until this member has applied everything that was acknowledged anywhere before this
+    /// call, and returns the index.
+    #[pyo3(signature = (*, timeout=None))]
+    fn barrier(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
+        let group = self.handle(timeout)?;
+        self.caller.call(py, |callback| group.barrier_with(callback), integer)
+    }
+
+    /// Waits until this member has applied a command after `index`, and returns the new index.
+    /// Raises NotAccepted if there is none in time.
+    #[pyo3(signature = (index, *, timeout=None))]
+    fn wait_for_newer(&self, index: &Bound<'_, PyAny>, timeout: Timeout<'_, '_>) -> Returned {
+        let (group, known) = (self.handle(timeout)?, arguments::number("index", index)?);
+        self.caller.call(index.py(), |callback| group.wait_for_newer_with(known, callback), integer)
+    }
+
+    /// Returns the term in which this member leads with a current state, or 0, as soon as that
+    /// differs from `known_term`. Raises NotAccepted if it does not in time. `lead` is built on it.
+    #[pyo3(signature = (known_term, *, timeout=None))]
+    fn watch_leadership(
         &self,
-        function: Py<PyAny>,
-        timeout: Option<f64>,
-        mailbox: &Bound<'_, _Mailbox>,
-        future: Py<PyAny>,
-    ) -> PyResult<()> {
-        self.start_read(function, timeout, into_future(mailbox, future))
+        known_term: &Bound<'_, PyAny>,
+        timeout: Timeout<'_, '_>,
+    ) -> Returned {
+        let (group, term) = (self.handle(timeout)?, arguments::number("known_term", known_term)?);
+        let start = |callback| group.watch_leadership_with(term, callback);
+        self.caller.call(known_term.py(), start, integer)
+    }
+
+    /// Runs `work(term, stop)` in a new thread whenever this member begins to lead with a current
+    /// state. The threading.Event `stop` is set when that ends. Close the result to end the work.
+    fn lead(this: &Bound<'_, Self>, work: &Bound<'_, PyAny>) -> Returned {
+        this.get().caller.check_process()?;
+        let work = arguments::callable("work", work)?;
+        Ok(this.py().import("raftcore._lead")?.call_method1("LeaderWork", (this, work))?.unbind())
     }
 
     /// Opens a session: commands that are applied once, however often they are sent.
     #[pyo3(signature = (*, timeout=None))]
-    fn session(&self, py: Python<'_>, timeout: Option<f64>) -> PyResult<Session> {
-        let session = self.wait_for(py, timeout, |group| group.session())?;
-        let (shared, owner) = (Arc::clone(&self.shared), self.owner.clone_ref(py));
-        Ok(Session { process: self.process, session, shared, _owner: owner })
+    fn session(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
+        let (group, caller) = (self.handle(timeout)?, self.caller.clone_ref(py));
+        let finish = move |py: Python<'_>, session: PyResult<_>| {
+            Session { session: session?, caller }.into_py_any(py)
+        };
+        self.caller.call(py, |callback| group.session_with(callback), finish)
     }
 
     /// Adds a host to the group, and returns its member number. It receives the state and votes as
-    /// soon as it has caught up, which `status` shows. Its program must be running, or be started,
-    /// with `members` that do not name it.
+    /// soon as it has caught up: see `wait_until_voter`. Its program must be running, or be
+    /// started. For a host that is a member, the call corrects the address, and brings the host
+    /// back if it has lost its disk.
     #[pyo3(signature = (host, address, *, timeout=None))]
     fn add_member(
         &self,
-        py: Python<'_>,
-        host: u64,
-        address: String,
-        timeout: Option<f64>,
-    ) -> PyResult<u64> {
-        self.wait_for(py, timeout, move |group| group.add_member(host, &address))
+        host: &Bound<'_, PyAny>,
+        address: &Bound<'_, PyAny>,
+        timeout: Timeout<'_, '_>,
+    ) -> Returned {
+        let (group, id) = (self.handle(timeout)?, arguments::number("host", host)?);
+        let address = arguments::address("address", address)?;
+        let start = |callback| group.add_member_with(id, &address, callback);
+        self.caller.call(host.py(), start, integer)
     }
 
-    /// Removes a host from the group, also one that is gone for good.
+    /// Adds a host that receives the state and never votes, and returns its member number.
+    /// `add_member` promotes it.
+    #[pyo3(signature = (host, address, *, timeout=None))]
+    fn add_learner(
+        &self,
+        host: &Bound<'_, PyAny>,
+        address: &Bound<'_, PyAny>,
+        timeout: Timeout<'_, '_>,
+    ) -> Returned {
+        let (group, id) = (self.handle(timeout)?, arguments::number("host", host)?);
+        let address = arguments::address("address", address)?;
+        let start = |callback| group.add_learner_with(id, &address, callback);
+        self.caller.call(host.py(), start, integer)
+    }
+
+    /// Removes a host from the group, also one that is gone for good. Afterwards it may be switched
+    /// off. Raises Rejected if it is no member, or if the live voters would be no majority.
     #[pyo3(signature = (host, *, timeout=None))]
-    fn remove_member(&self, py: Python<'_>, host: u64, timeout: Option<f64>) -> PyResult<()> {
-        self.wait_for(py, timeout, move |group| group.remove_member(host))
+    fn remove_member(&self, host: &Bound<'_, PyAny>, timeout: Timeout<'_, '_>) -> Returned {
+        let (group, id) = (self.handle(timeout)?, arguments::number("host", host)?);
+        self.caller.call(host.py(), |callback| group.remove_member_with(id, callback), none)
+    }
+
+    /// Waits until a host that was added votes. Raises OutcomeUnknown if it does not in time; the
+    /// call can be repeated.
+    #[pyo3(signature = (host, *, timeout=None))]
+    fn wait_until_voter(&self, host: &Bound<'_, PyAny>, timeout: Timeout<'_, '_>) -> Returned {
+        let (group, id) = (self.handle(timeout)?, arguments::number("host", host)?);
+        self.caller.call(host.py(), |callback| group.wait_until_voter_with(id, callback), none)
+    }
+
+    /// Replaces the member `old` by the host `new`: adds it, waits until it votes, and removes
+    /// `old`. If `new` takes over the address of `old`, the removal comes first. Both may be the
+    /// same host, after its disk was lost. `timeout` covers all steps. After OutcomeUnknown the
+    /// call can be repeated; it continues where it was.
+    #[pyo3(signature = (old, new, address, *, timeout=None))]
+    fn replace_member(
+        &self,
+        old: &Bound<'_, PyAny>,
+        new: &Bound<'_, PyAny>,
+        address: &Bound<'_, PyAny>,
+        timeout: Timeout<'_, '_>,
+    ) -> Returned {
+        let (py, group) = (old.py(), self.handle(timeout)?);
+        let (old, new) = (arguments::number("old", old)?, arguments::number("new", new)?);
+        let address = arguments::address("address", address)?;
+        let start = |callback| group.replace_member_with(old, new, &address, callback);
+        self.caller.call(py, start, none)
     }
 
     /// Lets a host lead the group, and returns when it does.
     #[pyo3(signature = (host, *, timeout=None))]
-    fn transfer_leadership(&self, py: Python<'_>, host: u64, timeout: Option<f64>) -> PyResult<()> {
-        self.wait_for(py, timeout, move |group| group.transfer_leadership(host))
+    fn transfer_leadership(&self, host: &Bound<'_, PyAny>, timeout: Timeout<'_, '_>) -> Returned {
+        let (group, id) = (self.handle(timeout)?, arguments::number("host", host)?);
+        self.caller.call(host.py(), |callback| group.transfer_leadership_with(id, callback), none)
+    }
+
+    /// Gives up leadership, and returns when another member leads.
+    #[pyo3(signature = (*, timeout=None))]
+    fn hand_over(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
+        let group = self.handle(timeout)?;
+        self.caller.call(py, |callback| group.hand_over_with(callback), none)
+    }
+
+    /// Makes a snapshot, and returns the index that the stored snapshot contains.
+    #[pyo3(signature = (*, timeout=None))]
+    fn snapshot(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
+        let group = self.handle(timeout)?;
+        self.caller.call(py, |callback| group.snapshot_with(callback), integer)
+    }
+
+    /// Waits until the other voters are a live, current majority.
+    #[pyo3(signature = (*, timeout=None))]
+    fn wait_until_safe_to_stop(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
+        let group = self.handle(timeout)?;
+        self.caller.call(py, |callback| group.wait_until_safe_to_stop_with(callback), none)
+    }
+
+    /// Hands leadership over, persists, and releases the state machine. The host can open the
+    /// group again.
+    #[pyo3(signature = (*, timeout=None))]
+    fn close(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
+        let group = self.handle(timeout)?;
+        self.caller.call(py, |callback| group.close_with(callback), none)
+    }
+
+    /// Closes the group, and deletes this host's data of it for good.
+    #[pyo3(signature = (*, timeout=None))]
+    fn delete(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
+        let group = self.handle(timeout)?;
+        self.caller.call(py, |callback| group.delete_with(callback), none)
     }
 
     /// The state of the group as this host sees it. It never waits.
     fn status(&self, py: Python<'_>) -> PyResult<GroupStatus> {
-        check_process(self.process)?;
+        self.caller.check_process()?;
         Ok(py.detach(|| self.group.status()).into())
+    }
+
+    /// A handle whose calls, and those of its sessions, return futures that the mailbox completes.
+    fn _with_futures(&self, mailbox: &Bound<'_, _Mailbox>, create_future: Py<PyAny>) -> Self {
+        Self::new(self.group.clone(), self.caller.with_futures(mailbox, create_future))
     }
 
     fn __repr__(&self) -> String {
@@ -200,68 +303,47 @@ impl Group {
 ///
 /// The host sends a command again until it has the answer or the time is over. Then `propose`
 /// raises OutcomeUnknown with the `number` of the command, and `repeat` sends it once more.
-#[pyclass(frozen, module = "raftcore", weakref)]
+#[pyclass(frozen, generic, module = "raftcore", weakref)]
 pub(crate) struct Session {
-    process: u64,
     session: raftcore_host::Session,
-    shared: Arc<Shared>,
-    _owner: Py<PyAny>,
+    caller: Caller,
 }
 
 impl Session {
-    /// Sends a command, and returns its number.
-    fn send(&self, number: Option<u64>, command: &[u8], callback: Callback) -> u64 {
-        match number {
-            Some(number) => {
-                self.session.repeat_with(number, command, callback);
-                number
-            }
-            None => self.session.propose_with(command, callback),
-        }
+    /// Sends a command: a new one, or again the one with this number.
+    fn send(&self, command: &Bound<'_, PyAny>, repeated: Option<u64>) -> Returned {
+        let (py, data) = (command.py(), self.caller.shared.values.encode_command(command)?);
+        // The thread that starts the call also finishes it, so the number is set by then.
+        let number = Arc::new(AtomicU64::new(repeated.unwrap_or_default()));
+        let start = |callback| match repeated {
+            Some(repeated) => self.session.repeat_with(repeated, &data, callback),
+            None => number.store(self.session.propose_with(&data, callback), Ordering::Relaxed),
+        };
+        let (sent, result) = (Arc::clone(&number), result(&self.caller));
+        let finish = move |py: Python<'_>, answer| with_number(py, result(py, answer), &sent);
+        // An interrupted caller needs the number, too.
+        with_number(py, self.caller.call(py, start, finish), &number)
     }
+}
 
-    fn wait<'py>(
-        &self,
-        command: &Bound<'py, PyAny>,
-        number: Option<u64>,
-    ) -> PyResult<Bound<'py, PyAny>> {
-        check_process(self.process)?;
-        let (py, data) = (command.py(), plain::encode(command)?);
-        let mut sent = 0;
-        let outcome = wait(py, |give| {
-            sent = self.send(number, &data, Outcome::callback(&self.shared, None, give));
-            Ok(())
-        });
-        outcome.inspect_err(|error| {
-            // Other exceptions have no number, and some refuse one.
-            let _ = error.value(py).setattr("number", sent);
-        })
-    }
+/// Gives an exception the number of its command.
+fn with_number(py: Python<'_>, returned: Returned, number: &AtomicU64) -> Returned {
+    returned.inspect_err(|error| {
+        // Some exceptions refuse attributes.
+        let _ = error.value(py).setattr("number", number.load(Ordering::Relaxed));
+    })
 }
 
 #[pymethods]
 impl Session {
     /// Replicates a command, as `Group.propose` does.
-    fn propose<'py>(&self, command: &Bound<'py, PyAny>) -> PyResult<Bound<'py, PyAny>> {
-        self.wait(command, None)
+    fn propose(&self, command: &Bound<'_, PyAny>) -> Returned {
+        self.send(command, None)
     }
 
     /// Sends a command again whose outcome was unknown, with the same effect as if it had been sent
     /// once. It must be the same command.
-    fn repeat<'py>(&self, number: u64, command: &Bound<'py, PyAny>) -> PyResult<Bound<'py, PyAny>> {
-        self.wait(command, Some(number))
-    }
-
-    fn _start(
-        &self,
-        number: Option<u64>,
-        command: &Bound<'_, PyAny>,
-        mailbox: &Bound<'_, _Mailbox>,
-        future: Py<PyAny>,
-    ) -> PyResult<u64> {
-        check_process(self.process)?;
-        let data = plain::encode(command)?;
-        let pass_on = into_future(mailbox, future);
-        Ok(self.send(number, &data, Outcome::callback(&self.shared, None, pass_on)))
+    fn repeat(&self, number: &Bound<'_, PyAny>, command: &Bound<'_, PyAny>) -> Returned {
+        self.send(command, Some(arguments::number("number", number)?))
     }
 }

@@ -3,38 +3,25 @@
 //! The interpreter's lock is taken once for commands that were committed together. Snapshots are
 //! streams: Python writes and reads them in a thread of its own, a few chunks ahead of the disk.
 
-use std::collections::HashMap;
 use std::io::{self, Read, Write};
+use std::sync::atomic::Ordering;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
-use pyo3::exceptions::{PyOSError, PyValueError};
+use pyo3::exceptions::{PyOSError, PyTypeError, PyValueError};
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;
 use raftcore_host::{ApplyError, At as Place, Frozen, StateMachine};
 
 use super::calls::{enter, lock};
+use super::shared::Shared;
 use super::{plain, thread};
 use crate::buffer::payload;
 
 /// So many chunks of a snapshot wait for the disk, or for Python.
 const CHUNKS: usize = 4;
 const CHUNK_BYTES: usize = 1 << 18;
-
-/// A function that reads the state, and what it returned.
-pub(super) enum Query {
-    Asked(Py<PyAny>),
-    Answered(PyResult<Vec<u8>>),
-}
-
-/// What the handles of a group share with its state machine.
-#[derive(Default)]
-pub(super) struct Shared {
-    /// By their number, which is the query that the host sees.
-    pub(super) queries: Mutex<HashMap<u64, Query>>,
-    /// The exception that stopped the state machine.
-    pub(super) failure: Mutex<Option<PyErr>>,
-}
 
 /// The place of a command in the history of its group, equal on all members.
 #[pyclass(frozen, get_all, module = "raftcore")]
@@ -61,65 +48,109 @@ pub(super) struct Machine {
     object: Py<PyAny>,
     apply: Py<PyAny>,
     shared: Arc<Shared>,
+    /// The id of the group, for the log. A simulation has none.
+    pub(super) group: Option<u64>,
+    has_timers: bool,
+    /// What `next_deadline` returned after the last change of the state. It is asked while the
+    /// interpreter's lock is held anyway, and where its exception can stop the member.
+    deadline: Option<Duration>,
+}
+
+impl From<Place> for At {
+    fn from(at: Place) -> Self {
+        Self { index: at.index, time: at.time.as_secs_f64() }
+    }
 }
 
 impl Machine {
     pub(super) fn new(object: &Bound<'_, PyAny>, shared: Arc<Shared>) -> PyResult<Self> {
         let apply = object.getattr("apply")?.unbind();
-        Ok(Self { object: object.clone().unbind(), apply, shared })
+        let has_timers = in_python(object.py(), "has_timers", object)?.is_truthy()?;
+        shared.values.use_codec_of(object)?;
+        shared.set_object(Some(object.clone().unbind()));
+        shared.set_format_version(1);
+        let object = object.clone().unbind();
+        Ok(Self { object, apply, shared, group: None, has_timers, deadline: None })
+    }
+
+    fn ask_deadline(&self, py: Python<'_>) -> PyResult<Option<Duration>> {
+        if !self.has_timers {
+            return Ok(None);
+        }
+        let deadline = self.object.bind(py).call_method0("next_deadline")?;
+        let seconds =
+            deadline.extract::<Option<f64>>().ok().filter(|it| !it.is_some_and(f64::is_nan));
+        let seconds = seconds.ok_or_else(|| {
+            PyTypeError::new_err(format!(
+                "next_deadline must return seconds since 1970 or None, not {deadline:?}"
+            ))
+        })?;
+        // A time that is too far away never comes.
+        Ok(seconds.and_then(|seconds| Duration::try_from_secs_f64(seconds.max(0.0)).ok()))
     }
 
     /// Keeps an exception for those who ask why the group has stopped, and describes it.
     fn failed(&self, py: Python<'_>, error: PyErr) -> String {
         let text = error.to_string();
-        lock(&self.shared.failure).get_or_insert(error.clone_ref(py));
-        log_failure(py, &error);
+        log_failure(py, self.group, &error);
+        // The first one is the cause.
+        let _ = self.shared.failure.set(error.into_value(py));
         text
     }
 
     fn apply_one(&self, py: Python<'_>, command: &[u8], at: Place) -> Result<Vec<u8>, ApplyError> {
-        let Ok(command) = plain::decode(py, command) else {
-            return Err(ApplyError::rejected("the command is malformed"));
+        let values = &self.shared.values;
+        let command = match values.decode_command(py, command, self.shared.format_version()) {
+            Ok(command) => command,
+            Err(error) if is_a(py, &error, "DecodeError") => {
+                return Err(ApplyError::rejected("the command is malformed"));
+            }
+            // Other members may apply the command: a rejection here would let them diverge.
+            Err(error) => return Err(ApplyError::Failed(self.failed(py, error))),
         };
-        let at = At { index: at.index, time: at.time.as_secs_f64() };
-        let error = match self.apply.bind(py).call1((command, at)) {
-            Ok(result) => return Ok(plain::encode_or_explain(&result)),
+        let error = match self.apply.bind(py).call1((command, At::from(at))) {
+            Ok(result) => return Ok(values.encode_or_explain(&result)),
             Err(error) => error,
         };
-        let value = error.value(py);
-        let is_rejection = py.import("raftcore._errors").and_then(|errors| {
-            let class = errors.getattr("Rejected")?;
-            value.is_instance(&class)
-        });
-        if is_rejection.unwrap_or(false) {
-            let reason = value.getattr("reason").map(|reason| plain::encode_rejection(&reason));
+        if is_a(py, &error, "Rejected") {
+            let reason = error.value(py).getattr("reason");
+            let reason = reason.map(|reason| values.encode_rejection(&reason));
             return Err(ApplyError::Rejected(reason.unwrap_or_default()));
         }
         Err(ApplyError::Failed(self.failed(py, error)))
     }
 
-    /// Calls a method that needs no stream.
+    /// Calls a method whose exception stops this member.
     fn call<T>(
         &self,
         act: impl FnOnce(Python<'_>, &Bound<'_, PyAny>) -> PyResult<T>,
     ) -> io::Result<T> {
-        attached(|py| {
+        attached(self.shared.format_version(), |py| {
             let result = act(py, self.object.bind(py));
             result.map_err(|error| io::Error::other(self.failed(py, error)))
         })
     }
 }
 
-/// Runs something in Python, which may have ended.
-fn attached<T>(act: impl FnOnce(Python<'_>) -> io::Result<T>) -> io::Result<T> {
+/// Whether an exception has this class of `raftcore/_errors.py`.
+fn is_a(py: Python<'_>, error: &PyErr, class: &str) -> bool {
+    let class = py.import("raftcore._errors").and_then(|errors| errors.getattr(class));
+    class.is_ok_and(|class| error.is_instance(py, &class))
+}
+
+/// Runs a part of a state machine in Python, which may have ended.
+fn attached<T>(
+    format_version: u32,
+    act: impl FnOnce(Python<'_>) -> io::Result<T>,
+) -> io::Result<T> {
     let _inside = enter();
     let ended = || io::Error::other("the Python interpreter has ended");
-    Python::try_attach(act).ok_or_else(ended)?
+    plain::with_format_version(format_version, || Python::try_attach(act)).ok_or_else(ended)?
 }
 
 impl Drop for Machine {
     fn drop(&mut self) {
-        thread::forget();
+        self.shared.set_object(None);
     }
 }
 
@@ -136,45 +167,56 @@ impl StateMachine for Machine {
         commands: &[(&[u8], Place)],
         results: &mut Vec<Result<Vec<u8>, ApplyError>>,
     ) {
-        let applied = attached(|py| {
+        let applied = attached(self.shared.format_version(), |py| {
             for (command, at) in commands {
                 let result = self.apply_one(py, command, *at);
                 let has_failed = matches!(result, Err(ApplyError::Failed(_)));
                 results.push(result);
                 if has_failed {
-                    break;
+                    return Ok(None);
                 }
             }
-            Ok(())
+            self.ask_deadline(py).map_err(|error| {
+                // The last command takes the blame.
+                results.pop();
+                io::Error::other(self.failed(py, error))
+            })
         });
         match applied {
-            Ok(()) => thread::keep(),
+            Ok(deadline) => {
+                self.deadline = deadline;
+                thread::keep();
+            }
             Err(error) => results.push(Err(error.into())),
         }
     }
 
-    fn read(&self, query: &[u8]) -> Vec<u8> {
-        let Ok(number) = query.try_into().map(u64::from_le_bytes) else { return Vec::new() };
-        let Some(Query::Asked(function)) = lock(&self.shared.queries).remove(&number) else {
-            return Vec::new();
-        };
-        let answer = attached(|py| {
-            let result = function.bind(py).call1((&self.object,));
-            drop(function);
-            Ok(result.and_then(|result| plain::encode(&result)))
-        });
-        let answer = answer.unwrap_or_else(|error| Err(error.into()));
-        lock(&self.shared.queries).insert(number, Query::Answered(answer));
+    /// Python reads with functions: see [`Shared::read`].
+    fn read(&self, _query: &[u8]) -> Vec<u8> {
         Vec::new()
     }
 
+    fn next_deadline(&self) -> Option<Duration> {
+        self.deadline
+    }
+
+    fn on_deadline(&mut self, at: Place) -> io::Result<()> {
+        self.deadline = self.call(|py, object| {
+            object.call_method1("_raftcore_on_deadline", (At::from(at),))?;
+            self.ask_deadline(py)
+        })?;
+        Ok(())
+    }
+
     fn save(&self, out: &mut dyn Write) -> io::Result<()> {
-        write_from(out, |py, file| self.object.bind(py).call_method1("save_to", (file,)).map(drop))
+        write_from(out, self.group, self.shared.format_version(), |py, file| {
+            self.object.bind(py).call_method1("save_to", (file,)).map(drop)
+        })
     }
 
     fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
         let (sender, chunks) = sync_channel(CHUNKS);
-        std::thread::scope(|scope| {
+        self.deadline = std::thread::scope(|scope| {
             let this = &*self;
             let restoring = scope.spawn(move || {
                 let chunks = Mutex::new(Some(chunks));
@@ -183,23 +225,31 @@ impl StateMachine for Machine {
                     let restored = in_python(py, "open_input", &native)
                         .and_then(|file| object.call_method1("restore_from", (file,)));
                     // An exception may keep the file. The other side must not wait for it.
-                    lock(&native.get().chunks).take();
-                    restored.map(drop)
+                    let chunks = &native.get().chunks;
+                    py.detach(|| lock(chunks).take());
+                    restored.and_then(|_| this.ask_deadline(py))
                 })
             });
             let read = send_chunks(from, sender);
-            restoring.join().unwrap_or_else(|_| Err(panicked())).and(read)
-        })
+            // After an error of the disk Python sees too few bytes, which is not the cause.
+            read.and(restoring.join().unwrap_or_else(|_| Err(panicked())))
+        })?;
+        Ok(())
     }
 
     fn freeze(&self) -> Option<Frozen> {
-        let frozen = self.call(|_, object| {
-            let frozen = object.call_method0("freeze")?;
-            Ok(if frozen.is_none() { None } else { Some(frozen.unbind()) })
+        let version = self.shared.format_version();
+        let frozen = attached(version, |py| match self.object.call_method0(py, "freeze") {
+            Ok(frozen) => Ok((!frozen.is_none(py)).then_some(frozen)),
+            // The member goes on, and `save` writes the snapshot.
+            Err(error) => {
+                log_failure(py, self.group, &error);
+                Ok(None)
+            }
         });
-        let write = frozen.ok()??;
+        let (write, group) = (frozen.ok()??, self.group);
         Some(Box::new(move |out| {
-            write_from(out, |py, file| write.bind(py).call1((file,)).map(drop))
+            write_from(out, group, version, |py, file| write.bind(py).call1((file,)).map(drop))
         }))
     }
 
@@ -208,7 +258,17 @@ impl StateMachine for Machine {
     }
 
     fn persisted(&mut self) -> io::Result<Option<Vec<u8>>> {
-        self.call(|_, object| object.call_method0("persisted")?.extract())
+        // The host calls this first, so it also learns the deadline of the initial state.
+        self.shared.is_used.store(true, Ordering::Release);
+        let (mark, deadline) = self.call(|py, object| {
+            Ok((object.call_method0("persisted")?.extract()?, self.ask_deadline(py)?))
+        })?;
+        self.deadline = deadline;
+        Ok(mark)
+    }
+
+    fn set_format_version(&mut self, version: u32) {
+        self.shared.set_format_version(version);
     }
 }
 
@@ -230,15 +290,17 @@ fn send_chunks(from: &mut dyn Read, chunks: SyncSender<Vec<u8>>) -> io::Result<(
 /// Writes what Python writes to a file object.
 fn write_from(
     out: &mut dyn Write,
+    group: Option<u64>,
+    format_version: u32,
     write: impl Send + FnOnce(Python<'_>, Bound<'_, PyAny>) -> PyResult<()>,
 ) -> io::Result<()> {
     let (sender, chunks) = sync_channel::<Vec<u8>>(CHUNKS);
     std::thread::scope(|scope| {
         let writing = scope.spawn(move || {
-            attached(|py| {
+            attached(format_version, |py| {
                 let written = write_in_python(py, sender, write);
                 written.map_err(|error| {
-                    log_failure(py, &error);
+                    log_failure(py, group, &error);
                     io::Error::other(error.to_string())
                 })
             })
@@ -275,8 +337,11 @@ fn in_python<'py>(
     py.import("raftcore._state_machine")?.getattr(function)?.call1((argument,))
 }
 
-fn log_failure(py: Python<'_>, error: &PyErr) {
-    if let Err(error) = in_python(py, "log_failure", error.clone_ref(py).into_value(py)) {
+fn log_failure(py: Python<'_>, group: Option<u64>, error: &PyErr) {
+    let prefix = group.map(|group| format!("group {group}: ")).unwrap_or_default();
+    let arguments = (error.clone_ref(py).into_value(py), prefix + "the state machine failed");
+    let module = py.import("raftcore._state_machine");
+    if let Err(error) = module.and_then(|module| module.call_method1("log_failure", arguments)) {
         error.write_unraisable(py, None);
     }
 }

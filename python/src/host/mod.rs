@@ -1,37 +1,43 @@
 //! The host: a replicated service from a state machine in Python. `raftcore/_host.py` has the
 //! class that programs use.
 
+mod arguments;
 mod calls;
 mod group;
 mod machine;
+mod mailbox;
+mod opening;
 mod options;
 mod plain;
+mod recover;
+mod shared;
+mod simulation;
 mod status;
 mod thread;
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex};
-use std::time::Duration;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use pyo3::prelude::*;
 use pyo3::types::PyDict;
 use raftcore_host::{Event, Host, Options};
 
-pub(crate) use self::calls::_Mailbox;
-use self::calls::{Waiter, check_may_wait, enter, lock, raise, wait_for};
+use self::calls::{check_may_wait, enter, raise, wait_for};
 pub(crate) use self::group::{Group, Session};
 pub(crate) use self::machine::{_SnapshotInput, _SnapshotOutput, At};
-use self::machine::{Machine, Shared};
+pub(crate) use self::mailbox::_Mailbox;
+pub(crate) use self::opening::_Opening;
+use self::opening::Wanted;
 pub(crate) use self::options::Tls;
-use self::options::{seconds, set_options};
-pub(crate) use self::plain::{_decode, _encode};
-pub(crate) use self::status::{GroupStatus, HostEvent, MemberStatus};
+use self::options::{members as first_members, set_options};
+pub(crate) use self::plain::{_decode, _encode, _encode_state};
+pub(crate) use self::recover::{Recovered, recover_lost_quorum};
+pub(crate) use self::simulation::_Simulation;
+pub(crate) use self::status::{GroupStatus, HostEvent, MemberStatus, MetricValues};
+pub(crate) use self::thread::_before_exit;
 use crate::errors::plain as plain_error;
 use crate::node::forks;
-
-/// So long a host that was closed waits for the last events to be received.
-const LAST_EVENTS: Duration = Duration::from_secs(2);
 
 /// Fails in a process that was forked after the host was opened: another thread of the parent may
 /// have held any lock at that moment, so nothing here can be used.
@@ -43,45 +49,33 @@ fn check_process(process: u64) -> PyResult<()> {
     Ok(())
 }
 
-/// Passes events on to a function in Python, and tells when there will be none any more.
-struct Receiver {
-    function: Py<PyAny>,
-    ended: Waiter<()>,
+/// Passes an event on to a function in Python.
+fn tell(function: &Py<PyAny>, event: &Event) {
+    let _inside = enter();
+    Python::try_attach(|py| {
+        if let Err(error) = function.call1(py, (HostEvent::from(event),)) {
+            error.write_unraisable(py, None);
+        }
+    });
 }
 
-impl Receiver {
-    fn receive(&self, event: &Event) {
-        let _inside = enter();
-        Python::try_attach(|py| {
-            if let Err(error) = self.function.call1(py, (HostEvent::from(event),)) {
-                error.write_unraisable(py, None);
-            }
-        });
-    }
-}
-
-impl Drop for Receiver {
-    fn drop(&mut self) {
-        self.ended.give(());
-    }
-}
-
-/// The part of Host that is not Python.
+/// The part of Host that is not Python. It has no lock: other threads and signal handlers use it
+/// while it closes.
 #[pyclass(frozen, module = "raftcore._raftcore")]
 pub(crate) struct _Host {
     process: u64,
-    /// `None` when it is closed.
-    host: Mutex<Option<Arc<Host>>>,
+    /// `None` only while this is dropped.
+    host: Option<Arc<Host>>,
     address: String,
-    /// Told when the last event was received.
-    ended: Waiter<()>,
+    /// Whether `close` was called.
+    is_closed: AtomicBool,
 }
 
 impl _Host {
-    fn get(&self) -> PyResult<Arc<Host>> {
+    fn get(&self) -> PyResult<&Arc<Host>> {
         check_process(self.process)?;
-        let closed = || plain_error("ClosedError", "this host is closed");
-        lock(&self.host).clone().ok_or_else(closed)
+        let open = self.host.as_ref().filter(|_| !self.is_closed());
+        open.ok_or_else(|| plain_error("ClosedError", "this host is closed"))
     }
 }
 
@@ -89,22 +83,21 @@ impl _Host {
 impl _Host {
     #[new]
     fn new(
-        py: Python<'_>,
-        path: PathBuf,
-        id: u64,
-        members: BTreeMap<u64, String>,
+        path: &Bound<'_, PyAny>,
+        id: &Bound<'_, PyAny>,
+        members: &Bound<'_, PyAny>,
         on_event: Py<PyAny>,
         options: &Bound<'_, PyDict>,
     ) -> PyResult<Self> {
-        let ended = Waiter::new();
-        let receiver = Receiver { function: on_event, ended: ended.clone() };
-        let mut all = Options::new(id, members);
+        let py = path.py();
+        let path: PathBuf = arguments::argument("path", "a str or an os.PathLike", path)?;
+        let mut all = Options::new(arguments::number("id", id)?, first_members(members)?);
         set_options(&mut all, options)?;
-        all.on_event = Some(Arc::new(move |event: &Event| receiver.receive(event)));
+        all.on_event = Some(Arc::new(move |event: &Event| tell(&on_event, event)));
         let opened = wait_for(py, move || Host::open(path, &all))?;
         let host = opened.map_err(|error| raise(py, &error, None))?;
         let address = host.address().to_owned();
-        Ok(Self { process: forks(), host: Mutex::new(Some(Arc::new(host))), address, ended })
+        Ok(Self { process: forks(), host: Some(Arc::new(host)), address, is_closed: false.into() })
     }
 
     #[getter]
@@ -114,20 +107,13 @@ impl _Host {
 
     #[getter]
     fn is_closed(&self) -> bool {
-        self.process != forks() || lock(&self.host).is_none()
+        self.process != forks() || self.is_closed.load(Ordering::Relaxed)
     }
 
-    /// The group keeps `owner`, so that a host is not forgotten while it is used.
-    fn group(&self, machine: &Bound<'_, PyAny>, id: u64, owner: Py<PyAny>) -> PyResult<Group> {
-        let py = machine.py();
-        // A state machine must not be dropped inside of another one.
-        check_may_wait()?;
-        let host = self.get()?;
-        let shared = Arc::new(Shared::default());
-        let native = Box::new(Machine::new(machine, Arc::clone(&shared))?);
-        let opened = wait_for(py, move || host.group(id, native))?;
-        let group = opened.map_err(|error| raise(py, &error, Some(&shared)))?;
-        Ok(Group::new(group, shared, owner))
+    /// Prepares to open groups.
+    #[allow(clippy::needless_pass_by_value, reason = "PyO3 makes the list")]
+    fn opening(&self, wanted: Vec<Wanted<'_>>) -> PyResult<_Opening> {
+        _Opening::new(Arc::clone(self.get()?), &wanted)
     }
 
     fn metrics(&self, py: Python<'_>) -> PyResult<String> {
@@ -135,33 +121,32 @@ impl _Host {
         Ok(py.detach(|| host.metrics().to_string()))
     }
 
-    /// Closes the host. Whoever is opening a group meanwhile closes it instead.
+    fn metric_values(&self, py: Python<'_>) -> PyResult<MetricValues> {
+        let host = self.get()?;
+        Ok(py.detach(|| host.metrics()).into())
+    }
+
+    /// Closes the host. Every caller waits until it is closed, or until something hangs.
     fn close(&self, py: Python<'_>) -> PyResult<()> {
-        if self.process != forks() {
+        let Some(host) = self.host.as_ref().filter(|_| self.process == forks()) else {
             return Ok(());
-        }
+        };
         check_may_wait()?;
-        if let Some(host) = lock(&self.host).take() {
-            wait_for(py, move || Arc::into_inner(host).map(Host::close))?;
-        }
-        if py.detach(|| self.ended.wait_at_most(LAST_EVENTS)).is_none() {
-            let text = "the host is closed, but a state machine or a receiver of events hangs";
-            return Err(plain_error("StoppedError", text));
-        }
-        // Whoever closes it once more finds the same.
-        self.ended.give(());
-        Ok(())
+        self.is_closed.store(true, Ordering::Relaxed);
+        let host = Arc::clone(host);
+        let closed = wait_for(py, move || host.try_close())?;
+        closed.map_err(|error| plain_error("StoppedError", error.reason))
     }
 }
 
 impl Drop for _Host {
     fn drop(&mut self) {
-        // Closing waits for threads that may want the interpreter.
-        let Some(host) = lock(&self.host).take() else { return };
-        if self.process == forks() {
-            std::thread::spawn(move || drop(host));
-        } else {
+        let host = self.host.take();
+        if self.process != forks() {
             std::mem::forget(host);
+            return;
         }
+        // Closing waits for threads that may want the interpreter.
+        let _ = std::thread::Builder::new().spawn(move || drop(host));
     }
 }

@@ -1,13 +1,15 @@
 //! The options of a host.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::time::Duration;
 
 use pyo3::IntoPyObjectExt;
 use pyo3::exceptions::{PyTypeError, PyValueError};
 use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyTuple, PyType};
-use raftcore_host::Options;
+use raftcore_host::{FirstStart, Options};
+
+use super::arguments::{Subject, address, argument, bytes_or_text, number, seconds, wrong_type};
 
 value! {
     /// Three files in PEM form that encrypt the connections of a host and prove who it is. They are
@@ -29,28 +31,62 @@ impl From<Tls> for raftcore_host::Tls {
     }
 }
 
-pub(super) fn seconds(seconds: f64) -> PyResult<Duration> {
-    Duration::try_from_secs_f64(seconds).map_err(|error| PyValueError::new_err(error.to_string()))
+/// The first members: whatever `dict` takes.
+pub(super) fn members(given: &Bound<'_, PyAny>) -> PyResult<BTreeMap<u64, String>> {
+    let py = given.py();
+    let members = py.get_type::<PyDict>().call1((given,)).map_err(|cause| {
+        let error = wrong_type("members", "a dict from ids to addresses", given);
+        error.set_cause(py, Some(cause));
+        error
+    })?;
+    let member = |(id, value)| {
+        let id = number(Subject::part("each key", "members"), &id)?;
+        Ok((id, address(Subject::part(&format!("item {id}"), "members"), &value)?))
+    };
+    members.cast::<PyDict>()?.iter().map(member).collect()
+}
+
+fn first_start(name: &str, value: &Bound<'_, PyAny>) -> PyResult<FirstStart> {
+    const EXPECTED: &str = r#""auto", "found" or "join""#;
+    match argument::<String>(name, EXPECTED, value)?.as_str() {
+        "auto" => Ok(FirstStart::Auto),
+        "found" => Ok(FirstStart::Found),
+        "join" => Ok(FirstStart::Join),
+        other => {
+            let name = Subject::from(name);
+            Err(PyValueError::new_err(format!("{name} must be {EXPECTED}, not {other:?}")))
+        }
+    }
 }
 
 /// Changes the options that were given by name.
 pub(super) fn set_options(options: &mut Options, given: &Bound<'_, PyDict>) -> PyResult<()> {
     for (name, value) in given {
-        match name.extract::<String>()?.as_str() {
-            "listen" => options.listen = value.extract()?,
-            "address" => options.address = value.extract()?,
-            "timeout" => options.timeout = seconds(value.extract()?)?,
-            "election_timeout" => options.election_timeout = seconds(value.extract()?)?,
-            "snapshot_bytes" => options.snapshot_bytes = value.extract()?,
-            "snapshot_entries" => options.snapshot_entries = value.extract()?,
-            "snapshot_bytes_per_second" => options.snapshot_bytes_per_second = value.extract()?,
-            "max_waiting_bytes" => options.max_waiting_bytes = value.extract()?,
-            "allow_unencrypted_network" => options.allow_unencrypted_network = value.extract()?,
-            "tls" => options.tls = Some(value.extract::<Tls>()?.into()),
-            name => {
-                let text = format!("unknown option {name}");
-                return Err(PyTypeError::new_err(text));
+        let (name, value) = (name.extract::<&str>()?, &value);
+        match name {
+            "first_start" => options.first_start = first_start(name, value)?,
+            "cluster" => options.cluster = Some(argument(name, "a str", value)?),
+            "listen" => options.listen = Some(address(name, value)?),
+            "address" => options.address = Some(address(name, value)?),
+            "timeout" => options.timeout = seconds(name, value)?,
+            "election_timeout" => options.election_timeout = seconds(name, value)?,
+            "snapshot_bytes" => options.snapshot_bytes = number(name, value)?,
+            "snapshot_entries" => options.snapshot_entries = number(name, value)?,
+            "snapshot_bytes_per_second" => options.snapshot_bytes_per_second = number(name, value)?,
+            "max_waiting_bytes" => options.max_waiting_bytes = number(name, value)?,
+            "balance_leaders" => options.balance_leaders = argument(name, "a bool", value)?,
+            "metadata" => options.metadata = bytes_or_text(name, value)?,
+            "persist_interval" => options.persist_interval = Some(seconds(name, value)?),
+            "request_window" => options.request_window = seconds(name, value)?,
+            "max_request_bytes" => options.max_request_bytes = number(name, value)?,
+            "segment_bytes" => options.log.segment_bytes = number(name, value)?,
+            "reserve_bytes" => options.log.reserve_bytes = number(name, value)?,
+            "memory_bytes" => options.log.memory_bytes = number(name, value)?,
+            "allow_unencrypted_network" => {
+                options.allow_unencrypted_network = argument(name, "a bool", value)?;
             }
+            "tls" => options.tls = Some(argument::<Tls>(name, "a raftcore.Tls", value)?.into()),
+            name => return Err(PyTypeError::new_err(format!("unknown option {name}"))),
         }
     }
     Ok(())

@@ -1,4 +1,4 @@
-//! What an operator sees: the state of a group, and events.
+//! What an operator sees: the state of a group, metrics, and events.
 
 use std::time::Duration;
 
@@ -11,7 +11,10 @@ use crate::values::Many;
 
 value! {
     /// The state of a member of a group.
-    MemberStatus (host, member, address, is_voter, lag=None, last_contact=None) {
+    MemberStatus (
+        host, member, address, is_voter, lag=None, last_contact=None, is_lost=false,
+        never_votes=false, metadata=Vec::new()
+    ) {
         /// Its host.
         host: u64,
         /// Its number in the group, which is never used again.
@@ -24,13 +27,19 @@ value! {
         lag: Option<u64>,
         /// How long ago this host last heard from it; None if it never did, and for itself.
         last_contact: Option<Duration>,
+        /// Whether its host has lost its disk. It does not count until it is added again.
+        is_lost: bool,
+        /// Whether it was added as a learner, and stays one.
+        never_votes: bool,
+        /// The option `metadata` of its host.
+        metadata: Vec<u8>,
     }
 }
 value! {
     /// The state of a group as one host sees it, a tick old at most.
     GroupStatus (
         group, host, member, leader, term, commit, applied, last, commands, members,
-        waits_for=Many::default(), stopped=None
+        waits_for=Many::default(), stopped=None, is_ready=false, is_resting=false
     ) {
         /// The group.
         group: u64,
@@ -56,11 +65,19 @@ value! {
         waits_for: Many<u64>,
         /// Why this host has stopped in this group, if it has.
         stopped: Option<String>,
+        /// Whether this member sees a leader and has caught up: the answer to a readiness probe.
+        is_ready: bool,
+        /// Whether the group rests here: it sends and writes nothing until there is work.
+        is_resting: bool,
     }
     #[getter]
     /// Whether this host leads.
     fn is_leader(&self) -> bool {
         self.leader == Some(self.host)
+    }
+    /// The status as a JSON object, the same in all languages.
+    fn to_json(&self) -> String {
+        raftcore_host::Status::from(self.clone()).to_json()
     }
 }
 value! {
@@ -89,6 +106,54 @@ value! {
         &self.text
     }
 }
+value! {
+    /// What a host has counted since it was opened, and its present sizes, a tick old at most.
+    MetricValues (
+        answered, not_accepted, unknown, rejected, connections, log_syncs, log_bytes_written,
+        log_unfinished_writes, log_segments, log_bytes_in_memory, is_space_short
+    ) {
+        /// Calls that were answered with a result.
+        answered: u64,
+        /// Calls that were not accepted.
+        not_accepted: u64,
+        /// Calls that ended with an unknown outcome.
+        unknown: u64,
+        /// Commands that state machines have rejected.
+        rejected: u64,
+        /// Other hosts that are connected.
+        connections: u64,
+        /// Batches that the log has written and synced.
+        log_syncs: u64,
+        /// What they contained, in bytes.
+        log_bytes_written: u64,
+        /// Unfinished writes that were cut off when the folder was opened.
+        log_unfinished_writes: u64,
+        /// How many log files are in use.
+        log_segments: u64,
+        /// How much memory recent entries take in bytes.
+        log_bytes_in_memory: u64,
+        /// Whether only the reserve is left of the disk, so that writes are refused.
+        is_space_short: bool,
+    }
+}
+
+impl From<raftcore_host::Metrics> for MetricValues {
+    fn from(metrics: raftcore_host::Metrics) -> Self {
+        Self {
+            answered: metrics.answered,
+            not_accepted: metrics.not_accepted,
+            unknown: metrics.unknown,
+            rejected: metrics.rejected,
+            connections: metrics.connections,
+            log_syncs: metrics.log.syncs,
+            log_bytes_written: metrics.log.bytes_written,
+            log_unfinished_writes: metrics.log.unfinished_writes,
+            log_segments: metrics.log.segments,
+            log_bytes_in_memory: metrics.log.bytes_in_memory,
+            is_space_short: metrics.is_space_short,
+        }
+    }
+}
 
 impl From<raftcore_host::Status> for GroupStatus {
     fn from(status: raftcore_host::Status) -> Self {
@@ -99,6 +164,9 @@ impl From<raftcore_host::Status> for GroupStatus {
             is_voter: member.is_voter,
             lag: member.lag,
             last_contact: member.last_contact,
+            is_lost: member.is_lost,
+            never_votes: member.never_votes,
+            metadata: member.metadata,
         };
         Self {
             group: status.group,
@@ -113,7 +181,35 @@ impl From<raftcore_host::Status> for GroupStatus {
             members: Many(status.members.into_iter().map(member).collect()),
             waits_for: Many(status.waits_for),
             stopped: status.stopped,
+            is_ready: status.is_ready,
+            is_resting: status.is_resting,
         }
+    }
+}
+
+/// Makes a struct of the host from ours. It is not exhaustive, so it has no literal.
+macro_rules! copied {
+    ($from:ident: $($field:ident),*) => {{
+        let mut to = Self::default();
+        $(to.$field = $from.$field;)*
+        to
+    }};
+}
+
+impl From<MemberStatus> for raftcore_host::MemberStatus {
+    fn from(ours: MemberStatus) -> Self {
+        copied!(ours: host, member, address, is_voter, lag, last_contact, is_lost, never_votes,
+            metadata)
+    }
+}
+
+impl From<GroupStatus> for raftcore_host::Status {
+    fn from(ours: GroupStatus) -> Self {
+        let mut status = copied!(ours: group, host, member, leader, term, commit, applied, last,
+            commands, stopped, is_ready, is_resting);
+        status.members = ours.members.0.into_iter().map(Into::into).collect();
+        status.waits_for = ours.waits_for.0;
+        status
     }
 }
 

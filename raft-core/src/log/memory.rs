@@ -1,12 +1,15 @@
 //! A log in memory: what most applications use, filled from their own log at start.
 
+use std::ops::RangeInclusive;
+
 use bytes::Bytes;
 
 use crate::entry::Entries;
 use crate::error::StorageError;
+use crate::event::Event;
 use crate::ids::{Index, Position, Term};
-use crate::log::Storage;
 use crate::log::batches::Batches;
+use crate::log::{Coverage, Storage};
 use crate::membership::{Membership, changes_in};
 use crate::ready::Ready;
 use crate::state::{ConfState, HardState, Snapshot};
@@ -32,13 +35,24 @@ use crate::state::{ConfState, HardState, Snapshot};
 #[derive(Clone, Debug)]
 pub struct MemoryStorage {
     hard_state: HardState,
-    /// An empty one, with the membership of the beginning, as long as there is none.
-    snapshot: Box<Snapshot>,
-    /// The membership to restart with, where it is newer than the snapshot's.
-    conf_state: Option<Box<ConfState>>,
+    rare: Box<Rare>,
     /// Where the log was compacted to: the entries follow this position.
     base: Position,
     entries: Batches,
+}
+
+/// What is seldom used, and boxed so that a storage stays small.
+#[derive(Clone, Debug)]
+struct Rare {
+    /// An empty one, with the membership of the beginning, as long as there is none.
+    snapshot: Snapshot,
+    /// The membership to restart with, where it is newer than the snapshot's.
+    conf_state: Option<Box<ConfState>>,
+    coverage: Coverage,
+    /// A stored membership that an older snapshot has replaced, and the index of its last change.
+    replaced: Option<Box<(Index, ConfState)>>,
+    /// A warning about the members of a snapshot, until it is reported.
+    unreported: Option<Box<Event>>,
 }
 
 impl Default for MemoryStorage {
@@ -59,8 +73,13 @@ impl MemoryStorage {
     pub fn with_conf_state(conf_state: ConfState) -> Self {
         Self {
             hard_state: HardState::default(),
-            snapshot: Box::new(Snapshot { conf_state, ..Snapshot::default() }),
-            conf_state: None,
+            rare: Box::new(Rare {
+                snapshot: Snapshot { conf_state, ..Snapshot::default() },
+                conf_state: None,
+                coverage: Coverage::default(),
+                replaced: None,
+                unreported: None,
+            }),
             base: Position::default(),
             entries: Batches::starting_at(Index(1)),
         }
@@ -106,12 +125,19 @@ impl MemoryStorage {
     }
 
     /// Stores the membership that a restarted node begins with, for applications that keep it
-    /// beside their log. The snapshot keeps its own; the next one takes its place.
+    /// beside their log. The snapshot keeps its own; the next one takes its place, as in etcd's
+    /// raft. If that snapshot is older, a node whose `membership_index` is after the snapshot still
+    /// begins with this membership.
+    ///
+    /// If it is the node's present membership, [`create_snapshot`](Self::create_snapshot) leaves
+    /// out the changes that are committed now and that the node does not apply: they were vetoed.
     pub fn set_conf_state(&mut self, conf_state: ConfState) {
-        if self.snapshot.is_empty() {
-            self.snapshot.conf_state = conf_state;
+        self.rare.coverage.on_set(&conf_state, self.hard_state, self.entries.end().prev());
+        self.rare.replaced = None;
+        if self.rare.snapshot.is_empty() {
+            self.rare.snapshot.conf_state = conf_state;
         } else {
-            self.conf_state = Some(Box::new(conf_state));
+            self.rare.conf_state = Some(Box::new(conf_state));
         }
     }
 
@@ -121,12 +147,20 @@ impl MemoryStorage {
     /// # Errors
     /// [`StorageError::Gap`] when they would leave a gap, or have one: nothing is changed then.
     pub fn append(&mut self, entries: &Entries) -> Result<(), StorageError> {
+        self.check_ends(entries)?;
+        // The entries of a Ready are consecutive, so only this call looks at each one.
+        let pairs = entries.iter().zip(entries.iter().skip(1));
+        let mut pairs = pairs.map(|(before, entry)| (before.index.next(), entry.index));
+        if let Some((expected, got)) = pairs.find(|(expected, got)| expected != got) {
+            return Err(StorageError::Gap { expected, got });
+        }
         self.append_own(entries.clone())
     }
 
+    /// The first and the last index of these entries, if they fit the log and their number.
     #[inline(always)]
-    fn append_own(&mut self, entries: Entries) -> Result<(), StorageError> {
-        let Some((first, last)) = entries.first().zip(entries.last()) else { return Ok(()) };
+    fn check_ends(&self, entries: &Entries) -> Result<Option<(Index, Index)>, StorageError> {
+        let Some((first, last)) = entries.first().zip(entries.last()) else { return Ok(None) };
         let (first, last, end) = (first.index, last.index, self.entries.end());
         if first > end {
             return Err(StorageError::Gap { expected: end, got: first });
@@ -135,12 +169,23 @@ impl MemoryStorage {
         if last != expected {
             return Err(StorageError::Gap { expected, got: last });
         }
-        if first == end {
+        Ok(Some((first, last)))
+    }
+
+    #[inline(always)]
+    fn append_own(&mut self, entries: Entries) -> Result<(), StorageError> {
+        let Some((first, last)) = self.check_ends(&entries)? else { return Ok(()) };
+        if first == self.entries.end() {
             self.entries.push(entries);
+            return Ok(());
+        }
+        if last <= self.base.index {
+            // None of them is stored, so they replace nothing.
             return Ok(());
         }
         let first_kept = first.max(self.base.index.next());
         self.entries.truncate_from(first_kept);
+        self.rare.coverage.end_before(first_kept);
         self.entries.push(entries.part(first_kept.since(first) as usize, usize::MAX));
         Ok(())
     }
@@ -151,20 +196,25 @@ impl MemoryStorage {
     /// [`StorageError::SnapshotOutOfDate`] when a snapshot as new is stored already, or when this
     /// one contains nothing.
     pub fn apply_snapshot(&mut self, snapshot: Snapshot) -> Result<(), StorageError> {
-        if snapshot.index() <= self.snapshot.index() {
+        if snapshot.index() <= self.rare.snapshot.index() {
             return Err(StorageError::SnapshotOutOfDate);
         }
         self.base = snapshot.position;
         self.entries = Batches::starting_at(snapshot.index().next());
-        *self.snapshot = snapshot;
-        self.conf_state = None;
+        self.rare.snapshot = snapshot;
+        self.rare.coverage.forget_stored();
+        self.rare.conf_state = None;
+        self.rare.replaced = None;
         Ok(())
     }
 
     /// Stores the application's state after the entry at `index` as the snapshot to send to
-    /// members that are behind, and returns it. `conf_state` is the membership after that entry;
-    /// `None` takes it from the stored one and the log, which is wrong for an application that
-    /// rejects membership changes. The log keeps its entries: see [`compact`](Self::compact).
+    /// members that are behind, and returns it. `conf_state` is the membership after that entry.
+    /// `None` takes the stored one, and from the log the changes after it, of which the node warns
+    /// its observer at the next tick. It also warns if the stored one may contain a change after
+    /// `index`. An application that vetoes a change passes the membership, or calls
+    /// [`set_conf_state`](Self::set_conf_state) after each change. The log keeps its entries: see
+    /// [`compact`](Self::compact).
     ///
     /// # Errors
     /// [`StorageError::SnapshotOutOfDate`] when a snapshot as new is stored already,
@@ -175,29 +225,51 @@ impl MemoryStorage {
         conf_state: Option<ConfState>,
         data: impl Into<Bytes>,
     ) -> Result<Snapshot, StorageError> {
-        if index <= self.snapshot.index() {
+        if index <= self.rare.snapshot.index() {
             return Err(StorageError::SnapshotOutOfDate);
         }
         let position = Position { term: self.term(index)?, index };
-        let conf_state = conf_state.map_or_else(|| self.conf_state_at(index), Ok)?;
-        self.conf_state = None;
-        *self.snapshot = Snapshot { position, conf_state, data: data.into() };
-        Ok(Snapshot::clone(&self.snapshot))
+        let (_, stored) = self.initial_state()?;
+        let is_given = conf_state.is_some();
+        let conf_state = conf_state.map_or_else(|| self.conf_state_at(&stored, index), Ok)?;
+        let later = self.later_change(index);
+        if !is_given
+            && let Some(warning) = Event::of_snapshot_members(index, &stored, &conf_state, later)
+        {
+            self.rare.unreported = Some(Box::new(warning));
+        }
+        self.rare.replaced.take_if(|replaced| replaced.0 <= index);
+        if !conf_state.is_equivalent(&stored) {
+            self.rare.coverage.forget_stored();
+            if let Some(later) = later {
+                self.rare.replaced = Some(Box::new((later, stored)));
+            }
+        }
+        self.rare.conf_state = None;
+        self.rare.snapshot = Snapshot { position, conf_state, data: data.into() };
+        Ok(Snapshot::clone(&self.rare.snapshot))
+    }
+
+    /// The last change after `index` that the stored membership may contain.
+    fn later_change(&self, index: Index) -> Option<Index> {
+        let last = self.rare.coverage.last_change()?.min(self.entries.end().prev());
+        let mut later = (index.0..last.0).rev().filter_map(|it| self.entries.get(Index(it).next()));
+        later.find(|entry| entry.is_conf_change()).map(|entry| entry.index)
     }
 
     /// The membership after the entry at `index`.
-    fn conf_state_at(&self, index: Index) -> Result<ConfState, StorageError> {
-        let (_, stored) = self.initial_state()?;
-        let from = self.snapshot.index().max(self.base.index).next();
+    fn conf_state_at(&self, stored: &ConfState, index: Index) -> Result<ConfState, StorageError> {
+        let covered = self.rare.coverage.for_snapshot(index).unwrap_or_default();
+        let from = self.rare.snapshot.index().max(self.base.index).max(covered).next();
         if index < from {
-            return Ok(stored);
+            return Ok(stored.clone());
         }
         let entries = self.entries(from, index.next(), u64::MAX)?;
         let changes = changes_in(entries.iter());
         // An impossible membership is refused when a node starts from it.
-        Ok(match Membership::from_conf_state(&stored) {
+        Ok(match Membership::from_conf_state(stored) {
             Ok(members) if !members.reflects(&changes) => members.replay(&changes).to_conf_state(),
-            _ => stored,
+            _ => stored.clone(),
         })
     }
 
@@ -225,13 +297,32 @@ impl MemoryStorage {
 
 impl Storage for MemoryStorage {
     fn initial_state(&self) -> Result<(HardState, ConfState), StorageError> {
-        let conf_state = self.conf_state.as_deref().unwrap_or(&self.snapshot.conf_state);
+        let conf_state = self.rare.conf_state.as_deref().unwrap_or(&self.rare.snapshot.conf_state);
         Ok((self.hard_state, conf_state.clone()))
     }
 
     fn membership_index(&self) -> Result<Option<Index>, StorageError> {
-        let is_known = self.conf_state.is_none() && !self.snapshot.is_empty();
-        Ok(is_known.then_some(self.snapshot.index()))
+        let is_known = self.rare.conf_state.is_none() && !self.rare.snapshot.is_empty();
+        Ok(is_known.then_some(self.rare.snapshot.index()))
+    }
+
+    fn before_start(&mut self, membership_index: Index) {
+        let is_later = membership_index > self.rare.snapshot.index();
+        if let Some(replaced) = self.rare.replaced.take_if(|_| is_later) {
+            self.rare.conf_state = Some(Box::new(replaced.1));
+        }
+    }
+
+    fn on_start(&mut self, membership_index: Index) {
+        self.rare.coverage.on_start(membership_index);
+    }
+
+    fn on_membership(&mut self, membership: &Membership, cause: RangeInclusive<Index>) {
+        self.rare.coverage.on_membership(membership, cause);
+    }
+
+    fn take_warning(&mut self) -> Option<Event> {
+        self.rare.unreported.take().map(|warning| *warning)
     }
 
     fn entries(&self, low: Index, high: Index, max_bytes: u64) -> Result<Entries, StorageError> {
@@ -263,7 +354,7 @@ impl Storage for MemoryStorage {
     }
 
     fn snapshot(&self) -> Result<Snapshot, StorageError> {
-        Ok(Snapshot::clone(&self.snapshot))
+        Ok(Snapshot::clone(&self.rare.snapshot))
     }
 }
 
@@ -272,7 +363,7 @@ mod tests {
     use super::*;
     use crate::entry::Entry;
 
-    fn entries(term: u64, range: std::ops::RangeInclusive<u64>) -> Entries {
+    fn entries(term: u64, range: RangeInclusive<u64>) -> Entries {
         range.map(|i| Entry { term: Term(term), index: Index(i), ..Entry::default() }).collect()
     }
 
@@ -305,6 +396,15 @@ mod tests {
     }
 
     #[test]
+    fn a_gap_inside_a_list_is_refused() {
+        let mut storage = filled();
+        let list = [5, 6, 8, 8, 9].map(|i| Entry { index: Index(i), ..Entry::default() });
+        let gap = storage.append(&list.into_iter().collect());
+        assert_eq!(gap, Err(StorageError::Gap { expected: Index(7), got: Index(8) }));
+        assert_eq!(log(&storage), log(&filled()));
+    }
+
+    #[test]
     fn compaction_keeps_the_term_of_the_last_dropped_entry() {
         let mut storage = filled();
         storage.compact(Index(4)).unwrap();
@@ -319,6 +419,18 @@ mod tests {
         // Entries that are compacted already are passed over.
         storage.append(&entries(2, 5..=8)).unwrap();
         assert_eq!(log(&storage), [(2, 7), (2, 8)]);
+    }
+
+    #[test]
+    fn appending_only_compacted_entries_keeps_the_log() {
+        for first in 1..=4 {
+            for last in first..=4 {
+                let mut storage = filled();
+                storage.compact(Index(4)).unwrap();
+                storage.append(&entries(1, first..=last)).unwrap();
+                assert_eq!(log(&storage), [(2, 5), (2, 6)], "after appending {first}..={last}");
+            }
+        }
     }
 
     #[test]

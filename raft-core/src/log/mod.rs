@@ -8,6 +8,7 @@
 //! Terms are kept in memory (`terms`), so that only reading payloads can fail.
 
 mod batches;
+mod coverage;
 mod memory;
 mod storage;
 mod terms;
@@ -18,6 +19,7 @@ use bytes::Bytes;
 use raftcore_blocks::Writer;
 
 use batches::Batches;
+pub use coverage::Coverage;
 pub use memory::MemoryStorage;
 pub use storage::Storage;
 use terms::TermRuns;
@@ -245,12 +247,12 @@ impl<S: Storage> Log<S> {
     }
 
     /// What an append says to a member that lacks the entries from `next` on: the position before
-    /// them, and at most `max_bytes` of them but at least one. `Compacted` when the log does not
-    /// reach back that far.
+    /// them, and at most `max_bytes` of them but at least one; none are read without `max_bytes`.
+    /// `Compacted` when the log does not reach back that far.
     pub(crate) fn read_from(
         &mut self,
         next: Index,
-        max_bytes: u64,
+        max_bytes: Option<u64>,
     ) -> Result<(Position, Entries), StorageError> {
         // What is not stored yet cannot be compacted: no need to ask.
         if next <= self.durable {
@@ -259,7 +261,10 @@ impl<S: Storage> Log<S> {
         let index = next.prev();
         let term = self.term(index).ok_or(StorageError::Compacted)?;
         let end = self.last_index().next();
-        let entries = if next < end { self.slice(next, end, max_bytes)? } else { Entries::new() };
+        let entries = match max_bytes {
+            Some(max_bytes) if next < end => self.slice(next, end, max_bytes)?,
+            _ => Entries::new(),
+        };
         Ok((Position { term, index }, entries))
     }
 

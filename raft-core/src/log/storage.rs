@@ -1,8 +1,12 @@
 //! What the core asks of a log that the application keeps.
 
+use std::ops::RangeInclusive;
+
 use crate::entry::Entries;
 use crate::error::StorageError;
+use crate::event::Event;
 use crate::ids::{Index, Term};
+use crate::membership::Membership;
 use crate::state::{ConfState, HardState, Snapshot};
 
 /// The stored part of a node's log, as the node reads it. The node never writes: the application
@@ -29,6 +33,27 @@ pub trait Storage {
     /// [`StorageError::Failed`] when the storage cannot be read.
     fn membership_index(&self) -> Result<Option<Index>, StorageError> {
         Ok(None)
+    }
+
+    /// A node is about to read [`initial_state`](Self::initial_state), and the program says that
+    /// the membership which it stored counts up to this index. The default does nothing.
+    ///
+    /// A storage that wraps a [`MemoryStorage`](crate::MemoryStorage) passes on this call and the
+    /// next three, so that restarts and snapshots get the right members.
+    fn before_start(&mut self, _membership_index: Index) {}
+
+    /// A node starts, and has found that the membership of [`initial_state`](Self::initial_state)
+    /// counts up to this index. The default does nothing.
+    fn on_start(&mut self, _membership_index: Index) {}
+
+    /// The node has this membership from now on: after its start, a change or a snapshot. It is the
+    /// result of an entry in `cause`, which is empty if the node starts with the stored membership.
+    /// The default does nothing.
+    fn on_membership(&mut self, _membership: &Membership, _cause: RangeInclusive<Index>) {}
+
+    /// Takes a warning for the node's observer. A node that has one asks at each tick.
+    fn take_warning(&mut self) -> Option<Event> {
+        None
     }
 
     /// The entries in `[low, high)`, cut off where their encoding exceeds `max_bytes`, but at

@@ -11,14 +11,14 @@ use crate::state::ConfState;
 
 /// The members of a group and their parts, checked. The default is the empty configuration, which
 /// a node has before it is bootstrapped or told of its group.
-#[derive(Clone, PartialEq, Eq, Default, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct Membership {
     /// On the heap, because there can be millions of nodes whose lists are nearly all empty.
     pub(super) lists: Box<Lists>,
 }
 
 /// Every list is sorted and names nobody twice.
-#[derive(Clone, PartialEq, Eq, Default, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Lists {
     /// Empty only if everything else is.
     pub(super) voters: Vec<NodeId>,

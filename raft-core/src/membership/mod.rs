@@ -17,7 +17,7 @@ use bytes::Bytes;
 
 pub use changer::ChangeError;
 pub use configuration::Membership;
-pub(crate) use replay::changes_in;
+pub(crate) use replay::{change_in, changes_in};
 pub use restore::ConfStateError;
 
 /// What to do with one member.

@@ -1,25 +1,35 @@
 //! The configuration after a part of the log, and the changes that make one node the only member.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::slice;
 
 use super::configuration::has;
-use super::{AnyConfChange, ConfChange, ConfChangeKind, ConfChangeV2, Membership};
+use super::{AnyConfChange, ChangeError, ConfChange, ConfChangeKind, ConfChangeV2, Membership};
 use crate::entry::Entry;
 use crate::ids::NodeId;
+use crate::state::ConfState;
 use crate::wire;
 
-/// The membership changes in these entries. Every node skips one that cannot be decoded.
+/// The membership change in this entry. Every node skips one that cannot be decoded.
+pub(crate) fn change_in(entry: &Entry) -> Option<ConfChangeV2> {
+    wire::decode_conf_change(entry).ok().flatten().map(ConfChangeV2::from)
+}
+
+/// The membership changes in these entries.
 pub(crate) fn changes_in<'a>(entries: impl IntoIterator<Item = &'a Entry>) -> Vec<ConfChangeV2> {
-    let decoded =
-        entries.into_iter().filter_map(|entry| wire::decode_conf_change(entry).ok().flatten());
-    decoded.map(ConfChangeV2::from).collect()
+    entries.into_iter().filter_map(change_in).collect()
 }
 
 /// For each node that these changes name, what the last one makes of it.
 fn last_steps(changes: &[ConfChangeV2]) -> BTreeMap<NodeId, ConfChangeKind> {
+    steps(changes).collect()
+}
+
+/// The steps of these changes that give a node a role, in order.
+fn steps(changes: &[ConfChangeV2]) -> impl DoubleEndedIterator<Item = (NodeId, ConfChangeKind)> {
     let steps = changes.iter().flat_map(|change| &change.changes);
     let steps = steps.filter(|step| step.kind != ConfChangeKind::Update);
-    steps.filter_map(|step| Some((NodeId::new(step.node)?, step.kind))).collect()
+    steps.filter_map(|step| Some((NodeId::new(step.node)?, step.kind)))
 }
 
 impl Membership {
@@ -48,6 +58,70 @@ impl Membership {
         incoming
             && (entered.is_none()
                 || self.voters_of_both().chain(before.keys().copied()).all(outgoing))
+    }
+
+    /// Whether this can be the configuration right after these changes, although it does not
+    /// [reflect](Self::reflects) them, because every node skipped some as inapplicable.
+    ///
+    /// Which were skipped depends on the configuration before them, which is not stored. The likely
+    /// ones are tried: this one, and this one with the first step of each node undone.
+    pub(crate) fn reflects_with_skips(&self, changes: &[ConfChangeV2]) -> bool {
+        let first_steps: BTreeMap<_, _> = steps(changes).rev().collect();
+        let is_added = |id: &NodeId| first_steps.get(id) == Some(&ConfChangeKind::AddVoter);
+        let voters = if self.is_joint() { self.voters_outgoing() } else { self.voters() };
+        let stayed: BTreeSet<NodeId> = voters.iter().copied().filter(|id| !is_added(id)).collect();
+        let with_gone = first_steps.keys().copied().filter(|id| !is_added(id));
+        let with_gone = with_gone.chain(stayed.iter().copied()).collect();
+        let before = |voters: BTreeSet<NodeId>| {
+            let mut state = ConfState::with_voters(voters.iter().map(|id| id.get()));
+            let learners = self.learners().iter().filter(|id| !voters.contains(id));
+            state.learners = learners.map(|id| id.get()).collect();
+            Self::from_conf_state(&state).ok()
+        };
+        let starts = [Some(self.clone()), before(stayed), before(with_gone)];
+        starts.iter().flatten().any(|start| start.replay(changes) == *self)
+    }
+
+    /// Whether this may as well be an outdated configuration, from before some of these changes.
+    pub(crate) fn may_be_older_than(&self, changes: &[ConfChangeV2]) -> bool {
+        let mut pairs = changes.iter().zip(changes.iter().skip(1));
+        let is_regular = pairs.all(|(a, b)| a.enters_joint().is_some() == b.is_leave_joint());
+        let mut splits = (0..changes.len()).filter_map(|at| changes.split_at_checked(at));
+        if is_regular && self.reflects(changes) {
+            // Their order shows no sign of a skip, so only a removal of the last voter may be one.
+            return splits
+                .any(|(head, tail)| self.reflects(head) && self.keeps_last_voter_in(tail));
+        }
+        splits.any(|(head, tail)| self.may_be_between(head.last(), tail))
+    }
+
+    /// Whether these changes lead from here to another configuration, and one of them is skipped on
+    /// the way because it would remove the last voter.
+    pub(crate) fn keeps_last_voter_in(&self, changes: &[ConfChangeV2]) -> bool {
+        let (mut now, mut has_skipped) = (self.clone(), false);
+        for change in changes {
+            match now.apply(change) {
+                Ok(next) => now = next,
+                Err(error) => has_skipped |= error == ChangeError::RemovedAllVoters,
+            }
+        }
+        has_skipped && now != *self
+    }
+
+    /// Whether this is likely to be the configuration after `previous`, and `tail` leads to another
+    /// one. It is unlikely if that takes both a veto of `previous` and an inapplicable change.
+    fn may_be_between(&self, previous: Option<&ConfChangeV2>, tail: &[ConfChangeV2]) -> bool {
+        let needs_veto = previous
+            .is_some_and(|it| !self.reflects(slice::from_ref(it)) && self.apply(it).is_ok());
+        let mut now = self.clone();
+        for change in tail {
+            match now.apply(change) {
+                Ok(next) => now = next,
+                Err(_) if needs_veto => return false,
+                Err(_) => {}
+            }
+        }
+        now != *self
     }
 
     /// The configuration after these committed changes. Like a running node, it skips a change that

@@ -2,24 +2,29 @@
 
 use crate::config::Config;
 use crate::error::{ConfigError, Error};
+use crate::event::Event;
 use crate::ids::Index;
 use crate::log::{Log, Storage};
-use crate::membership::{Membership, changes_in};
+use crate::membership::{ConfChangeV2, Membership, change_in};
 
 /// What the node starts with.
 pub(super) struct Start {
     pub(super) membership: Membership,
     /// Up to which index it counts.
     pub(super) index: Index,
+    /// Up to which index the stored membership counts.
+    pub(super) stored_index: Index,
+    /// What the node assumed, and only the program can know for sure.
+    pub(super) warning: Option<Event>,
 }
 
 /// Brings the stored membership up to the applied index.
 ///
-/// Programs store the membership of different moments: of the last applied entry, of the last
-/// snapshot, or of the group's beginning. If its index is known, the later changes are taken from
-/// the log. Otherwise it must reflect all changes that are applied: a missing one may be later than
-/// the stored membership, or the program may have rejected it. A wrong guess could make two groups
-/// out of one.
+/// Programs store the membership of different moments: of the last applied entry or a later one, of
+/// the last snapshot, or of the group's beginning. If its index is known, the later changes are
+/// taken from the log. Otherwise it must be the result of all changes that are applied, or of more
+/// committed ones: a missing change may be later than the stored membership, or the program may
+/// have vetoed it. A wrong guess could make two groups out of one.
 pub(super) fn membership_at_applied<S: Storage>(
     config: &Config,
     stored: Membership,
@@ -28,23 +33,86 @@ pub(super) fn membership_at_applied<S: Storage>(
     let (base, applied, last) = (log.base(), log.applied(), log.last_index());
     let index = match config.membership_index {
         Some(index) if index < base || index > last => {
-            return Err(ConfigError::MembershipIndex { index, first: base, last }.into());
+            let later = if index < base { index_in_log(&stored, log)? } else { None };
+            Some(later.ok_or(ConfigError::MembershipIndex { index, first: base, last })?)
         }
         Some(index) => Some(index),
         None => log.storage.membership_index()?.filter(|index| (base..=last).contains(index)),
     };
     if let Some(index) = index {
-        let changes = changes_in(&log.conf_changes(index, applied)?);
-        return Ok(Start { membership: stored.replay(&changes), index: index.max(applied) });
+        return Ok(Changes::read(log, index, applied)?.replay(stored, index, applied));
     }
-    let changes = changes_in(&log.conf_changes(base, applied)?);
-    let membership = if stored.reflects(&changes) {
-        stored
-    } else if stored.is_empty() {
+    let changes = Changes::read(log, base, applied)?;
+    if stored.reflects(&changes.changes) {
+        let (index, stored_index) = (applied, applied);
+        // It may also be from before these changes, if a removal in them was skipped.
+        let is_unsure = stored.keeps_last_voter_in(&changes.changes);
+        let warning = is_unsure.then_some(Event::MembershipAssumed { index });
+        return Ok(Start { membership: stored, index, stored_index, warning });
+    }
+    if stored.is_empty() {
         // A group has members after its first change: this is from before it.
-        stored.replay(&changes)
-    } else {
-        return Err(ConfigError::MembershipOutdated { applied }.into());
+        return Ok(changes.replay(stored, base, applied));
+    }
+    // A change that is not known to be committed may still be overwritten, so it explains nothing.
+    let committed = Changes::read(log, base, log.committed())?;
+    let index = committed
+        .last_with_result(&stored, changes.changes.len())
+        .ok_or(ConfigError::MembershipOutdated { applied })?
+        .max(applied);
+    let warning = Some(Event::MembershipAssumed { index });
+    Ok(Start { membership: stored, index, stored_index: index, warning })
+}
+
+/// An index in the log after which the storage itself shows this membership, as a snapshot does.
+fn index_in_log<S: Storage>(stored: &Membership, log: &Log<S>) -> Result<Option<Index>, Error> {
+    let of_snapshot = || {
+        let snapshot = log.storage.snapshot().ok()?;
+        let members = Membership::from_conf_state(&snapshot.conf_state).ok()?;
+        (members == *stored).then(|| snapshot.index())
     };
-    Ok(Start { membership, index: applied })
+    let index = log.storage.membership_index()?.or_else(of_snapshot);
+    Ok(index.filter(|index| (log.base()..=log.last_index()).contains(index)))
+}
+
+/// The membership changes in a part of the log, and the index of each.
+struct Changes {
+    indexes: Vec<Index>,
+    changes: Vec<ConfChangeV2>,
+}
+
+impl Changes {
+    /// Those in `(after, last]`.
+    fn read<S: Storage>(log: &mut Log<S>, after: Index, last: Index) -> Result<Self, Error> {
+        let entries = log.conf_changes(after, last)?;
+        let decoded = entries.iter().filter_map(|entry| Some((entry.index, change_in(entry)?)));
+        let (indexes, changes) = decoded.unzip();
+        Ok(Self { indexes, changes })
+    }
+
+    /// Applies them to the stored membership, and warns of those that change it.
+    fn replay(&self, stored: Membership, stored_index: Index, applied: Index) -> Start {
+        let (mut membership, mut indexes) = (stored, Vec::new());
+        for (index, change) in self.indexes.iter().zip(&self.changes) {
+            if let Some(next) = membership.apply(change).ok().filter(|next| *next != membership) {
+                membership = next;
+                indexes.push(*index);
+            }
+        }
+        let warning = (!indexes.is_empty())
+            .then(|| Event::MembershipFromLog { indexes, membership: membership.to_string() });
+        Start { membership, index: stored_index.max(applied), stored_index, warning }
+    }
+
+    /// The index of the last change after which this can be the membership, if at least `least`
+    /// changes reach up to there and it is not as likely to be outdated.
+    fn last_with_result(&self, membership: &Membership, least: usize) -> Option<Index> {
+        let mut heads = (least..=self.changes.len()).rev().filter_map(|n| self.changes.get(..n));
+        let head =
+            heads.find(|it| membership.reflects(it) || membership.reflects_with_skips(it))?;
+        if membership.may_be_older_than(head) {
+            return None;
+        }
+        self.indexes.get(head.len().checked_sub(1)?).copied()
+    }
 }

@@ -56,6 +56,20 @@ impl State {
     }
 }
 
+/// After so many election timeouts a member that ignored a snapshot gets the same one again.
+const IGNORED_SNAPSHOT_ELECTIONS: u8 = 50;
+
+/// What became of the last snapshot, if it was sent although the member cannot use it as stored.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum LastSnapshot {
+    /// It was a usable one, or it is of no interest any more.
+    Forgotten,
+    /// The member has not answered since.
+    Unanswered,
+    /// The member has answered, and its log is no longer than before.
+    Ignored { elections_left: u8 },
+}
+
 /// What the leader knows of one member (paper, figure 2: "volatile state on leaders").
 ///
 /// A leader has one for itself too, always replicating and acknowledged by its own storage.
@@ -85,6 +99,7 @@ pub struct Progress {
     lost_snapshots: u8,
     /// Ticks since the pending snapshot was sent, or reported to be on its way.
     snapshot_elapsed: u32,
+    last_snapshot: LastSnapshot,
 }
 
 impl Progress {
@@ -103,6 +118,7 @@ impl Progress {
             echo: ReadEcho::default(),
             lost_snapshots: 0,
             snapshot_elapsed: 0,
+            last_snapshot: LastSnapshot::Forgotten,
         }
     }
 
@@ -201,6 +217,7 @@ impl Progress {
     pub fn become_snapshot(&mut self, index: Index) {
         self.state = State::Snapshot { pending: index };
         self.snapshot_elapsed = 0;
+        self.last_snapshot = LastSnapshot::Forgotten;
         self.paused = false;
         // A storage that hands out a snapshot older than what the member has must not break
         // `match_index < next`.
@@ -224,10 +241,48 @@ impl Progress {
         is_overdue
     }
 
-    /// The member has answered. If it still lacks the pending snapshot, it has no use for that one,
-    /// for example because it is not named in it: the next one need not wait longer.
-    pub(crate) fn on_snapshot_answered(&mut self) {
+    /// The member has acknowledged `index`, which is not counted yet. If it still lacks the pending
+    /// snapshot, it has no use for that one, for example because it is not named in it: the next
+    /// one need not wait longer.
+    pub(crate) fn on_snapshot_answered(&mut self, index: Index) {
         self.lost_snapshots = 0;
+        if index > self.match_index {
+            self.last_snapshot = LastSnapshot::Forgotten;
+        } else if self.last_snapshot == LastSnapshot::Unanswered {
+            self.last_snapshot =
+                LastSnapshot::Ignored { elections_left: IGNORED_SNAPSHOT_ELECTIONS };
+            if matches!(self.state, State::Snapshot { .. }) {
+                // A newer snapshot need not wait for the report about this one.
+                self.abort_snapshot();
+            }
+        }
+    }
+
+    /// The member will ignore the snapshot that was just sent, unless the application replaces it.
+    pub(crate) fn note_unusable_snapshot(&mut self) {
+        self.last_snapshot = LastSnapshot::Unanswered;
+    }
+
+    /// The last snapshot did not arrive, so an answer since then was about something else.
+    pub(crate) fn on_snapshot_failed(&mut self) {
+        if self.has_ignored_snapshot() {
+            self.last_snapshot = LastSnapshot::Unanswered;
+        }
+    }
+
+    /// Whether the member has recently answered a snapshot without restoring it.
+    pub(crate) const fn has_ignored_snapshot(&self) -> bool {
+        matches!(self.last_snapshot, LastSnapshot::Ignored { .. })
+    }
+
+    /// An election timeout has passed.
+    pub(crate) fn age_ignored_snapshot(&mut self) {
+        if let LastSnapshot::Ignored { elections_left } = &mut self.last_snapshot {
+            *elections_left = elections_left.saturating_sub(1);
+            if *elections_left == 0 {
+                self.last_snapshot = LastSnapshot::Forgotten;
+            }
+        }
     }
 
     /// An append with `count` entries from [`next_index`](Self::next_index) on was sent, whose

@@ -6,7 +6,8 @@ use raftcore::{
 };
 
 use crate::support::{
-    Group, Member, accepted, append, at, entry, heartbeat_response, id, message, rejected, texts,
+    Call, Group, Member, accepted, append, at, entry, heartbeat_response, id, message, rejected,
+    texts,
 };
 
 /// A payload of this size.
@@ -202,6 +203,22 @@ fn out_of_a_full_window_goes_one_empty_append_for_each_heartbeat() {
     // The messages in the window were lost: the rejection of the empty append shows it.
     leader.step(rejected(2, 1, 1, 2, (1, 1))).unwrap();
     assert_eq!(appended(&leader.drain(), 2), [(2, 6)]);
+}
+
+#[test]
+fn no_entry_is_read_for_a_full_window() {
+    let mut leader = leader_with(|c| c.max_inflight_messages = 1);
+    for _ in 0..3 {
+        leader.propose("x").unwrap();
+        leader.drain();
+        leader.acknowledge(3);
+        leader.drain();
+    }
+    // What member 2 lacks is applied, so only the storage has it.
+    leader.storage().break_down(Call::Entries);
+    leader.step(heartbeat_response(2, 1, 1, b"")).unwrap();
+    assert_eq!(appended(&leader.drain(), 2), [(0, 0)]);
+    assert_eq!(leader.metrics().sends_skipped, 0);
 }
 
 #[test]

@@ -215,3 +215,16 @@ fn confirming_a_read_is_linear_in_the_number_of_members() {
         assert_eq!(node.basic_status().pending_reads, 1);
     });
 }
+
+#[test]
+fn collecting_a_log_by_append_is_linear_while_parts_of_it_are_in_use() {
+    assert_linear(2000, std::convert::identity, |count| {
+        let mut log = Entries::new();
+        for index in 1..=count {
+            let read = log.part(log.len().saturating_sub(1), usize::MAX);
+            log.append(entry(index).into());
+            black_box(read);
+        }
+        assert!(log.iter().map(|entry| entry.index.0).eq(1..=count));
+    });
+}

@@ -149,7 +149,11 @@ fn stored_state_that_contradicts_itself_is_named() {
         last: Index(6),
     };
     check(&|_, c| c.membership_index = Some(Index(7)), counts_to(7));
-    check(&|_, c| c.membership_index = Some(Index(2)), counts_to(2));
+    let before_snapshot = |storage: &mut MemoryStorage, config: &mut Config| {
+        storage.set_conf_state(voters(&[1]));
+        config.membership_index = Some(Index(2));
+    };
+    check(&before_snapshot, counts_to(2));
     let members: [(ConfState, ConfStateError); 4] = [
         (voters(&[1, 1]), ConfStateError::NamedTwice(crate::support::id(1))),
         (voters(&[0]), ConfStateError::BadId(0)),

@@ -1,6 +1,8 @@
 //! Snapshots (paper, section 7): when a leader sends one, what it waits for, and what a member
 //! does with it.
 
+use std::sync::mpsc;
+
 use raftcore::{
     Append, Body, ConfState, Event, Index, MemoryStorage, MessageKind, RoleKind, Snapshot,
     SnapshotStatus, StorageError, Transition,
@@ -188,21 +190,121 @@ fn what_a_storage_had_to_read_first_is_sent_without_waiting_for_a_heartbeat() {
     }
 }
 
-#[test]
-fn a_snapshot_from_before_a_member_was_added_is_sent_to_it() {
-    // The application may replace its contents on the way.
-    let mut leader = leader_with_lagging_3();
-    let without_3 = |snapshot| Snapshot { conf_state: voters(&[1, 2]), ..snapshot };
-    leader.storage().lie(Call::Snapshot, 0, 1, Lie::Snapshot(without_3));
+/// A leader that has sent member 3 a snapshot that does not name it, and the leader's events.
+fn leader_with_snapshot_without_3() -> (Member, mpsc::Receiver<Event>) {
+    let mut leader = leader_ahead_of_3();
+    let storage = &mut leader.storage_mut().inner;
+    storage.create_snapshot(Index(4), Some(voters(&[1, 2])), "").unwrap();
+    storage.compact(Index(4)).unwrap();
+    let (send, events) = mpsc::channel();
+    leader.set_observer(Some(Box::new(move |event| drop(send.send(event.clone())))));
     leader.step(heartbeat_response(3, 1, 1, b"")).unwrap();
-    assert_eq!(leader.drain().len(), 1);
+    leader.drain();
+    (leader, events)
+}
+
+/// Member 3, whose log is empty, answers a heartbeat and the probe that follows.
+fn probe_empty_3(leader: &mut Member) {
+    leader.step(heartbeat_response(3, 1, 1, b"")).unwrap();
+    for message in leader.drain() {
+        if let Body::Append(append) = message.body {
+            leader.step(rejected(3, 1, 1, append.prev.index.0, (0, 0))).unwrap();
+        }
+    }
+    leader.drain();
+}
+
+#[test]
+fn a_snapshot_from_before_a_member_was_added_is_sent_once_and_a_newer_one_is_asked_for() {
+    // The application may replace its contents on the way.
+    let (leader, events) = leader_with_snapshot_without_3();
     assert_eq!(leader.metrics().snapshots_sent, 1);
+    assert!(events.try_iter().any(|event| event == Event::SnapshotMissing { to: id(3) }));
+}
+
+#[test]
+fn a_snapshot_from_before_a_member_was_added_is_not_sent_to_it_again() {
+    let (finished, failed) = (Some(SnapshotStatus::Finished), Some(SnapshotStatus::Failed));
+    for (before, after) in [(finished, None), (None, finished), (failed, None), (None, None)] {
+        let (mut leader, events) = leader_with_snapshot_without_3();
+        before.inspect(|status| leader.report_snapshot(id(3), *status).unwrap());
+        leader.step(accepted(3, 1, 1, 0)).unwrap();
+        after.inspect(|status| leader.report_snapshot(id(3), *status).unwrap());
+        leader.drain();
+        events.try_iter().for_each(drop);
+        probe_empty_3(&mut leader);
+        assert_eq!(leader.metrics().snapshots_sent, 1);
+        assert!(leader.metrics().sends_skipped > 0);
+        assert!(events.try_iter().any(|event| event == Event::SnapshotMissing { to: id(3) }));
+
+        leader.compact();
+        probe_empty_3(&mut leader);
+        assert_eq!(leader.metrics().snapshots_sent, 2, "a newer one is sent at once");
+    }
+}
+
+#[test]
+fn a_snapshot_from_before_a_member_was_added_is_sent_again_if_it_was_lost() {
+    for status in [SnapshotStatus::Failed, SnapshotStatus::Finished] {
+        let (mut leader, _events) = leader_with_snapshot_without_3();
+        leader.report_snapshot(id(3), status).unwrap();
+        probe_empty_3(&mut leader);
+        assert_eq!(leader.metrics().snapshots_sent, 2, "{status:?}");
+    }
+}
+
+#[test]
+fn an_ignored_snapshot_is_not_read_again_before_a_heartbeat() {
+    let (mut leader, _events) = leader_with_snapshot_without_3();
+    leader.step(accepted(3, 1, 1, 0)).unwrap();
+    leader.drain();
+    let skipped = leader.metrics().sends_skipped;
+    leader.retry_appends().unwrap();
+    leader.propose("x").unwrap();
+    leader.drain();
+    assert_eq!(leader.metrics().sends_skipped, skipped);
+}
+
+#[test]
+fn an_answer_to_a_snapshot_that_did_not_arrive_does_not_hold_the_next_one_back() {
+    let (mut leader, _events) = leader_with_snapshot_without_3();
+    leader.step(accepted(3, 1, 1, 0)).unwrap();
+    leader.report_snapshot(id(3), SnapshotStatus::Failed).unwrap();
+    probe_empty_3(&mut leader);
+    assert_eq!(leader.metrics().snapshots_sent, 2);
+}
+
+#[test]
+fn a_snapshot_that_names_nobody_is_sent_without_asking_for_another() {
+    let mut leader = leader_with_lagging_3();
+    let (send, events) = mpsc::channel();
+    leader.set_observer(Some(Box::new(move |event| drop(send.send(event.clone())))));
+    let nobody = |snapshot| Snapshot { conf_state: voters(&[]), ..snapshot };
+    leader.storage().lie(Call::Snapshot, 0, 1, Lie::Snapshot(nobody));
+    leader.step(heartbeat_response(3, 1, 1, b"")).unwrap();
+    assert_eq!((leader.drain().len(), leader.metrics().snapshots_sent), (1, 1));
+    assert!(!events.try_iter().any(|event| event == Event::SnapshotMissing { to: id(3) }));
+}
+
+#[test]
+fn a_snapshot_that_ends_before_the_log_begins_is_not_sent_without_end() {
+    let mut leader = leader_ahead_of_3();
+    let storage = &mut leader.storage_mut().inner;
+    storage.create_snapshot(Index(2), None, "").unwrap();
+    storage.compact(Index(4)).unwrap();
+    leader.step(heartbeat_response(3, 1, 1, b"")).unwrap();
+    for _ in 0..10 {
+        leader.drain();
+        leader.report_snapshot(id(3), SnapshotStatus::Finished).unwrap();
+        leader.step(accepted(3, 1, 1, 2)).unwrap();
+    }
+    assert_eq!(leader.metrics().snapshots_sent, 2);
 }
 
 #[test]
 fn a_snapshot_that_is_not_there_is_reported_and_the_member_waits() {
     let mut leader = leader_with_lagging_3();
-    let (send, receive) = std::sync::mpsc::channel();
+    let (send, receive) = mpsc::channel();
     leader.set_observer(Some(Box::new(move |event| send.send(event.clone()).unwrap())));
     leader.storage().lie(Call::Snapshot, 0, 1, Lie::Snapshot(|_| Snapshot::default()));
     leader.step(heartbeat_response(3, 1, 1, b"")).unwrap();
@@ -214,6 +316,16 @@ fn a_snapshot_that_is_not_there_is_reported_and_the_member_waits() {
     leader.propose("x").unwrap();
     leader.step(heartbeat_response(3, 1, 1, b"")).unwrap();
     assert!(leader.drain().iter().any(|m| m.body.kind() == MessageKind::Snapshot));
+}
+
+#[test]
+fn a_log_has_a_missing_snapshot_once_until_something_else_happens() {
+    let missing = |to| Event::SnapshotMissing { to: id(to) };
+    let other = Event::TransferAborted { to: id(2) };
+    let mut filter = raftcore::RepeatFilter::default();
+    let events = [missing(2), missing(3), missing(2), missing(3), other, missing(2)];
+    let repeats = events.map(|event| filter.is_repeat(&event));
+    assert_eq!(repeats, [false, false, true, true, false, false]);
 }
 
 // The member.
@@ -459,7 +571,7 @@ fn a_member_that_ignores_a_snapshot_soon_gets_a_newer_one() {
     group.run(3000);
     assert_eq!((group[4].last_index(), group[1].metrics().snapshots_sent), (0, 7));
     group[1].compact();
-    group.run(510);
+    group.run(2);
     group.assert_agreement();
 }
 

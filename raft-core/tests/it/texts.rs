@@ -179,12 +179,14 @@ fn a_configuration_is_refused_with_the_number_that_is_wrong() {
         ),
         (
             ConfigError::MembershipIndex { index: Index(9), first: Index(1), last: Index(7) },
-            "membership_index 9 is outside 1..=7",
+            "membership_index 9 is outside 1..=7: if the stored membership is the one after the \
+             applied entry, pass the applied index",
         ),
         (
             ConfigError::MembershipOutdated { applied: Index(9) },
-            "the stored membership lacks a change up to the applied index 9: store the membership \
-             after that entry, and its index as membership_index",
+            "the stored membership lacks a change up to the applied index 9, because it is \
+             outdated or the application vetoed the change: store the membership after that entry, \
+             and its index as membership_index",
         ),
         (ConfigError::StoredLog { at: Index(7) }, "the stored log is inconsistent at index 7"),
     ];
@@ -336,7 +338,11 @@ fn an_event_that_somebody_should_look_at_is_a_warning_or_an_error() {
             Warn,
             "ignored the snapshot at 2/7: this node is no member in it",
         ),
-        (Event::SnapshotMissing { to }, Warn, "2 needs a snapshot, but the storage has none"),
+        (
+            Event::SnapshotMissing { to },
+            Warn,
+            "2 needs a snapshot, but the storage has none that it can use: make one",
+        ),
         (
             Event::SendSkipped { to, error: StorageError::Compacted },
             Error,

@@ -77,7 +77,8 @@ pub const RAFTCORE_ERR_UNKNOWN_PEER: raftcore_status = -313;
 pub const RAFTCORE_ERR_ID: raftcore_status = -314;
 /// A membership change that cannot be decoded or applied.
 pub const RAFTCORE_ERR_CONF_CHANGE: raftcore_status = -315;
-/// A proposal, a read's context or an array is larger than a message or the memory can hold.
+/// A proposal, a read's context or an array is larger than a message or the memory can hold, or a
+/// write or an index is larger than the durable log can store.
 pub const RAFTCORE_ERR_TOO_LARGE: raftcore_status = -316;
 /// The call does not belong to the way in which this node persists.
 pub const RAFTCORE_ERR_ASYNC_STORAGE_WRITES: raftcore_status = -317;
@@ -146,7 +147,8 @@ pub const RAFTCORE_ERR_PANIC: raftcore_status = -501;
 /// removed.
 pub const RAFTCORE_ERR_CANNOT_CONTINUE: raftcore_status = -502;
 
-/// The operating system refused something. The error's detail is its errno.
+/// The operating system refused something. The error's detail is its errno. With EMFILE, ENFILE or
+/// ENOMEM from a folder nothing is lost: repeat the call later, as after RAFTCORE_ERR_DISK_FULL.
 pub const RAFTCORE_ERR_OS: raftcore_status = -600;
 
 /// A command of a host may have been applied, or may still be. Repeat it only in a session.
@@ -246,8 +248,9 @@ pub const RAFTCORE_CONFIG_APPLIED: i32 = 10;
 pub const RAFTCORE_CONFIG_STORED_LOG: i32 = 11;
 /// Detail of RAFTCORE_ERR_CONFIG: membership_index is outside the stored log.
 pub const RAFTCORE_CONFIG_MEMBERSHIP_INDEX: i32 = 12;
-/// Detail of RAFTCORE_ERR_CONFIG: the stored membership lacks a change up to applied. Store the
-/// membership after that entry, and its index.
+/// Detail of RAFTCORE_ERR_CONFIG: the stored membership lacks a change up to applied, because it is
+/// outdated or the application vetoed the change. Store the membership after that entry, and its
+/// index.
 pub const RAFTCORE_CONFIG_MEMBERSHIP_OUTDATED: i32 = 13;
 
 /// The text of `raftcore_status_text`.
@@ -414,10 +417,10 @@ pub(crate) fn of_log(error: &raftcore_log::Error) -> (raftcore_status, i32) {
         ErrorKind::UnknownSnapshot => RAFTCORE_ERR_UNKNOWN_SNAPSHOT,
         ErrorKind::Forked => RAFTCORE_ERR_FORKED,
         ErrorKind::NeedsSnapshot => RAFTCORE_ERR_MISUSE,
+        ErrorKind::TooLarge => RAFTCORE_ERR_TOO_LARGE,
         _ => RAFTCORE_ERR_STORAGE,
     };
-    let system = source.and_then(|source| source.downcast_ref::<io::Error>());
-    (status, system.and_then(io::Error::raw_os_error).unwrap_or_default())
+    (status, error.os_error().and_then(io::Error::raw_os_error).unwrap_or_default())
 }
 
 #[cfg(test)]

@@ -4,7 +4,8 @@
 //! status says what is known:
 //!
 //!   RAFTCORE_ERR_NOT_ACCEPTED     it was not and will not be applied: repeat it
-//!   RAFTCORE_ERR_OUTCOME_UNKNOWN  it may be applied, or not: repeat it only in a session
+//!   RAFTCORE_ERR_OUTCOME_UNKNOWN  it may be applied, or not: repeat it only in a session, or
+//!                                 with its request id
 //!   RAFTCORE_ERR_REJECTED         the state machine refused it
 //!   RAFTCORE_ERR_CANNOT_CONTINUE  this process must be restarted when the cause is removed
 //!
@@ -22,6 +23,7 @@ use crate::abi::status::{
     RAFTCORE_ERR_CANNOT_CONTINUE, RAFTCORE_ERR_MISUSE, RAFTCORE_ERR_NOT_ACCEPTED,
     RAFTCORE_ERR_OUTCOME_UNKNOWN, RAFTCORE_ERR_REJECTED, RAFTCORE_OK, raftcore_status,
 };
+use crate::host::failures::unpack_read;
 use crate::host::threads::call_back;
 
 /// The answer to a call that did not wait. It is valid during the callback.
@@ -44,10 +46,19 @@ pub struct raftcore_answer {
 
 sized!(raftcore_answer);
 
-/// Receives an answer, exactly once: on a thread of the host, which must not wait for anything, or
-/// in the call itself if that fails at once.
+/// Receives an answer, exactly once: on a thread of the host, or in the call itself if that fails
+/// at once. It cannot make calls that wait, and a slow one delays the later callbacks of its group.
 pub type raftcore_answer_fn =
     Option<unsafe extern "C-unwind" fn(user_data: *mut c_void, answer: *const raftcore_answer)>;
+
+/// As raftcore_answer_fn, with the index or the term that the call returns; 0 after an error.
+pub type raftcore_number_fn = Option<
+    unsafe extern "C-unwind" fn(
+        user_data: *mut c_void,
+        answer: *const raftcore_answer,
+        number: u64,
+    ),
+>;
 
 impl From<Error> for Failure {
     fn from(error: Error) -> Self {
@@ -65,15 +76,41 @@ const fn status_of(error: &Error) -> raftcore_status {
     }
 }
 
+/// Why a call has no result, as C is told.
+pub(super) struct Unanswered {
+    status: raftcore_status,
+    message: String,
+    rejection: Vec<u8>,
+    silent: Vec<u64>,
+}
+
+impl From<Error> for Unanswered {
+    fn from(error: Error) -> Self {
+        let (status, message) = (status_of(&error), error.to_string());
+        Self { status, message, rejection: error.rejection, silent: error.silent }
+    }
+}
+
+/// The outcome of a read: the state machine may have failed.
+pub(super) fn of_read(answer: Answer) -> Result<Vec<u8>, Unanswered> {
+    unpack_read(answer?).map_err(|rejection| {
+        let message = String::from_utf8_lossy(&rejection).into_owned();
+        Unanswered { status: RAFTCORE_ERR_REJECTED, message, rejection, silent: Vec::new() }
+    })
+}
+
 /// Passes an answer on to a caller that waited for it.
-pub(super) fn give(answer: Answer, out: Out<raftcore_buffer>) -> Result<(), Failure> {
-    match answer {
+pub(super) fn give(
+    answer: Result<Vec<u8>, impl Into<Unanswered>>,
+    out: Out<raftcore_buffer>,
+) -> Result<(), Failure> {
+    match answer.map_err(Into::into) {
         Ok(data) => give_bytes(data, out),
-        Err(mut error) => {
-            if error.kind == ErrorKind::Rejected {
-                give_bytes(std::mem::take(&mut error.rejection), out);
+        Err(error) => {
+            if error.status == RAFTCORE_ERR_REJECTED {
+                give_bytes(error.rejection, out);
             }
-            return Err(error.into());
+            return Err(Failure::new(error.status, error.message));
         }
     }
     Ok(())
@@ -100,7 +137,7 @@ impl UserData {
     /// Calls a function of the program's with this, and with an answer in the form for C.
     fn pass(
         &self,
-        answer: Result<&[u8], &Error>,
+        answer: Result<&[u8], &Unanswered>,
         call: impl FnOnce(*mut c_void, *const raftcore_answer),
     ) {
         let mut view = raftcore_answer {
@@ -115,8 +152,8 @@ impl UserData {
         match answer {
             Ok(data) => view.data = raftcore_slice::of(data),
             Err(error) => {
-                message = to_c(&error.to_string());
-                view.status = status_of(error);
+                message = to_c(&error.message);
+                view.status = error.status;
                 view.data = raftcore_slice::of(&error.rejection);
                 view.message = message.as_ptr();
                 view.silent = raftcore_ids::of(&error.silent);
@@ -131,11 +168,27 @@ pub(super) fn callback(
     function: raftcore_answer_fn,
     user_data: *mut c_void,
 ) -> Result<Callback, Failure> {
+    converting_callback(function, user_data, |answer| Ok(answer?))
+}
+
+/// The same for a read.
+pub(super) fn read_callback(
+    function: raftcore_answer_fn,
+    user_data: *mut c_void,
+) -> Result<Callback, Failure> {
+    converting_callback(function, user_data, of_read)
+}
+
+fn converting_callback(
+    function: raftcore_answer_fn,
+    user_data: *mut c_void,
+    convert: impl FnOnce(Answer) -> Result<Vec<u8>, Unanswered> + Send + 'static,
+) -> Result<Callback, Failure> {
     let function = function.ok_or_else(|| Failure::null("callback"))?;
     let user_data = UserData(user_data);
     Ok(Box::new(move |answer| {
         // SAFETY: the function and its user_data are the program's; the answer is ours.
-        user_data.pass(answer.as_deref(), |it, view| unsafe { function(it, view) });
+        user_data.pass(convert(answer).as_deref(), |it, view| unsafe { function(it, view) });
     }))
 }
 
@@ -148,6 +201,14 @@ pub(super) fn callback_without_data(
     Ok(Box::new(move |answer| callback(answer.map(|()| Vec::new()))))
 }
 
+/// The same for a call that returns a number.
+pub(super) fn number_callback(
+    function: raftcore_number_fn,
+    user_data: *mut c_void,
+) -> Result<Callback<u64>, Failure> {
+    callback_with_value(function, user_data, Option::unwrap_or_default)
+}
+
 /// The same for a function that also takes a value. `convert` gets `None` after an error.
 pub(super) fn callback_with_value<T: 'static, V: 'static>(
     function: Option<unsafe extern "C-unwind" fn(*mut c_void, *const raftcore_answer, V)>,
@@ -157,7 +218,7 @@ pub(super) fn callback_with_value<T: 'static, V: 'static>(
     let function = function.ok_or_else(|| Failure::null("callback"))?;
     let user_data = UserData(user_data);
     Ok(Box::new(move |answer| {
-        let error = answer.as_ref().err().cloned();
+        let error = answer.as_ref().err().cloned().map(Unanswered::from);
         let (outcome, value) = (error.as_ref().map_or(Ok(&[][..]), Err), convert(answer.ok()));
         // SAFETY: the function and its user_data are the program's; the answer is ours.
         user_data.pass(outcome, |it, view| unsafe { function(it, view, value) });

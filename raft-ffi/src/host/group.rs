@@ -15,7 +15,7 @@ use crate::abi::failure::Failure;
 use crate::abi::live_objects;
 use crate::abi::slice::{self, Out, raftcore_buffer};
 use crate::abi::status::raftcore_status;
-use crate::host::answer::{callback, give, raftcore_answer_fn};
+use crate::host::answer::{callback, give, of_read, raftcore_answer_fn, read_callback};
 use crate::host::lifecycle::{self, raftcore_host};
 use crate::host::machine::{Machine, raftcore_state_machine};
 use crate::host::threads::check_not_in_callback;
@@ -26,6 +26,11 @@ pub struct raftcore_group {
 }
 
 impl raftcore_group {
+    /// Returns a handle that the program owns.
+    pub(super) fn handle(group: Group) -> *mut Self {
+        live_objects::born(Box::into_raw(Box::new(Self { group })))
+    }
+
     /// The group for a call that waits.
     pub(super) fn to_wait(&self, timeout_ms: u32) -> Result<Group, Failure> {
         check_not_in_callback()?;
@@ -64,13 +69,13 @@ pub unsafe extern "C" fn raftcore_group_open(
         };
         check_not_in_callback()?;
         let group = host.host.group(id, Box::new(machine))?;
-        out.write(live_objects::born(Box::into_raw(Box::new(raftcore_group { group }))));
+        out.write(raftcore_group::handle(group));
         Ok(())
     })
 }
 
-/// Frees a handle. The group goes on until the host is closed. NULL is allowed; the pointer must
-/// not be used afterwards.
+/// Frees a handle. The group goes on until it or its host is closed. NULL is allowed; the pointer
+/// must not be used afterwards.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_destroy(group: *mut raftcore_group) {
     guard!(else (), {
@@ -129,10 +134,75 @@ pub unsafe extern "C" fn raftcore_group_propose_async(
     })
 }
 
+/// As raftcore_group_propose, but the command is applied exactly once for a request id of 1 to 128
+/// bytes that the client chose. A repetition on any member returns the first result, for
+/// request_window_ms after the command was applied. So repeat the call after
+/// RAFTCORE_ERR_OUTCOME_UNKNOWN.
+/// The caller owns the buffer and frees it with raftcore_buffer_free.
+///
+/// RAFTCORE_ERR_MISUSE when the id was used with another command. RAFTCORE_ERR_NOT_ACCEPTED for a
+/// new id while the table of ids is full (max_request_bytes).
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_propose_once(
+    group: *mut raftcore_group,
+    request_id: *const c_void,
+    request_id_len: usize,
+    command: *const c_void,
+    len: usize,
+    timeout_ms: u32,
+    out: *mut raftcore_buffer,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promises for its arguments.
+        let (group, request_id, command, out) = unsafe {
+            (
+                of(group)?,
+                slice::array(request_id.cast::<u8>(), request_id_len, "request_id")?,
+                slice::array(command.cast::<u8>(), len, "command")?,
+                Out::optional(out),
+            )
+        };
+        give(group.to_wait(timeout_ms)?.propose_once(request_id, command), out)
+    })
+}
+
+/// As raftcore_group_propose_once, without waiting: the answer goes to callback. When this fails,
+/// the callback is not called.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_propose_once_async(
+    group: *mut raftcore_group,
+    request_id: *const c_void,
+    request_id_len: usize,
+    command: *const c_void,
+    len: usize,
+    timeout_ms: u32,
+    callback: raftcore_answer_fn,
+    user_data: *mut c_void,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promises for its arguments.
+        let (group, request_id, command) = unsafe {
+            (
+                of(group)?,
+                slice::array(request_id.cast::<u8>(), request_id_len, "request_id")?,
+                slice::array(command.cast::<u8>(), len, "command")?,
+            )
+        };
+        let callback = self::callback(callback, user_data)?;
+        group.within(timeout_ms).propose_once_with(request_id, command, callback);
+        Ok(())
+    })
+}
+
 /// Lets the state machine of this host answer a query, and writes the answer to out. It has applied
 /// everything by then that was acknowledged anywhere before this call. It waits for timeout_ms at
 /// most; 0 stands for the host's. The caller owns the buffer and frees it with
 /// raftcore_buffer_free. A read can always be repeated.
+///
+/// RAFTCORE_ERR_REJECTED when the state machine called raftcore_state_machine_fail. Then out is
+/// written too: the reason.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_read(
     group: *mut raftcore_group,
@@ -151,7 +221,7 @@ pub unsafe extern "C" fn raftcore_group_read(
                 Out::required(out, "out")?,
             )
         };
-        give(group.to_wait(timeout_ms)?.read(query), out)
+        give(of_read(group.to_wait(timeout_ms)?.read(query)), out)
     })
 }
 
@@ -171,7 +241,7 @@ pub unsafe extern "C" fn raftcore_group_read_async(
         // SAFETY: the caller's promises for its arguments.
         let (group, query) =
             unsafe { (of(group)?, slice::array(query.cast::<u8>(), len, "query")?) };
-        let callback = self::callback(callback, user_data)?;
+        let callback = read_callback(callback, user_data)?;
         group.within(timeout_ms).read_with(query, callback);
         Ok(())
     })

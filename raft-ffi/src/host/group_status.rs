@@ -8,7 +8,7 @@ use ::raftcore_host::{MemberStatus, Status};
 
 use crate::abi::error::raftcore_error;
 use crate::abi::owned;
-use crate::abi::slice::{Out, raftcore_ids};
+use crate::abi::slice::{Out, raftcore_buffer, raftcore_ids, raftcore_slice};
 use crate::abi::status::raftcore_status;
 use crate::host::answer::to_c;
 use crate::host::group::{self, raftcore_group};
@@ -23,14 +23,25 @@ pub struct raftcore_member {
     pub number: u64,
     /// Its replicated address.
     pub address: *const c_char,
-    /// On the leader: how many entries it is behind. -1: not known here.
+    /// On the leader: how many entries it is behind. -1: not known here, or it is lost.
     pub lag: i64,
     /// How many milliseconds ago this host last heard from it. -1: never, or it is this host.
     pub last_contact_ms: i64,
-    /// 1: it votes. 0: it is catching up.
+    /// 1: it votes. 0: it is catching up, or never votes.
     pub is_voter: u32,
     /// Zero.
     pub reserved: u32,
+    /// 1: its host runs on another folder than this member's: it has lost its disk. It does not
+    /// count until it is added again.
+    pub is_lost: u32,
+    /// Zero.
+    pub reserved2: u32,
+    /// The metadata of its host's options.
+    pub metadata: raftcore_slice,
+    /// 1: raftcore_group_add_learner has added it, so it does not become a voter by itself.
+    pub never_votes: u32,
+    /// Zero.
+    pub reserved3: u32,
 }
 
 /// The members of a group, by their number.
@@ -75,9 +86,13 @@ pub struct raftcore_group_state {
     pub waits_for: raftcore_ids,
     /// Why this host has stopped in this group; NULL: it has not.
     pub stopped: *const c_char,
+    /// 1: this member has caught up and sees a leader, so it can serve clients.
+    pub is_ready: u32,
+    /// 1: the group has nothing to do, and sends nothing until a call or a fault wakes it.
+    pub is_resting: u32,
 }
 
-sized!(raftcore_group_state);
+sized!(raftcore_group_state since is_ready);
 
 /// Writes the address of the state of a group to out. It never waits. The caller owns it and frees
 /// it with raftcore_group_state_destroy.
@@ -100,6 +115,22 @@ pub unsafe extern "C" fn raftcore_group_status(
 pub unsafe extern "C" fn raftcore_group_state_destroy(state: *mut raftcore_group_state) {
     // SAFETY: it is NULL or came from `raftcore_group_status`.
     guard!(else (), { unsafe { owned::take_back::<_, Backing>(state) } });
+}
+
+/// Writes the state of a group to out as a JSON object. It never waits. The caller owns the buffer
+/// and frees it with raftcore_buffer_free.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_status_json(
+    group: *const raftcore_group,
+    out: *mut raftcore_buffer,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promises for its arguments.
+        let (group, out) = unsafe { (group::of(group)?, Out::required(out, "out")?) };
+        out.write(raftcore_buffer::owning(group.within(0).status().to_json()));
+        Ok(())
+    })
 }
 
 /// What a `raftcore_group_state` points into.
@@ -141,6 +172,8 @@ impl Backing {
             },
             waits_for: raftcore_ids::of(&status.waits_for),
             stopped: self.stopped.as_ref().map_or(std::ptr::null(), |text| text.as_ptr()),
+            is_ready: status.is_ready.into(),
+            is_resting: status.is_resting.into(),
         }
     }
 }
@@ -156,6 +189,11 @@ impl raftcore_member {
             last_contact_ms: contact.map_or(-1, |ms| ms.try_into().unwrap_or(i64::MAX)),
             is_voter: member.is_voter.into(),
             reserved: 0,
+            is_lost: member.is_lost.into(),
+            reserved2: 0,
+            metadata: raftcore_slice::of(&member.metadata),
+            never_votes: member.never_votes.into(),
+            reserved3: 0,
         }
     }
 }

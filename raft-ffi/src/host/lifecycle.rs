@@ -13,7 +13,7 @@ use crate::abi::error::raftcore_error;
 use crate::abi::failure::Failure;
 use crate::abi::slice::{self, Out, raftcore_buffer};
 use crate::abi::status::raftcore_status;
-use crate::abi::{live_objects, owned};
+use crate::abi::{live_objects, owned, sized};
 use crate::host::options::{self, raftcore_host_options};
 use crate::host::threads::check_not_in_callback;
 use crate::storage::folder::to_path;
@@ -50,25 +50,61 @@ pub unsafe extern "C" fn raftcore_host_open(
 
 /// Hands leadership over to other members, for two election timeouts at most, and closes the host.
 /// Calls that wait are answered with errors, and so are later ones on its groups, whose handles are
-/// still to be freed. No function of the program is called after it returns, unless one of them
-/// hangs for more than five seconds. The pointer must not be used afterwards. In a function that
-/// the host has called it fails with RAFTCORE_ERR_REENTRY, and the host stays open.
+/// still to be freed. After RAFTCORE_OK no function of the program runs or begins, all finalizers
+/// were called, and the folder and the port are free.
+///
+/// RAFTCORE_ERR_CANNOT_CONTINUE when a function of the program, or the disk, hangs for five
+/// seconds. The host finishes closing when that call returns: keep what the functions use until
+/// their finalizers are called. After both results the pointer must not be used any more.
+///
+/// In a function that the host has called it fails with RAFTCORE_ERR_REENTRY, even for NULL, and
+/// the host stays open. In a forked process it only frees the handle.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_host_close(
     host: *mut raftcore_host,
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        if host.is_null() {
-            return Err(Failure::null("host"));
-        }
         check_not_in_callback()?;
+        // SAFETY: the caller's promise for `host`.
+        unsafe { close(host) }
+    })
+}
+
+/// Closes a host as raftcore_host_close does, for a destructor that can neither fail nor report. In
+/// a function that the host has called it returns at once, and the host closes in the background.
+/// NULL is allowed; the pointer must not be used afterwards.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_host_destroy(host: *mut raftcore_host) {
+    guard!(else (), {
+        if host.is_null() {
+            return;
+        }
+        if check_not_in_callback().is_ok() {
+            // SAFETY: the caller's promise for `host`.
+            let _ = unsafe { close(host) };
+            return;
+        }
         live_objects::dies(host);
         // SAFETY: came from `raftcore_host_open`, and the caller says that it is not used again.
         let raftcore_host { host } = *unsafe { Box::from_raw(host) };
-        host.close();
-        Ok(())
-    })
+        // If there is no thread, the host is dropped, which closes it without a hand-over.
+        let thread = std::thread::Builder::new().name("raftcore-close".to_owned());
+        let _ = thread.spawn(move || host.close());
+    });
+}
+
+/// Closes a host and frees it.
+///
+/// # Safety
+/// `host` is NULL or came from `raftcore_host_open`, and is not used after this has returned.
+unsafe fn close(host: *mut raftcore_host) -> Result<(), Failure> {
+    // SAFETY: as promised by the caller. Callbacks may use the handle until the host is closed.
+    let closed = unsafe { of(host) }?.host.try_close();
+    live_objects::dies(host);
+    // SAFETY: as promised by the caller.
+    drop(unsafe { Box::from_raw(host) });
+    Ok(closed?)
 }
 
 /// Writes to out where the host listens, as "address:port". The caller owns the buffer and frees it
@@ -99,6 +135,71 @@ pub unsafe extern "C" fn raftcore_host_metrics(
         // SAFETY: the caller's promises for its arguments.
         let (host, out) = unsafe { (of(host)?, Out::required(out, "out")?) };
         out.write(raftcore_buffer::owning(host.host.metrics().to_string()));
+        Ok(())
+    })
+}
+
+/// What a host has counted since it was opened, and its present sizes, a tick old at most.
+#[repr(C)]
+#[derive(Clone, Copy)]
+pub struct raftcore_metric_values {
+    /// sizeof(raftcore_metric_values), set by the caller.
+    pub struct_size: usize,
+    /// Calls that were answered with a result.
+    pub answered: u64,
+    /// Calls that were not accepted.
+    pub not_accepted: u64,
+    /// Calls that ended with an unknown outcome.
+    pub unknown: u64,
+    /// Commands that state machines have rejected.
+    pub rejected: u64,
+    /// Other hosts that are connected.
+    pub connections: u64,
+    /// Batches that the log has written and synced.
+    pub log_syncs: u64,
+    /// What they contained, in bytes.
+    pub log_bytes_written: u64,
+    /// Unfinished writes that were cut off when the folder was opened.
+    pub log_unfinished_writes: u64,
+    /// How many log files are in use.
+    pub log_segments: u64,
+    /// How much memory recent entries take in bytes.
+    pub log_bytes_in_memory: u64,
+    /// 1: only the reserve is left of the disk, so writes are refused.
+    pub is_space_short: u32,
+    /// Zero.
+    pub reserved: u32,
+}
+
+sized!(raftcore_metric_values);
+
+/// Writes the host's counters to out, as numbers. raftcore_group_status has those of a group. It
+/// never waits.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_host_metric_values(
+    host: *const raftcore_host,
+    out: *mut raftcore_metric_values,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promises for its arguments.
+        let (host, out) = unsafe { (of(host)?, sized::out(out, "out")?) };
+        let metrics = host.host.metrics();
+        out.write(raftcore_metric_values {
+            struct_size: size_of::<raftcore_metric_values>(),
+            answered: metrics.answered,
+            not_accepted: metrics.not_accepted,
+            unknown: metrics.unknown,
+            rejected: metrics.rejected,
+            connections: metrics.connections,
+            log_syncs: metrics.log.syncs,
+            log_bytes_written: metrics.log.bytes_written,
+            log_unfinished_writes: metrics.log.unfinished_writes,
+            log_segments: metrics.log.segments,
+            log_bytes_in_memory: metrics.log.bytes_in_memory,
+            is_space_short: metrics.is_space_short.into(),
+            reserved: 0,
+        });
         Ok(())
     })
 }

@@ -5,12 +5,15 @@
 //!
 //! The host calls the functions of one table one at a time, on threads of its own. In them, calls
 //! that would wait for the host fail with RAFTCORE_ERR_REENTRY: use the forms that return at once.
-//! They must not longjmp; a C++ exception that leaves them ends the process.
+//! They must not longjmp; a C++ exception that leaves them ends the process. A function that fails
+//! gives its reason to raftcore_state_machine_fail.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 
+use std::cell::Cell;
 use std::ffi::c_void;
 use std::io::{self, Read, Write};
+use std::time::Duration;
 
 use ::raftcore_host::{ApplyError, At, Frozen, StateMachine};
 
@@ -18,6 +21,7 @@ use crate::abi::failure::Failure;
 use crate::abi::sized;
 use crate::abi::slice::{self, raftcore_slice};
 use crate::abi::status::{RAFTCORE_ERR_REJECTED, RAFTCORE_OK, raftcore_status};
+use crate::host::failures::{call_fallible, run_read};
 use crate::host::streams::{raftcore_input, raftcore_output, with_input, with_output};
 use crate::host::threads::call_back;
 use crate::storage::callbacks::raftcore_finalizer_fn;
@@ -90,7 +94,7 @@ pub type raftcore_read_fn = Option<
     ),
 >;
 
-/// Writes the whole state to output, or the picture of it that freeze took. Anything but
+/// Writes the whole state to output, or the copy of it that freeze returned. Anything but
 /// RAFTCORE_OK says that it could not: it is tried again later.
 pub type raftcore_save_fn = Option<
     unsafe extern "C-unwind" fn(
@@ -108,8 +112,8 @@ pub type raftcore_restore_fn = Option<
     ) -> raftcore_status,
 >;
 
-/// Takes a picture of the state, which is written while commands go on; NULL when there is no quick
-/// way to take one now.
+/// Returns a point-in-time copy of the state, which is written while commands go on; NULL when
+/// there is no cheap copy now.
 pub type raftcore_freeze_fn =
     Option<unsafe extern "C-unwind" fn(user_data: *mut c_void) -> *mut c_void>;
 
@@ -117,6 +121,22 @@ pub type raftcore_freeze_fn =
 /// RAFTCORE_OK stops this member.
 pub type raftcore_persist_fn = Option<
     unsafe extern "C-unwind" fn(user_data: *mut c_void, mark: raftcore_slice) -> raftcore_status,
+>;
+
+/// Returns when the state machine wants on_deadline to be called next, in microseconds since 1970;
+/// 0: never. The result must depend on the state alone. The host asks after each batch of commands,
+/// and after restore.
+pub type raftcore_next_deadline_fn =
+    Option<unsafe extern "C-unwind" fn(user_data: *mut c_void) -> u64>;
+
+/// Handles everything that is due at at->time_us, so that next_deadline then returns a later time
+/// or 0. All members call it at the same place among the commands. It counts as a command: at has
+/// an index of its own, and no data. Anything but RAFTCORE_OK stops this member.
+pub type raftcore_on_deadline_fn = Option<
+    unsafe extern "C-unwind" fn(
+        user_data: *mut c_void,
+        at: *const raftcore_command,
+    ) -> raftcore_status,
 >;
 
 /// What a program replicates. apply or apply_many, save and restore must be there; the others may
@@ -142,12 +162,12 @@ pub struct raftcore_state_machine {
     /// Applies commands in batches, for languages in which a call costs much. The host prefers it
     /// to apply.
     pub apply_many: raftcore_apply_many_fn,
-    /// Takes a picture of the state, to be written instead of save's.
+    /// Returns a point-in-time copy of the state, which save_frozen writes.
     pub freeze: raftcore_freeze_fn,
-    /// Writes such a picture, on another thread, while other functions run. Its user_data is the
-    /// picture.
+    /// Writes such a copy, on another thread, while other functions run. Its user_data is the
+    /// copy.
     pub save_frozen: raftcore_save_fn,
-    /// Frees a picture. Its user_data is the picture.
+    /// Frees such a copy. Its user_data is the copy.
     pub free_frozen: raftcore_finalizer_fn,
     /// For a state machine with a durable state of its own: what it has applied since the last call
     /// must not survive a crash without it.
@@ -155,9 +175,13 @@ pub struct raftcore_state_machine {
     /// Writes the mark of the last persist that succeeded, or nothing. Asked once at the start:
     /// commands after it are applied again. Anything but RAFTCORE_OK stops this member.
     pub persisted: raftcore_save_fn,
+    /// Names the next deadline, for a state machine with timers. It needs on_deadline.
+    pub next_deadline: raftcore_next_deadline_fn,
+    /// Called when that deadline has come.
+    pub on_deadline: raftcore_on_deadline_fn,
 }
 
-sized!(raftcore_state_machine);
+sized!(raftcore_state_machine since next_deadline);
 
 impl raftcore_state_machine {
     const EMPTY: Self = Self {
@@ -174,11 +198,17 @@ impl raftcore_state_machine {
         free_frozen: None,
         persist: None,
         persisted: None,
+        next_deadline: None,
+        on_deadline: None,
     };
 }
 
 /// A table of the program's as the host sees it.
-pub(super) struct Machine(raftcore_state_machine);
+pub(super) struct Machine {
+    table: raftcore_state_machine,
+    /// Whether the last call of freeze failed: then save writes the next snapshot.
+    has_freeze_failed: Cell<bool>,
+}
 
 // SAFETY: the header says that the functions are called on the host's threads, one at a time.
 unsafe impl Send for Machine {}
@@ -190,7 +220,7 @@ impl Machine {
         // SAFETY: as promised by the caller.
         let table = unsafe { sized::read(table, "machine", raftcore_state_machine::EMPTY) }?;
         // From here on the finalizer is called, whatever is wrong.
-        let machine = Self(table);
+        let machine = Self { table, has_freeze_failed: Cell::new(false) };
         let has_picture = table.save_frozen.is_some() && table.free_frozen.is_some();
         let missing = [
             ("machine->apply", table.apply.is_none() && table.apply_many.is_none()),
@@ -198,6 +228,7 @@ impl Machine {
             ("machine->restore", table.restore.is_none()),
             ("machine->save_frozen or free_frozen", table.freeze.is_some() && !has_picture),
             ("machine->persisted", table.persist.is_some() && table.persisted.is_none()),
+            ("machine->on_deadline", table.next_deadline.is_some() && table.on_deadline.is_none()),
         ];
         match missing.into_iter().find(|(_, missing)| *missing) {
             Some((name, _)) => Err(Failure::null(name)),
@@ -211,7 +242,7 @@ impl Machine {
         commands: &[raftcore_command],
         results: &mut Vec<Result<Vec<u8>, ApplyError>>,
     ) {
-        let Some(apply_many) = self.0.apply_many else { return };
+        let Some(apply_many) = self.table.apply_many else { return };
         let empty =
             raftcore_applied { status: RAFTCORE_OK, reserved: 0, data: raftcore_slice::EMPTY };
         let mut applied = vec![empty; commands.len()];
@@ -219,7 +250,7 @@ impl Machine {
         let batch = raftcore_commands { items: commands.as_ptr(), count: commands.len(), stride };
         // SAFETY: the function and its user_data are the program's; the arguments are ours.
         call_back(|| unsafe {
-            apply_many(self.0.user_data, &raw const batch, applied.as_mut_ptr());
+            apply_many(self.table.user_data, &raw const batch, applied.as_mut_ptr());
         });
         for one in applied {
             // SAFETY: the header says that it is valid until the next call.
@@ -239,9 +270,9 @@ impl Machine {
 
 impl Drop for Machine {
     fn drop(&mut self) {
-        if let Some(finalizer) = self.0.finalizer {
+        if let Some(finalizer) = self.table.finalizer {
             // SAFETY: the host is done with it: this is the one call that the header promises.
-            call_back(|| unsafe { finalizer(self.0.user_data) });
+            call_back(|| unsafe { finalizer(self.table.user_data) });
         }
     }
 }
@@ -251,19 +282,24 @@ fn result_of(status: raftcore_status, answer: Vec<u8>) -> Result<Vec<u8>, ApplyE
     match status {
         RAFTCORE_OK => Ok(answer),
         RAFTCORE_ERR_REJECTED => Err(ApplyError::Rejected(answer)),
-        status => {
-            let text = String::from_utf8_lossy(&answer);
-            Err(ApplyError::Failed(format!("apply returned {status}: {text}")))
-        }
+        _ if answer.is_empty() => Err(ApplyError::Failed(format!("apply returned {status}"))),
+        _ => Err(ApplyError::Failed(String::from_utf8_lossy(&answer).into_owned())),
     }
 }
 
-/// An error of the program's, unless the function returned success.
-fn checked(name: &str, status: Option<raftcore_status>) -> io::Result<()> {
-    match status {
-        Some(RAFTCORE_OK) | None => Ok(()),
-        Some(status) => Err(io::Error::other(format!("{name} returned {status}"))),
-    }
+/// Lets the function `name` of the program write to `out`.
+///
+/// # Safety
+/// `function` is the program's, and `user_data` is what it expects.
+pub(super) unsafe fn write_with(
+    name: &str,
+    function: raftcore_save_fn,
+    user_data: *mut c_void,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let Some(function) = function else { return Ok(()) };
+    // SAFETY: as promised by the caller; the output is ours.
+    with_output(out, |output| call_fallible(name, || unsafe { function(user_data, output) }))
 }
 
 fn to_command(data: &[u8], at: At) -> raftcore_command {
@@ -274,17 +310,17 @@ fn to_command(data: &[u8], at: At) -> raftcore_command {
 impl StateMachine for Machine {
     fn apply(&mut self, command: &[u8], at: At) -> Result<Vec<u8>, ApplyError> {
         let command = to_command(command, at);
-        if self.0.apply_many.is_some() {
+        if self.table.apply_many.is_some() {
             let mut results = Vec::new();
             self.apply_batch(&[command], &mut results);
             return results.pop().unwrap_or_else(|| Ok(Vec::new()));
         }
-        let Some(apply) = self.0.apply else { return Ok(Vec::new()) };
+        let Some(apply) = self.table.apply else { return Ok(Vec::new()) };
         let mut answer = Vec::new();
         let status = with_output(&mut answer, |output| {
             // SAFETY: the function and its user_data are the program's; the arguments are ours.
-            call_back(|| unsafe { apply(self.0.user_data, &raw const command, output) })
-        });
+            Ok(call_back(|| unsafe { apply(self.table.user_data, &raw const command, output) }))
+        })?;
         result_of(status, answer)
     }
 
@@ -293,7 +329,7 @@ impl StateMachine for Machine {
         commands: &[(&[u8], At)],
         results: &mut Vec<Result<Vec<u8>, ApplyError>>,
     ) {
-        if self.0.apply_many.is_some() {
+        if self.table.apply_many.is_some() {
             let commands: Vec<raftcore_command> =
                 commands.iter().map(|(command, at)| to_command(command, *at)).collect();
             self.apply_batch(&commands, results);
@@ -310,57 +346,71 @@ impl StateMachine for Machine {
     }
 
     fn read(&self, query: &[u8]) -> Vec<u8> {
-        let mut answer = Vec::new();
-        if let Some(read) = self.0.read {
-            let query = raftcore_slice::of(query);
-            with_output(&mut answer, |output| {
+        run_read(|output| {
+            if let Some(read) = self.table.read {
                 // SAFETY: as in `apply`.
-                call_back(|| unsafe { read(self.0.user_data, query, output) });
-            });
-        }
-        answer
+                unsafe { read(self.table.user_data, raftcore_slice::of(query), output) };
+            }
+        })
+    }
+
+    fn next_deadline(&self) -> Option<Duration> {
+        let next_deadline = self.table.next_deadline?;
+        // SAFETY: as in `apply`.
+        let time_us = call_back(|| unsafe { next_deadline(self.table.user_data) });
+        (time_us != 0).then(|| Duration::from_micros(time_us))
+    }
+
+    fn on_deadline(&mut self, at: At) -> io::Result<()> {
+        let Some(on_deadline) = self.table.on_deadline else { return Ok(()) };
+        let at = to_command(&[], at);
+        // SAFETY: as in `apply`.
+        call_fallible("on_deadline", || unsafe { on_deadline(self.table.user_data, &raw const at) })
     }
 
     fn save(&self, out: &mut dyn Write) -> io::Result<()> {
-        // SAFETY: as in `apply`.
-        let call = |output| unsafe { self.0.save.map(|save| save(self.0.user_data, output)) };
-        checked("save", with_output(out, |output| call_back(|| call(output))))
+        // SAFETY: both are from the program's table.
+        unsafe { write_with("save", self.table.save, self.table.user_data, out) }
     }
 
     fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
-        let user_data = self.0.user_data;
-        // SAFETY: as in `apply`.
-        let call = |input| unsafe { self.0.restore.map(|restore| restore(user_data, input)) };
-        checked("restore", with_input(from, |input| call_back(|| call(input))))
+        let Some(restore) = self.table.restore else { return Ok(()) };
+        with_input(from, |input| {
+            // SAFETY: as in `apply`.
+            call_fallible("restore", || unsafe { restore(self.table.user_data, input) })
+        })
     }
 
     fn freeze(&self) -> Option<Frozen> {
-        let freeze = self.0.freeze?;
-        // SAFETY: as in `apply`.
-        let picture = call_back(|| unsafe { freeze(self.0.user_data) });
-        if picture.is_null() {
-            return None;
+        let freeze = self.table.freeze.filter(|_| !self.has_freeze_failed.take())?;
+        let mut taken = std::ptr::null_mut();
+        let outcome = call_fallible("freeze", || {
+            // SAFETY: as in `apply`.
+            taken = unsafe { freeze(self.table.user_data) };
+            RAFTCORE_OK
+        });
+        let (save, free) = (self.table.save_frozen, self.table.free_frozen);
+        let picture = (!taken.is_null()).then(|| Picture { picture: taken, save, free });
+        if let Err(error) = outcome {
+            // The host reports a snapshot that fails, and tries again.
+            self.has_freeze_failed.set(true);
+            return Some(Box::new(move |_| Err(error)));
         }
-        let picture = Picture { picture, save: self.0.save_frozen, free: self.0.free_frozen };
+        let picture = picture?;
         Some(Box::new(move |out| picture.save(out)))
     }
 
     fn persist(&mut self, mark: &[u8]) -> io::Result<bool> {
-        let Some(persist) = self.0.persist else { return Ok(false) };
+        let Some(persist) = self.table.persist else { return Ok(false) };
         let mark = raftcore_slice::of(mark);
         // SAFETY: as in `apply`.
-        let status = call_back(|| unsafe { persist(self.0.user_data, mark) });
-        checked("persist", Some(status)).map(|()| true)
+        call_fallible("persist", || unsafe { persist(self.table.user_data, mark) }).map(|()| true)
     }
 
     fn persisted(&mut self) -> io::Result<Option<Vec<u8>>> {
-        let Some(persisted) = self.0.persisted else { return Ok(None) };
         let mut mark = Vec::new();
-        let status = with_output(&mut mark, |output| {
-            // SAFETY: as in `apply`.
-            call_back(|| unsafe { persisted(self.0.user_data, output) })
-        });
-        checked("persisted", Some(status))?;
+        // SAFETY: both are from the program's table.
+        unsafe { write_with("persisted", self.table.persisted, self.table.user_data, &mut mark) }?;
         Ok(Some(mark).filter(|mark| !mark.is_empty()))
     }
 }
@@ -377,9 +427,8 @@ unsafe impl Send for Picture {}
 
 impl Picture {
     fn save(&self, out: &mut dyn Write) -> io::Result<()> {
-        // SAFETY: the function and the picture are the program's; the output is ours.
-        let call = |output| unsafe { self.save.map(|save| save(self.picture, output)) };
-        checked("save_frozen", with_output(out, |output| call_back(|| call(output))))
+        // SAFETY: the function and the picture are the program's.
+        unsafe { write_with("save_frozen", self.save, self.picture, out) }
     }
 }
 

@@ -9,7 +9,7 @@ use crate::abi::failure::Failure;
 use crate::abi::slice::Out;
 use crate::abi::status::raftcore_status;
 use crate::host::answer::{
-    callback_with_value, callback_without_data, raftcore_answer, raftcore_answer_fn,
+    callback_without_data, number_callback, raftcore_answer, raftcore_answer_fn,
 };
 use crate::host::group::{self, raftcore_group};
 use crate::host::options;
@@ -18,6 +18,9 @@ use crate::host::options;
 /// it is in nobody's way. Its program must be running, or be started, with members that do not name
 /// it. Writes its member number to out, which may be NULL. It waits for timeout_ms at most; 0
 /// stands for the host's. Fails as raftcore_group_propose does.
+///
+/// For a host that is a member, the call corrects the address. If that host runs on an empty folder
+/// because its disk was lost, the group replaces the member, under a new number.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_add_member(
     group: *mut raftcore_group,
@@ -62,14 +65,59 @@ pub unsafe extern "C" fn raftcore_group_add_member_async(
         // SAFETY: the caller's promises for its arguments.
         let (group, address) = unsafe { (group::of(group)?, options::text(address, "address")?) };
         let address = address.ok_or_else(|| Failure::null("address"))?;
-        let callback = callback_with_value(callback, user_data, Option::unwrap_or_default)?;
+        let callback = number_callback(callback, user_data)?;
         group.within(timeout_ms).add_member_with(host, &address, callback);
         Ok(())
     })
 }
 
-/// Removes a host from a group, also one that is gone for good. RAFTCORE_ERR_REJECTED when it is no
-/// member or the only one. It waits for timeout_ms at most; 0 stands for the host's. Otherwise it
+/// As raftcore_group_add_member, for a member that has the whole state, takes all calls and never
+/// votes. raftcore_group_add_member makes it a voter later. RAFTCORE_ERR_REJECTED for a host that
+/// was added as a voter.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_add_learner(
+    group: *mut raftcore_group,
+    host: u64,
+    address: *const c_char,
+    timeout_ms: u32,
+    out: *mut u64,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promises for its arguments.
+        let (group, address, out) =
+            unsafe { (group::of(group)?, options::text(address, "address")?, Out::optional(out)) };
+        let address = address.ok_or_else(|| Failure::null("address"))?;
+        out.write(group.to_wait(timeout_ms)?.add_learner(host, &address)?);
+        Ok(())
+    })
+}
+
+/// As raftcore_group_add_learner, without waiting: the answer goes to callback. When this fails,
+/// the callback is not called.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_add_learner_async(
+    group: *mut raftcore_group,
+    host: u64,
+    address: *const c_char,
+    timeout_ms: u32,
+    callback: raftcore_member_fn,
+    user_data: *mut c_void,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promises for its arguments.
+        let (group, address) = unsafe { (group::of(group)?, options::text(address, "address")?) };
+        let address = address.ok_or_else(|| Failure::null("address"))?;
+        let callback = number_callback(callback, user_data)?;
+        group.within(timeout_ms).add_learner_with(host, &address, callback);
+        Ok(())
+    })
+}
+
+/// Removes a host from a group, also one that is gone for good. After RAFTCORE_OK the host may be
+/// switched off. RAFTCORE_ERR_REJECTED when it is no member, or when the live voters would be no
+/// majority without it. It waits for timeout_ms at most; 0 stands for the host's. Otherwise it
 /// fails as raftcore_group_propose does.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_remove_member(
@@ -99,6 +147,87 @@ pub unsafe extern "C" fn raftcore_group_remove_member_async(
         // SAFETY: the caller's promise for `group`.
         let group = unsafe { group::of(group) }?.within(timeout_ms);
         group.remove_member_with(host, callback_without_data(callback, user_data)?);
+        Ok(())
+    })
+}
+
+/// Waits until a host that was added votes, for timeout_ms at most; 0 stands for the host's.
+/// RAFTCORE_ERR_OUTCOME_UNKNOWN when it does not vote in time. The call can be repeated.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_wait_until_voter(
+    group: *mut raftcore_group,
+    host: u64,
+    timeout_ms: u32,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promise for `group`.
+        Ok(unsafe { group::of(group) }?.to_wait(timeout_ms)?.wait_until_voter(host)?)
+    })
+}
+
+/// As raftcore_group_wait_until_voter, without waiting: the answer goes to callback. When this
+/// fails, the callback is not called.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_wait_until_voter_async(
+    group: *mut raftcore_group,
+    host: u64,
+    timeout_ms: u32,
+    callback: raftcore_answer_fn,
+    user_data: *mut c_void,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promise for `group`.
+        let group = unsafe { group::of(group) }?.within(timeout_ms);
+        group.wait_until_voter_with(host, callback_without_data(callback, user_data)?);
+        Ok(())
+    })
+}
+
+/// Replaces the member old_host by new_host: adds it, waits until it votes, and removes old_host.
+/// If new_host takes over the address of old_host, the removal comes first. Both may be the same
+/// host, after its disk was lost. timeout_ms covers all steps, so give a large state the time to
+/// travel; 0 stands for the host's.
+///
+/// Fails as raftcore_group_add_member and raftcore_group_remove_member do. After
+/// RAFTCORE_ERR_OUTCOME_UNKNOWN the call can be repeated; it continues where it was.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_replace_member(
+    group: *mut raftcore_group,
+    old_host: u64,
+    new_host: u64,
+    address: *const c_char,
+    timeout_ms: u32,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promises for its arguments.
+        let (group, address) = unsafe { (group::of(group)?, options::text(address, "address")?) };
+        let address = address.ok_or_else(|| Failure::null("address"))?;
+        Ok(group.to_wait(timeout_ms)?.replace_member(old_host, new_host, &address)?)
+    })
+}
+
+/// As raftcore_group_replace_member, without waiting: the answer goes to callback. When this fails,
+/// the callback is not called.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_replace_member_async(
+    group: *mut raftcore_group,
+    old_host: u64,
+    new_host: u64,
+    address: *const c_char,
+    timeout_ms: u32,
+    callback: raftcore_answer_fn,
+    user_data: *mut c_void,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promises for its arguments.
+        let (group, address) = unsafe { (group::of(group)?, options::text(address, "address")?) };
+        let address = address.ok_or_else(|| Failure::null("address"))?;
+        let callback = callback_without_data(callback, user_data)?;
+        group.within(timeout_ms).replace_member_with(old_host, new_host, &address, callback);
         Ok(())
     })
 }

@@ -2,12 +2,18 @@
 
 pub mod answer;
 pub mod event;
+pub mod failures;
 pub mod group;
 pub mod group_status;
+pub mod leadership;
 pub mod lifecycle;
 pub mod machine;
+pub mod maintenance;
+pub mod many_groups;
 pub mod members;
 pub mod options;
+pub mod reads;
 pub mod session;
+pub mod simulation;
 pub mod streams;
 mod threads;

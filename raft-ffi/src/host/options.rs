@@ -7,11 +7,11 @@ use std::ptr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ::raftcore_host::{Options, Tls};
+use ::raftcore_host::{FirstStart, Options, Tls};
 
 use crate::abi::failure::Failure;
 use crate::abi::sized;
-use crate::abi::slice;
+use crate::abi::slice::{self, raftcore_slice};
 use crate::abi::status::{RAFTCORE_ERR_MISUSE, RAFTCORE_ERR_TOO_LARGE};
 use crate::host::event::{Receiver, raftcore_event_fn};
 use crate::storage::callbacks::raftcore_finalizer_fn;
@@ -25,6 +25,17 @@ pub struct raftcore_address {
     /// A host name or an IP address, and a port: "db1.example:7001", "[::1]:7001".
     pub address: *const c_char,
 }
+
+/// What a host does in a group that its folder has never been a member of. Later starts ignore it.
+pub type raftcore_first_start = i32;
+/// It founds the group if members names it, and else waits to be added. A founder first waits 2.5
+/// election timeouts for members of an earlier group to connect: it may have lost its disk.
+pub const RAFTCORE_FIRST_START_AUTO: raftcore_first_start = 0;
+/// It founds the group without that wait. Pass this for the cluster's very first start only.
+pub const RAFTCORE_FIRST_START_FOUND: raftcore_first_start = 1;
+/// It never founds a group, and waits to be added. This is the safe choice for every start after
+/// the cluster's first.
+pub const RAFTCORE_FIRST_START_JOIN: raftcore_first_start = 2;
 
 /// How a host is set up. A field of 0 or NULL is the default. Texts are UTF-8.
 #[repr(C)]
@@ -76,16 +87,41 @@ pub struct raftcore_host_options {
     pub allow_unencrypted_network: u32,
     /// Zero.
     pub reserved: u32,
-    /// Told of leaders, members, snapshots and faults.
+    /// Told of leaders, members, snapshots and faults. Default: warnings, stops and a first start
+    /// that waits are written to standard error.
     pub on_event: raftcore_event_fn,
     /// Passed to on_event.
     pub event_user_data: *mut c_void,
     /// Called once with event_user_data when no event comes any more, also when opening the host
     /// fails. May be NULL.
     pub event_finalizer: raftcore_finalizer_fn,
+    /// Whether this host founds its groups or joins them.
+    pub first_start: raftcore_first_start,
+    /// Zero.
+    pub reserved2: u32,
+    /// The name of the cluster, 1 to 255 bytes. Hosts with different names refuse each other; a
+    /// host without one talks to all. It is not stored. Default none.
+    pub cluster: *const c_char,
+    /// Fills the struct up, so that later fields are not in what an older program leaves unset.
+    #[cfg(target_arch = "arm")]
+    pub unused: u32,
+    /// Up to 1,024 bytes that every member shows in its status for this host, such as the address
+    /// of its HTTP server. Default none.
+    pub metadata: raftcore_slice,
+    /// For how many milliseconds a group remembers the id of raftcore_group_propose_once. Default
+    /// 600,000.
+    pub request_window_ms: u64,
+    /// How much memory those ids and their results may take in each group. Default 64 MiB, at most
+    /// 1 GiB.
+    pub max_request_bytes: u64,
+    /// After how many milliseconds a state machine with persist is asked to persist what it has
+    /// applied. Default: only with snapshots, and when the group is closed.
+    pub persist_interval_ms: u32,
+    /// 1: spread the leaders of the groups evenly over the hosts that are up and have this option.
+    pub balance_leaders: u32,
 }
 
-sized!(raftcore_host_options);
+sized!(raftcore_host_options since first_start);
 
 impl raftcore_host_options {
     const EMPTY: Self = Self {
@@ -112,6 +148,16 @@ impl raftcore_host_options {
         on_event: None,
         event_user_data: ptr::null_mut(),
         event_finalizer: None,
+        first_start: RAFTCORE_FIRST_START_AUTO,
+        reserved2: 0,
+        cluster: ptr::null(),
+        #[cfg(target_arch = "arm")]
+        unused: 0,
+        metadata: raftcore_slice::EMPTY,
+        request_window_ms: 0,
+        max_request_bytes: 0,
+        persist_interval_ms: 0,
+        balance_leaders: 0,
     };
 }
 
@@ -127,6 +173,30 @@ pub(super) unsafe fn text(text: *const c_char, name: &str) -> Result<Option<Stri
     let text = unsafe { CStr::from_ptr(text) }.to_str();
     let text = text.map_err(|_| misuse(format!("{name} is not UTF-8")))?;
     Ok(Some(text.to_owned()))
+}
+
+/// The first members of a host or a group.
+///
+/// # Safety
+/// `members` points to `count` elements, whose texts are NULL or end with NUL.
+pub(super) unsafe fn addresses(
+    members: *const raftcore_address,
+    count: usize,
+    name: &str,
+) -> Result<Vec<(u64, String)>, Failure> {
+    let field = format!("{name}->address");
+    let mut addresses = Vec::new();
+    // SAFETY: as promised by the caller.
+    for member in unsafe { slice::array(members, count, name) }? {
+        // SAFETY: as promised by the caller.
+        let address = unsafe { text(member.address, &field) }?;
+        let address = address.ok_or_else(|| Failure::null(&field))?;
+        if addresses.iter().any(|(id, _)| *id == member.id) {
+            return Err(misuse(format!("{name} has host {} twice", member.id)));
+        }
+        addresses.push((member.id, address));
+    }
+    Ok(addresses)
 }
 
 fn misuse(text: impl Into<String>) -> Failure {
@@ -157,23 +227,16 @@ pub(super) unsafe fn read(options: *const raftcore_host_options) -> Result<Optio
         finalizer: given.event_finalizer,
     });
     // SAFETY: as promised by the caller.
-    let members = unsafe { slice::array(given.members, given.member_count, "options->members") }?;
-    let mut addresses = Vec::with_capacity(members.len());
-    for member in members {
-        // SAFETY: as promised by the caller.
-        let address = unsafe { text(member.address, "options->members->address") }?;
-        let address = address.ok_or_else(|| Failure::null("options->members->address"))?;
-        if addresses.iter().any(|(id, _)| *id == member.id) {
-            return Err(misuse(format!("options->members has host {} twice", member.id)));
-        }
-        addresses.push((member.id, address));
-    }
-    let mut options = Options::new(given.id, addresses);
+    let members = unsafe { addresses(given.members, given.member_count, "options->members") }?;
+    let mut options = Options::new(given.id, members);
     // SAFETY: as promised by the caller.
     unsafe {
         options.listen = text(given.listen, "options->listen")?;
         options.address = text(given.address, "options->address")?;
+        options.cluster = text(given.cluster, "options->cluster")?;
         options.tls = tls(&given)?;
+        options.metadata =
+            slice::array(given.metadata.data, given.metadata.len, "options->metadata")?.to_vec();
     }
     if given.timeout_ms != 0 {
         options.timeout = Duration::from_millis(given.timeout_ms.into());
@@ -181,6 +244,14 @@ pub(super) unsafe fn read(options: *const raftcore_host_options) -> Result<Optio
     if given.election_timeout_ms != 0 {
         options.election_timeout = Duration::from_millis(given.election_timeout_ms.into());
     }
+    if given.request_window_ms != 0 {
+        options.request_window = Duration::from_millis(given.request_window_ms);
+    }
+    if given.persist_interval_ms != 0 {
+        options.persist_interval = Some(Duration::from_millis(given.persist_interval_ms.into()));
+    }
+    options.balance_leaders = sized::switch(given.balance_leaders, "options->balance_leaders")?;
+    set(&mut options.max_request_bytes, given.max_request_bytes, "max_request_bytes")?;
     set(&mut options.snapshot_bytes, given.snapshot_bytes, "snapshot_bytes")?;
     set(&mut options.snapshot_entries, given.snapshot_entries, "snapshot_entries")?;
     let rate = &mut options.snapshot_bytes_per_second;
@@ -192,9 +263,18 @@ pub(super) unsafe fn read(options: *const raftcore_host_options) -> Result<Optio
     options.allow_unencrypted_network =
         sized::switch(given.allow_unencrypted_network, "options->allow_unencrypted_network")?;
     sized::reserved(given.reserved)?;
-    if given.on_event.is_some() || given.event_finalizer.is_some() {
-        options.on_event = Some(Arc::new(move |event| receiver.receive(event)));
-    }
+    sized::reserved(given.reserved2)?;
+    options.first_start = match given.first_start {
+        RAFTCORE_FIRST_START_AUTO => FirstStart::Auto,
+        RAFTCORE_FIRST_START_FOUND => FirstStart::Found,
+        RAFTCORE_FIRST_START_JOIN => FirstStart::Join,
+        other => return Err(Failure::number("options->first_start", other)),
+    };
+    let default = options.on_event.take().filter(|_| given.on_event.is_none());
+    options.on_event = Some(Arc::new(move |event| match &default {
+        Some(default) => default(event),
+        None => receiver.receive(event),
+    }));
     Ok(options)
 }
 

@@ -4,7 +4,7 @@
 //! again until it has the answer or the time is over. After RAFTCORE_ERR_OUTCOME_UNKNOWN,
 //! raftcore_session_repeat sends it once more, with the same effect as if it had been sent once.
 //! The group forgets a session that was not used for about a million entries; its commands then
-//! fail with RAFTCORE_ERR_OUTCOME_UNKNOWN, and are not applied.
+//! fail with a status of misuse, and are not applied: stop repeating them.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 

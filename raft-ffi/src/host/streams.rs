@@ -2,7 +2,8 @@
 //!
 //! What a state machine writes, answers and snapshots, goes into a raftcore_output. A snapshot that
 //! is restored comes from a raftcore_input. Both are valid during the call that received them, and
-//! belong to the host.
+//! belong to the host. When one of them fails, the function that received it fails with that
+//! error, whatever it returns.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 
@@ -18,12 +19,16 @@ use crate::abi::status::{RAFTCORE_ERR_STORAGE, raftcore_status};
 pub struct raftcore_output {
     /// Points to a `&mut dyn Write`.
     to: *mut c_void,
+    /// The first error of a write.
+    failure: Option<io::Error>,
 }
 
 /// Gives bytes.
 pub struct raftcore_input {
     /// Points to a `&mut dyn Read`.
     from: *mut c_void,
+    /// The first error of a read.
+    failure: Option<io::Error>,
 }
 
 /// Adds bytes to an output. It fails when a snapshot cannot be written: return what it returns.
@@ -37,11 +42,11 @@ pub unsafe extern "C" fn raftcore_output_write(
     guard!(error, {
         // SAFETY: the caller's promises for its arguments.
         let (output, data) =
-            unsafe { (output.as_ref(), slice::array(data.cast::<u8>(), len, "data")?) };
+            unsafe { (output.as_mut(), slice::array(data.cast::<u8>(), len, "data")?) };
         let output = output.ok_or_else(|| Failure::null("output"))?;
         // SAFETY: `with_output` made it, and its call has not returned.
         let to = unsafe { &mut *output.to.cast::<&mut dyn Write>() };
-        to.write_all(data).map_err(failed)
+        to.write_all(data).map_err(|error| failed(error, &mut output.failure))
     })
 }
 
@@ -59,7 +64,7 @@ pub unsafe extern "C" fn raftcore_input_read(
         // SAFETY: the caller's promises for its arguments.
         let (input, buffer, len) = unsafe {
             let buffer = slice::array_mut(buffer.cast::<u8>(), size, "buffer")?;
-            (input.as_ref(), buffer, Out::required(len, "len")?)
+            (input.as_mut(), buffer, Out::required(len, "len")?)
         };
         let input = input.ok_or_else(|| Failure::null("input"))?;
         // SAFETY: `with_input` made it, and its call has not returned.
@@ -70,7 +75,7 @@ pub unsafe extern "C" fn raftcore_input_read(
                 Ok(0) => break,
                 Ok(read) => count += read,
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                Err(error) => return Err(failed(error)),
+                Err(error) => return Err(failed(error, &mut input.failure)),
             }
         }
         len.write(count);
@@ -78,24 +83,29 @@ pub unsafe extern "C" fn raftcore_input_read(
     })
 }
 
-fn failed(error: io::Error) -> Failure {
-    Failure::new(RAFTCORE_ERR_STORAGE, error.to_string())
+/// Keeps the first error of a stream, and describes this one.
+fn failed(error: io::Error, first: &mut Option<io::Error>) -> Failure {
+    let failure = Failure::new(RAFTCORE_ERR_STORAGE, error.to_string());
+    first.get_or_insert(error);
+    failure
 }
 
-/// Lends an output to a callback.
+/// Lends an output to a callback. An error of the output takes the place of the callback's result.
 pub(super) fn with_output<T>(
     mut to: &mut dyn Write,
-    act: impl FnOnce(*mut raftcore_output) -> T,
-) -> T {
-    let mut output = raftcore_output { to: (&raw mut to).cast() };
-    act(&raw mut output)
+    act: impl FnOnce(*mut raftcore_output) -> io::Result<T>,
+) -> io::Result<T> {
+    let mut output = raftcore_output { to: (&raw mut to).cast(), failure: None };
+    let result = act(&raw mut output);
+    output.failure.map_or(result, Err)
 }
 
-/// Lends an input to a callback.
-pub(super) fn with_input<T>(
+/// Lends an input to a callback. An error of the input takes the place of the callback's result.
+pub(super) fn with_input(
     mut from: &mut dyn Read,
-    act: impl FnOnce(*mut raftcore_input) -> T,
-) -> T {
-    let mut input = raftcore_input { from: (&raw mut from).cast() };
-    act(&raw mut input)
+    act: impl FnOnce(*mut raftcore_input) -> io::Result<()>,
+) -> io::Result<()> {
+    let mut input = raftcore_input { from: (&raw mut from).cast(), failure: None };
+    let result = act(&raw mut input);
+    input.failure.map_or(result, Err)
 }

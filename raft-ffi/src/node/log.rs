@@ -23,7 +23,8 @@ use crate::storage::log_lines::{
 /// Sets the function that takes the node's log from the given level up, in place of the one
 /// before; NULL: none, and then user_data and finalizer are not used. finalizer (may be NULL) is
 /// called once with user_data when the function is replaced or the node destroyed, and no thread
-/// is inside the function any more; on failure it is not called.
+/// is inside the function any more; on failure it is not called. The first function is told at once
+/// what the node assumed about its membership when it started.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_set_log(
     node: *mut raftcore_node,
@@ -42,7 +43,10 @@ pub unsafe extern "C" fn raftcore_node_set_log(
             other => return Err(Failure::number("level", other)),
         };
         // SAFETY: the caller's promise for `node`.
-        let before = unsafe { locked_node::of(node) }?.call(|state| {
+        let node = unsafe { locked_node::of(node) }?;
+        let before = node.call(|state| {
+            let hears_warnings = log.is_some() && level <= Level::Warn;
+            node.backend().set_warnings(hears_warnings.then(|| state.journal.line_writer()));
             let sink = log.map(|log| Sink { log, user_data, finalizer, level });
             let (before, observer) = state.journal.set(sink);
             state.is_watched = true;

@@ -200,7 +200,7 @@ pub unsafe extern "C" fn raftcore_node_propose_conf_change(
 
 /// As raftcore_node_propose_conf_change, with a change that is encoded already: kind is the kind of
 /// entry that it is to be, data what raftcore_conf_change_encode wrote. RAFTCORE_ERR_REFUSED when
-/// the bytes cannot be decoded.
+/// the bytes cannot be decoded. The entry has exactly these bytes.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_propose_conf_change_entry(
     node: *mut raftcore_node,
@@ -212,15 +212,14 @@ pub unsafe extern "C" fn raftcore_node_propose_conf_change_entry(
 ) -> raftcore_status {
     guard!(error, {
         // SAFETY: the caller's promises for its arguments.
-        let (node, out, change) = unsafe {
+        let (node, out, data) = unsafe {
             let data = slice::copy(data, len, "data")?;
-            (
-                locked_node::of(node)?,
-                sized::optional_out(out, "out")?,
-                membership::decode(kind, data)?,
-            )
+            (locked_node::of(node)?, sized::optional_out(out, "out")?, data)
         };
-        let outcome = node.call(|state| Ok(state.core.propose_conf_change(&change)?))?;
+        membership::decode(kind, data.clone())?;
+        let kind = entry::kind(kind)?;
+        let outcome =
+            node.call(|state| Ok(state.core.propose_encoded_conf_change(kind, data)?))?;
         write(out, outcome);
         Ok(())
     })

@@ -2,14 +2,16 @@
 //! folder. The node and the application's handle share it, whoever lets go first.
 
 use std::cell::UnsafeCell;
-use std::ops::{Deref, DerefMut};
+use std::ops::{Deref, DerefMut, RangeInclusive};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::{Mutex, MutexGuard, ReentrantMutex};
 use raftcore::{
-    ConfState, Entries, HardState, Index, MemoryStorage, Snapshot, Storage, StorageError, Term,
+    ConfState, Entries, Event, HardState, Index, Membership, MemoryStorage, Snapshot, Storage,
+    StorageError, Term,
 };
+use raftcore_log::LogLine;
 
 use crate::abi::failure::Failure;
 use crate::abi::status::{
@@ -28,6 +30,8 @@ struct Shared {
     in_use: Arc<AtomicBool>,
     /// Whether several may all the same.
     is_shared: AtomicBool,
+    /// Where warnings go: into the log of the node that uses it.
+    warnings: Mutex<Option<LogLine>>,
 }
 
 enum Kind {
@@ -69,7 +73,8 @@ impl Backend {
     }
 
     fn with_flag(kind: Kind, in_use: Arc<AtomicBool>) -> Self {
-        Self(Arc::new(Shared { kind, in_use, is_shared: AtomicBool::new(false) }))
+        let (is_shared, warnings) = (AtomicBool::new(false), Mutex::default());
+        Self(Arc::new(Shared { kind, in_use, is_shared, warnings }))
     }
 
     /// The lock of a node that uses it: the memory log's own. With callbacks each node has its
@@ -138,6 +143,20 @@ impl Backend {
             }
             Kind::Callbacks(table) => act(&*table.lock()),
             Kind::Durable(log) => act(&log.storage),
+        }
+    }
+
+    /// Sets where warnings go.
+    pub(crate) fn set_warnings(&self, warnings: Option<LogLine>) {
+        *self.0.warnings.lock() = warnings;
+    }
+
+    /// Passes a warning on to the log of the node.
+    pub(crate) fn warn(&self, warning: Option<Event>) {
+        if let Some(warn) = &*self.0.warnings.lock()
+            && let Some(warning) = warning
+        {
+            warn(&warning.to_string());
         }
     }
 
@@ -243,6 +262,7 @@ impl Occupied {
 
 impl Drop for Occupied {
     fn drop(&mut self) {
+        self.0.set_warnings(None);
         self.0.0.in_use.store(false, Ordering::Release);
     }
 }
@@ -254,6 +274,30 @@ impl Storage for Held {
 
     fn membership_index(&self) -> Result<Option<Index>, StorageError> {
         self.read(MemoryStorage::membership_index, |log| log.membership_index())
+    }
+
+    fn before_start(&mut self, membership_index: Index) {
+        if self.group_log().is_none()
+            && let Ok(memory) = self.memory_log()
+        {
+            memory.before_start(membership_index);
+        }
+    }
+
+    fn on_start(&mut self, membership_index: Index) {
+        if let Some(log) = self.group_log() {
+            log.coverage.lock().on_start(membership_index);
+        } else if let Ok(memory) = self.memory_log() {
+            memory.on_start(membership_index);
+        }
+    }
+
+    fn on_membership(&mut self, membership: &Membership, cause: RangeInclusive<Index>) {
+        if let Some(log) = self.group_log() {
+            log.coverage.lock().on_membership(membership, cause);
+        } else if let Ok(memory) = self.memory_log() {
+            memory.on_membership(membership, cause);
+        }
     }
 
     fn entries(&self, low: Index, high: Index, max_bytes: u64) -> Result<Entries, StorageError> {

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
 use raftcore::{
-    ConfState, Entries, HardState, Index, Ready, Snapshot, Storage, StorageError, Term,
+    ConfState, Coverage, Entries, Event, HardState, Index, Ready, Snapshot, Storage, StorageError,
+    Term,
 };
 use raftcore_log::{Error, Folder, GroupStorage, Options};
 
@@ -19,6 +20,8 @@ pub(crate) struct OpenFolder {
     pub(crate) folder: Folder,
     /// Whether a node uses a group, as long as there is a storage of it.
     in_use: Mutex<BTreeMap<u64, Weak<AtomicBool>>>,
+    /// At this length `in_use` drops its dead flags, so that opening many groups takes linear time.
+    prune_at: AtomicUsize,
     /// Lines are handed over when the folder's locks are released.
     journal: Journal,
 }
@@ -41,16 +44,11 @@ impl OpenFolder {
         }
         drop(journal.set(sink));
         drop(journal.take());
-        let folder = folder.map_err(|error| {
-            let failure = Failure::from(error);
-            let text = format!("{}: {}", path.display(), failure.text());
-            Failure::new(failure.status(), text).with_detail(failure.detail())
-        })?;
-        Ok(Self::new(folder, journal))
+        Ok(Self::new(folder?, journal))
     }
 
     pub(crate) fn new(folder: Folder, journal: Journal) -> Arc<Self> {
-        Arc::new(Self { folder, in_use: Mutex::default(), journal })
+        Arc::new(Self { folder, in_use: Mutex::default(), prune_at: AtomicUsize::new(0), journal })
     }
 
     /// Makes everything that was written durable.
@@ -70,7 +68,10 @@ impl OpenFolder {
         let mut all = self.in_use.lock();
         let in_use = all.get(&storage.id()).and_then(Weak::upgrade).unwrap_or_else(|| {
             let flag = Arc::default();
-            all.retain(|_, flag| flag.strong_count() > 0);
+            if all.len() >= self.prune_at.load(Ordering::Relaxed) {
+                all.retain(|_, flag| flag.strong_count() > 0);
+                self.prune_at.store(2 * all.len(), Ordering::Relaxed);
+            }
             all.insert(storage.id(), Arc::downgrade(&flag));
             flag
         });
@@ -79,6 +80,7 @@ impl OpenFolder {
             unblocked: storage.clone().with_blocking_reads(false),
             storage: storage.with_blocking_reads(true),
             given_members: Mutex::default(),
+            coverage: Mutex::default(),
             waits: AtomicBool::new(true),
             must_wait: AtomicBool::new(false),
             has_missed: AtomicBool::new(false),
@@ -113,6 +115,8 @@ pub(crate) struct GroupLog {
     unblocked: GroupStorage,
     /// The membership that the next node is to begin with, if the program keeps it.
     given_members: Mutex<Option<ConfState>>,
+    /// Which entries that membership covers.
+    pub(crate) coverage: Mutex<Coverage>,
     /// Whether the node waits for the disk in the present call.
     waits: AtomicBool,
     /// Whether it does all the same, because the disk could not be read for it.
@@ -174,8 +178,23 @@ impl GroupLog {
     }
 
     /// Sets the membership that the next node begins with. It is not stored.
-    pub(crate) fn set_conf_state(&self, conf_state: ConfState) {
-        *self.given_members.lock() = Some(conf_state);
+    pub(crate) fn set_conf_state(&self, conf_state: ConfState) -> Result<(), StorageError> {
+        let (hard_state, _) = self.storage.initial_state()?;
+        let last = self.storage.last_index()?;
+        let mut given = self.given_members.lock();
+        self.coverage.lock().on_set(&conf_state, hard_state, last);
+        *given = Some(conf_state);
+        Ok(())
+    }
+
+    /// The membership after `index` that follows from the newest one that is stored or given and
+    /// from the log, and a warning if it may be wrong.
+    pub(crate) fn members_at(&self, index: Index) -> Result<(ConfState, Option<Event>), Failure> {
+        let stored = (self.storage.initial_state()?.1, self.storage.membership_index()?);
+        let given = self.given_members.lock().clone().zip(self.coverage.lock().for_snapshot(index));
+        let given = given.filter(|(_, covered)| *covered >= stored.1);
+        let (known, counted) = given.unwrap_or(stored);
+        Ok(self.storage.snapshot_members(&known, counted, index)?)
     }
 
     /// Writes what a Ready says, and returns when it is durable.

@@ -114,8 +114,9 @@ impl Journal {
         let level = self.sink.as_ref().map(|sink| sink.level);
         let observer = level.map(|level| {
             let waiting = Arc::clone(&self.waiting);
+            let mut filter = raftcore::RepeatFilter::default();
             Box::new(move |event: &Event| {
-                if event.level() >= level {
+                if !filter.is_repeat(event) && event.level() >= level {
                     waiting.push(Line::new(event.level(), event));
                 }
             }) as raftcore::Observer
@@ -123,7 +124,7 @@ impl Journal {
         (before, observer)
     }
 
-    /// Takes lines of a folder, from any thread.
+    /// Takes warnings of a folder or a storage, from any thread.
     pub(crate) fn line_writer(&self) -> raftcore_log::LogLine {
         let waiting = Arc::clone(&self.waiting);
         Arc::new(move |text| waiting.push(Line::new(Level::Warn, &text)))

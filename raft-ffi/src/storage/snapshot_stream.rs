@@ -81,11 +81,14 @@ pub unsafe extern "C" fn raftcore_storage_write_snapshot(
             let about = sized::read(about, "about", raftcore_snapshot::EMPTY)?;
             (stored_log::of(storage)?, about, Out::required(out, "out")?)
         };
-        let log = &storage.needed_group_log()?.storage;
+        let group_log = storage.needed_group_log()?;
+        let log = &group_log.storage;
         let index = Index(about.index);
         let term = if about.term == 0 { log.term(index)? } else { Term(about.term) };
         let members = if about.conf_state.is_null() {
-            log.conf_state_at(index)?
+            let (members, warning) = group_log.members_at(index)?;
+            storage.warn(warning);
+            members
         } else {
             // SAFETY: the caller's promise for `about`.
             unsafe { membership::copy_state(about.conf_state, "about->conf_state") }?
@@ -150,7 +153,8 @@ pub unsafe extern "C" fn raftcore_snapshot_writer_destroy(writer: *mut raftcore_
 /// Makes a snapshot of the application's own state the latest one, which members get that are far
 /// behind. It is durable after the next sync. The log stays: raftcore_storage_compact cuts it.
 /// Fails with RAFTCORE_ERR_SNAPSHOT_OUT_OF_DATE when the stored one is as new,
-/// RAFTCORE_ERR_UNKNOWN_SNAPSHOT when its data refers to contents that are not in this folder.
+/// RAFTCORE_ERR_UNKNOWN_SNAPSHOT when its data refers to contents that are not in this folder, or
+/// that were written for another group.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_store_snapshot(
     storage: *mut raftcore_storage,

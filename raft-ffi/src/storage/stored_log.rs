@@ -115,9 +115,10 @@ pub unsafe extern "C" fn raftcore_storage_append(
 }
 
 /// Sets the membership that a node begins with: for a program that keeps it beside its own state,
-/// together with raftcore_config.applied. Before the node is made: one that runs does not look at
-/// it again. In a folder it is not stored: call it at each start, or see
-/// raftcore_storage_write_membership.
+/// together with raftcore_config.applied. A node that runs does not look at it again, but
+/// raftcore_storage_create_snapshot does: if it is the node's present membership, the snapshot
+/// leaves out the changes that were vetoed so far. In a folder it is not stored: call it at each
+/// start, or see raftcore_storage_write_membership.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_set_conf_state(
     storage: *mut raftcore_storage,
@@ -129,7 +130,7 @@ pub unsafe extern "C" fn raftcore_storage_set_conf_state(
         let (storage, state) =
             unsafe { (of(storage)?, membership::copy_state(conf_state, "conf_state")?) };
         match storage.group_log() {
-            Some(log) => log.set_conf_state(state),
+            Some(log) => log.set_conf_state(state)?,
             None => storage.memory_log()?.set_conf_state(state),
         }
         Ok(())
@@ -179,7 +180,8 @@ pub unsafe extern "C" fn raftcore_storage_apply_snapshot(
 /// Makes a snapshot of the application's state after index, which must be applied. The log stays:
 /// raftcore_storage_compact cuts it. conf_state is the membership after index, as
 /// raftcore_node_apply_conf_change_entry returned it last; NULL: the stored one with the later
-/// changes in the log, none of which the application may have rejected. The data is copied.
+/// changes in the log, of which the node's log warns. After a veto pass the membership, or call
+/// raftcore_storage_set_conf_state first. The data is copied.
 /// RAFTCORE_ERR_SNAPSHOT_OUT_OF_DATE when the stored one is as new, RAFTCORE_ERR_UNAVAILABLE when
 /// index is beyond the last. The snapshot is written to out, which may be NULL; the caller then
 /// owns it and frees it with raftcore_snapshot_destroy.
@@ -203,17 +205,26 @@ pub unsafe extern "C" fn raftcore_storage_create_snapshot(
             };
             (of(storage)?, state, slice::copy(data, len, "data")?, Out::optional(out))
         };
-        let snapshot = match storage.group_log() {
-            Some(log) => {
-                log.storage.create_snapshot(Index(index), state, &data)?;
-                if !out.is_wanted() {
-                    return Ok(());
-                }
-                log.storage.snapshot()?
+        let index = Index(index);
+        let snapshot = match (storage.group_log(), state) {
+            (Some(log), Some(state)) => {
+                log.storage.create_snapshot(index, Some(state), &data)?;
+                out.is_wanted().then(|| log.storage.snapshot()).transpose()?
             }
-            None => storage.memory_log()?.create_snapshot(Index(index), state, data)?,
+            (Some(log), None) => {
+                let (members, warning) = log.members_at(index)?;
+                log.storage.create_snapshot(index, Some(members), &data)?;
+                storage.warn(warning);
+                out.is_wanted().then(|| log.storage.snapshot()).transpose()?
+            }
+            (None, state) => {
+                let mut log = storage.memory_log()?;
+                let made = log.create_snapshot(index, state, data)?;
+                storage.warn(log.take_warning());
+                Some(made)
+            }
         };
-        if out.is_wanted() {
+        if let Some(snapshot) = snapshot.filter(|_| out.is_wanted()) {
             out.write(snapshot::give(snapshot));
         }
         Ok(())

@@ -115,7 +115,8 @@ pub struct raftcore_config {
     /// contains, or that the application rejected. Store it together with the membership. Later
     /// changes up to applied are taken from the log. Default RAFTCORE_INDEX_UNKNOWN: the index of
     /// the memory storage's snapshot, if the membership comes from there; without one, the node
-    /// refuses to start from a membership that lacks a change up to applied.
+    /// refuses to start from a membership that is not the result of the changes up to applied or a
+    /// later committed entry.
     pub membership_index: u64,
     /// Whether a request of an earlier term is always answered with the present term. 0 is the
     /// behaviour of etcd's raft: without both check_quorum and pre_vote a leader or a candidate may

@@ -255,6 +255,12 @@ static void what_does_not_fit_the_storage_is_refused(void)
     CHECK_STATUS(raftcore_storage_apply_snapshot(durable, &foreign, &error),
                  RAFTCORE_ERR_UNKNOWN_SNAPSHOT);
 
+    /* The folder would not open again with such an index. */
+    foreign.index = UINT64_MAX;
+    foreign.data.len = 0;
+    CHECK_STATUS(raftcore_storage_store_snapshot(durable, &foreign, &error),
+                 RAFTCORE_ERR_TOO_LARGE);
+
     /* Without records raftcore_node_write is for every node. */
     OK(raftcore_node_create(&config, memory, &node, &error));
     OK(raftcore_node_bootstrap(node, &self, 1, &error));

@@ -214,6 +214,30 @@ static void a_forked_process_cannot_use_the_host(void)
     READ(group, "a\n");
     close_host(host, group);
 }
+
+static void a_forked_worker_keeps_neither_the_port_nor_the_folder(void)
+{
+    const raftcore_address self = {1, free_address(5)};
+    raftcore_host_options options = options_of(1, &self, 1);
+    raftcore_host *host = NULL;
+    OK(raftcore_host_open(folder_of(5), &options, &host, &error));
+    int runs[2], may_end[2], status = 0;
+    char byte = 0;
+    CHECK(pipe(runs) == 0 && pipe(may_end) == 0);
+    pid_t worker = fork();
+    if (worker == 0) {
+        close(may_end[1]);
+        int has_waited = write(runs[1], "x", 1) == 1 && read(may_end[0], &byte, 1) == 0;
+        execlp(has_waited ? "true" : "false", "", (char *)NULL);
+        _exit(2);
+    }
+    CHECK(read(runs[0], &byte, 1) == 1);
+    OK(raftcore_host_close(host, &error));
+    OK(raftcore_host_open(folder_of(5), &options, &host, &error));
+    OK(raftcore_host_close(host, &error));
+    close(may_end[1]);
+    CHECK(waitpid(worker, &status, 0) == worker && status == 0);
+}
 #endif
 
 int main(void)
@@ -225,6 +249,7 @@ int main(void)
     a_state_machine_that_fails_stops_its_group_alone();
 #ifndef _WIN32
     a_forked_process_cannot_use_the_host();
+    a_forked_worker_keeps_neither_the_port_nor_the_folder();
 #endif
     return 0;
 }

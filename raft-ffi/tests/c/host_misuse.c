@@ -32,6 +32,9 @@ static void null_is_refused(raftcore_host *host, raftcore_group *group)
     IS_NULL(raftcore_host_address(host, NULL, &error));
     IS_NULL(raftcore_host_metrics(NULL, &buffer, &error));
     IS_NULL(raftcore_host_metrics(host, NULL, &error));
+    raftcore_metric_values values = RAFTCORE_METRIC_VALUES_INIT;
+    IS_NULL(raftcore_host_metric_values(NULL, &values, &error));
+    IS_NULL(raftcore_host_metric_values(host, NULL, &error));
     IS_NULL(raftcore_host_recover_lost_quorum(NULL, 1, &recovered, &error));
     IS_NULL(raftcore_host_recover_lost_quorum(folders, 1, &recovered, &error));
     IS_NULL(raftcore_host_recover_lost_quorum(folders, 0, NULL, &error));
@@ -56,6 +59,14 @@ static void null_is_refused(raftcore_host *host, raftcore_group *group)
     IS_NULL(raftcore_group_remove_member_async(group, 2, 0, NULL, NULL, &error));
     IS_NULL(raftcore_group_transfer_leadership_async(NULL, 2, 0, ignore, NULL, &error));
     IS_NULL(raftcore_group_transfer_leadership_async(group, 2, 0, NULL, NULL, &error));
+    IS_NULL(raftcore_group_wait_until_voter(NULL, 2, 0, &error));
+    IS_NULL(raftcore_group_wait_until_voter_async(NULL, 2, 0, ignore, NULL, &error));
+    IS_NULL(raftcore_group_wait_until_voter_async(group, 2, 0, NULL, NULL, &error));
+    IS_NULL(raftcore_group_replace_member(NULL, 1, 2, "a:1", 0, &error));
+    IS_NULL(raftcore_group_replace_member(group, 1, 2, NULL, 0, &error));
+    IS_NULL(raftcore_group_replace_member_async(NULL, 1, 2, "a:1", 0, ignore, NULL, &error));
+    IS_NULL(raftcore_group_replace_member_async(group, 1, 2, NULL, 0, ignore, NULL, &error));
+    IS_NULL(raftcore_group_replace_member_async(group, 1, 2, "a:1", 0, NULL, NULL, &error));
     IS_NULL(raftcore_group_open_session_async(NULL, 0, NULL, NULL, &error));
     IS_NULL(raftcore_group_open_session_async(group, 0, NULL, NULL, &error));
     IS_NULL(raftcore_group_status(NULL, NULL, &error));
@@ -72,6 +83,67 @@ static void null_is_refused(raftcore_host *host, raftcore_group *group)
     raftcore_session_destroy(NULL);
     raftcore_group_state_destroy(NULL);
     raftcore_recoveries_destroy(NULL);
+}
+
+static void ignore_number(void *user_data, const raftcore_answer *answer, uint64_t number)
+{
+    (void)number;
+    ignore(user_data, answer);
+}
+
+static void null_is_refused_by_the_calls_of_a_service(raftcore_host *host, raftcore_group *group)
+{
+    const raftcore_new_groups none = {NULL, 0, 0}, missing = {NULL, 1, sizeof(raftcore_new_group)};
+    raftcore_buffer buffer = RAFTCORE_BUFFER_INIT;
+    raftcore_group *other = NULL;
+    uint64_t number;
+    IS_NULL(raftcore_group_open_many(NULL, &none, &other, &error));
+    IS_NULL(raftcore_group_open_many(host, NULL, &other, &error));
+    IS_NULL(raftcore_group_open_many(host, &missing, &other, &error));
+    IS_NULL(raftcore_group_close(NULL, 0, &error));
+    IS_NULL(raftcore_group_close_async(NULL, 0, ignore, NULL, &error));
+    IS_NULL(raftcore_group_close_async(group, 0, NULL, NULL, &error));
+    IS_NULL(raftcore_group_delete(NULL, 0, &error));
+    IS_NULL(raftcore_group_delete_async(NULL, 0, ignore, NULL, &error));
+    IS_NULL(raftcore_group_delete_async(group, 0, NULL, NULL, &error));
+    IS_NULL(raftcore_group_propose_once(NULL, "id", 2, "", 0, 0, NULL, &error));
+    IS_NULL(raftcore_group_propose_once(group, NULL, 2, "", 0, 0, NULL, &error));
+    IS_NULL(raftcore_group_propose_once(group, "id", 2, NULL, 1, 0, NULL, &error));
+    IS_NULL(raftcore_group_propose_once_async(NULL, "id", 2, "", 0, 0, ignore, NULL, &error));
+    IS_NULL(raftcore_group_propose_once_async(group, NULL, 2, "", 0, 0, ignore, NULL, &error));
+    IS_NULL(raftcore_group_propose_once_async(group, "id", 2, "", 0, 0, NULL, NULL, &error));
+    IS_NULL(raftcore_group_read_fn(group, NULL, NULL, NULL, 0, NULL, &error));
+    IS_NULL(raftcore_group_read_fn_async(group, NULL, NULL, NULL, 0, ignore, NULL, &error));
+    IS_NULL(raftcore_group_local(NULL, 0, &other, &error));
+    IS_NULL(raftcore_group_local(group, 0, NULL, &error));
+    IS_NULL(raftcore_group_index(NULL, &number, &error));
+    IS_NULL(raftcore_group_index(group, NULL, &error));
+    IS_NULL(raftcore_group_barrier(NULL, 0, NULL, &error));
+    IS_NULL(raftcore_group_barrier_async(NULL, 0, ignore_number, NULL, &error));
+    IS_NULL(raftcore_group_barrier_async(group, 0, NULL, NULL, &error));
+    IS_NULL(raftcore_group_wait_for_newer(NULL, 0, 0, NULL, &error));
+    IS_NULL(raftcore_group_wait_for_newer_async(NULL, 0, 0, ignore_number, NULL, &error));
+    IS_NULL(raftcore_group_wait_for_newer_async(group, 0, 0, NULL, NULL, &error));
+    IS_NULL(raftcore_group_watch_leadership(NULL, 0, 0, &number, &error));
+    IS_NULL(raftcore_group_watch_leadership(group, 0, 0, NULL, &error));
+    IS_NULL(raftcore_group_watch_leadership_async(NULL, 0, 0, ignore_number, NULL, &error));
+    IS_NULL(raftcore_group_watch_leadership_async(group, 0, 0, NULL, NULL, &error));
+    IS_NULL(raftcore_group_add_learner(NULL, 2, "a:1", 0, NULL, &error));
+    IS_NULL(raftcore_group_add_learner(group, 2, NULL, 0, NULL, &error));
+    IS_NULL(raftcore_group_add_learner_async(group, 2, NULL, 0, ignore_number, NULL, &error));
+    IS_NULL(raftcore_group_add_learner_async(group, 2, "a:1", 0, NULL, NULL, &error));
+    IS_NULL(raftcore_group_hand_over(NULL, 0, &error));
+    IS_NULL(raftcore_group_hand_over_async(NULL, 0, ignore, NULL, &error));
+    IS_NULL(raftcore_group_hand_over_async(group, 0, NULL, NULL, &error));
+    IS_NULL(raftcore_group_snapshot(NULL, 0, NULL, &error));
+    IS_NULL(raftcore_group_snapshot_async(NULL, 0, ignore_number, NULL, &error));
+    IS_NULL(raftcore_group_snapshot_async(group, 0, NULL, NULL, &error));
+    IS_NULL(raftcore_group_wait_until_safe_to_stop(NULL, 0, &error));
+    IS_NULL(raftcore_group_wait_until_safe_to_stop_async(NULL, 0, ignore, NULL, &error));
+    IS_NULL(raftcore_group_wait_until_safe_to_stop_async(group, 0, NULL, NULL, &error));
+    IS_NULL(raftcore_group_status_json(NULL, &buffer, &error));
+    IS_NULL(raftcore_group_status_json(group, NULL, &error));
+    CHECK(other == NULL);
 }
 
 /* The finalizer is called whatever is wrong with the table. */
@@ -120,7 +192,23 @@ static void options_are_checked(void)
     OPEN(options.tls_key = "key.pem", RAFTCORE_ERR_MISUSE);
     OPEN(options.allow_unencrypted_network = 2, RAFTCORE_ERR_ENUM);
     OPEN(options.reserved = 1, RAFTCORE_ERR_ENUM);
+    OPEN(options.reserved2 = 1, RAFTCORE_ERR_ENUM);
+    OPEN(options.first_start = 3, RAFTCORE_ERR_ENUM);
+    OPEN(options.cluster = "", RAFTCORE_ERR_MISUSE);
+    OPEN(options.cluster = "\xff", RAFTCORE_ERR_MISUSE);
     CHECK(host == NULL);
+}
+
+/* The options of an older program end before first_start. What follows them is not read. */
+static void options_of_an_older_program_are_accepted(void)
+{
+    static const raftcore_address self = {1, "127.0.0.1:0"};
+    raftcore_host_options options = options_of(1, &self, 1);
+    raftcore_host *host = NULL;
+    options.struct_size = offsetof(raftcore_host_options, first_start);
+    options.first_start = 3;
+    OK(raftcore_host_open(folder_of(2), &options, &host, &error));
+    close_host(host, NULL);
 }
 
 /* ---- Calls inside a function that the host has called */
@@ -190,8 +278,10 @@ int main(void)
     raftcore_host *host = alone(0);
     raftcore_group *group = group_of(host, &list);
     null_is_refused(host, group);
+    null_is_refused_by_the_calls_of_a_service(host, group);
     tables_are_checked(host);
     options_are_checked();
+    options_of_an_older_program_are_accepted();
     a_call_that_would_wait_for_itself_is_refused(host, group);
     a_command_has_a_limit(group);
 #ifdef RAFTCORE_DEBUG_BUILD

@@ -1,7 +1,7 @@
-/* The example examples/c/journal.c: its sum outlives a run, and no read after a restart takes the
- * answer to an earlier one. */
+/* The example examples/core/c/journal.c: its sum outlives a run, and no read after a restart takes
+ * the answer to an earlier one. */
 #define main example_main
-#include "../../../examples/c/journal.c"
+#include "../../../examples/core/c/journal.c"
 #undef main
 
 #include "folder.h"

@@ -2,14 +2,15 @@
  * stored. */
 #include "cluster.h"
 
+static const uint64_t founder[1] = {1};
+static const raftcore_conf_state alone = {.struct_size = sizeof alone, .voters = {founder, 1}};
+
 /* A founder that was alone, and two others who joined. */
 static raftcore_storage *stored(uint64_t commit)
 {
-    uint64_t founder[1] = {1};
-    raftcore_conf_state members = {.struct_size = sizeof members, .voters = {founder, 1}};
     raftcore_hard_state hard_state = {.term = 1, .vote = 1, .commit = commit};
     raftcore_storage *storage;
-    OK(raftcore_storage_create_memory(&members, &storage, &error));
+    OK(raftcore_storage_create_memory(&alone, &storage, &error));
     for (uint64_t index = 1; index <= 2; index++) {
         raftcore_conf_change_step step = {.node = index + 1,
                                           .kind = RAFTCORE_CONF_CHANGE_ADD_VOTER};
@@ -49,8 +50,80 @@ static void is_refused(raftcore_config config, raftcore_storage *storage, int32_
     CHECK_EQ(error.detail, detail);
 }
 
+static void count_line(void *count, raftcore_log_level level, const char *text, size_t len)
+{
+    (void)len;
+    *(int *)count += level == RAFTCORE_LOG_WARN && strstr(text, "from the log") != NULL;
+}
+
+static uint64_t voters_in_snapshot(raftcore_storage *storage, uint64_t index)
+{
+    raftcore_snapshot *snapshot;
+    OK(raftcore_storage_create_snapshot(storage, index, NULL, "", 0, &snapshot, &error));
+    uint64_t count = snapshot->conf_state->voters.count;
+    raftcore_snapshot_destroy(snapshot);
+    return count;
+}
+
+/* A node hands out both additions. The program stores the first membership, and applies so many. */
+static uint64_t voters_after_applying(size_t count)
+{
+    raftcore_storage *storage = stored(2);
+    raftcore_config config = config_of(1);
+    raftcore_node *node;
+    const raftcore_ready *ready;
+    OK(raftcore_node_create(&config, storage, &node, &error));
+    OK(raftcore_node_ready(node, &ready, &error));
+    CHECK_EQ(ready->committed.count, 2);
+    OK(raftcore_storage_set_conf_state(storage, &alone, &error));
+    for (size_t i = 0; i < count; i++) {
+        const raftcore_entry *entry = raftcore_entry_at(&ready->committed, i);
+        OK(raftcore_node_apply_conf_change_entry(node, entry, NULL, &error));
+    }
+    uint64_t voters = voters_in_snapshot(storage, 2);
+    raftcore_node_destroy(node);
+    raftcore_storage_destroy(storage);
+    return voters;
+}
+
+static void a_snapshot_lacks_only_the_changes_that_were_vetoed(void)
+{
+    CHECK_EQ(voters_after_applying(0), 1);
+    CHECK_EQ(voters_after_applying(2), 3);
+
+    raftcore_storage *storage = stored(2); /* without a node, nothing shows a veto */
+    OK(raftcore_storage_set_conf_state(storage, &alone, &error));
+    CHECK_EQ(voters_in_snapshot(storage, 2), 3);
+    raftcore_storage_destroy(storage);
+}
+
+static void changes_that_are_taken_from_the_log_are_reported(void)
+{
+    raftcore_storage *storage = stored(2);
+    OK(raftcore_storage_set_conf_state(storage, &alone, &error));
+    raftcore_config config = config_of(1);
+    config.applied = 2;
+    config.membership_index = 0;
+    raftcore_node *node;
+    int lines = 0;
+    OK(raftcore_node_create(&config, storage, &node, &error));
+    OK(raftcore_node_set_log(node, RAFTCORE_LOG_WARN, count_line, &lines, NULL, &error));
+    CHECK_EQ(lines, 1);
+    CHECK_EQ(voters_in_snapshot(storage, 2), 3);
+    OK(raftcore_node_tick(node, &error));
+    CHECK_EQ(lines, 2);
+    raftcore_node_destroy(node);
+    raftcore_storage_destroy(storage);
+}
+
 int main(void)
 {
+    a_snapshot_lacks_only_the_changes_that_were_vetoed();
+    changes_that_are_taken_from_the_log_are_reported();
+#ifdef raftcore_storage_create_memory
+    return 0; /* built with in_folder.h: a folder always knows the index of its membership */
+#endif
+
     /* The commit index was written without a sync, and the power failed. */
     raftcore_storage *storage = stored(0);
     raftcore_config config = config_of(1);

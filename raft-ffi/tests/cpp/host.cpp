@@ -2,6 +2,7 @@
 #include "temporary.hpp"
 
 #include <atomic>
+#include <mutex>
 #include <raftcore_host.hpp>
 #include <thread>
 
@@ -135,6 +136,57 @@ static void a_failure_stops_a_group_and_is_told(const temporary &root)
     FAILS(jobs.propose("a"), RAFTCORE_ERR_CANNOT_CONTINUE);
 }
 
+/// Gives no results for a batch.
+struct forgetful : list {
+    void apply_many(const std::vector<raftcore::committed_command> &,
+                    std::vector<applied> &) override
+    {
+    }
+};
+
+static void a_batch_without_results_stops_the_group(const temporary &root)
+{
+    host all = host::open(root / "batch", alone()).value();
+    group jobs = all.open_group(1, std::make_shared<forgetful>()).value();
+    const raftcore::answer got = jobs.propose("a");
+    CHECK(!got && std::string(got.error().message()).find("no result") != std::string::npos);
+    FAILS(jobs.propose("b"), RAFTCORE_ERR_CANNOT_CONTINUE);
+}
+
+/// Waits in "hold", gives two results for "twice" and none for "skip".
+struct miscounting : list {
+    std::promise<void> holds, may_return;
+
+    void apply_many(const std::vector<raftcore::committed_command> &batch,
+                    std::vector<applied> &results) override
+    {
+        for (const auto &next : batch) {
+            if (next.data == "hold") {
+                holds.set_value();
+                may_return.get_future().wait();
+            }
+            if (next.data == "twice") results.push_back(applied::rejected("twice"));
+            if (next.data != "skip") results.push_back(std::string(next.data));
+        }
+    }
+};
+
+static void no_caller_gets_the_result_of_another_command(const temporary &root)
+{
+    for (const char *mistake : {"twice", "skip"}) {
+        auto machine = std::make_shared<miscounting>();
+        std::future<void> holds = machine->holds.get_future();
+        host all = host::open(root / mistake, alone()).value();
+        group jobs = all.open_group(1, machine).value();
+        jobs.propose_with("hold", {});
+        holds.wait();
+        auto first = jobs.propose_async(mistake), second = jobs.propose_async("second");
+        machine->may_return.set_value();
+        FAILS(first.get(), RAFTCORE_ERR_OUTCOME_UNKNOWN);
+        CHECK(!second.get());
+    }
+}
+
 /// Remembers its mark, as a database would.
 struct durable : list {
     std::string mark;
@@ -186,14 +238,157 @@ static void members_and_sessions_have_futures(const temporary &root)
     FAILS(jobs.open_session_async().get(), RAFTCORE_ERR_CANNOT_CONTINUE);
 }
 
+template <class Condition> static void wait_until(Condition is_so)
+{
+    const auto end = std::chrono::steady_clock::now() + PATIENCE;
+    for (; !is_so(); std::this_thread::sleep_for(10ms)) CHECK(std::chrono::steady_clock::now() < end);
+}
+
+static void an_empty_receiver_drops_the_answer(const temporary &root)
+{
+    host all = host::open(root / "empty", alone()).value();
+    group jobs = all.open_group(1, std::make_shared<list>()).value();
+    jobs.propose_with("a", {});
+    jobs.read_with("", nullptr);
+    group(nullptr).propose_with("refused at once", {});
+    CHECK(jobs.propose("b").value() == "1");
+}
+
+static void a_refused_close_keeps_the_host(const temporary &root)
+{
+    host all = host::open(root / "refused", alone()).value();
+    group jobs = all.open_group(1, std::make_shared<list>()).value();
+    std::promise<raftcore::result<>> closed;
+    jobs.propose_with("a", [&](raftcore::answer) { closed.set_value(all.close()); });
+    FAILS(closed.get_future().get(), RAFTCORE_ERR_REENTRY);
+    OK(all.close());
+    OK(host::open(root / "refused", alone()));
+}
+
+static void a_host_that_is_destroyed_in_a_callback_closes(const temporary &root)
+{
+    std::optional<host> all = host::open(root / "destroyed", alone()).value();
+    group jobs = all->open_group(1, std::make_shared<list>()).value();
+    std::promise<void> destroyed;
+    jobs.propose_with("a", [&](raftcore::answer) { all.reset(), destroyed.set_value(); });
+    destroyed.get_future().wait();
+    wait_until([&] { return host::open(root / "destroyed", alone()).ok(); });
+}
+
+#ifndef RAFTCORE_NO_EXCEPTIONS
+/// Throws in the function that `where` names.
+struct throwing : list {
+    explicit throwing(std::string name) : where(std::move(name)) {}
+    const std::string where;
+
+    void pass(const char *name) const
+    {
+        if (where == name) throw std::runtime_error(where + " is out of order");
+    }
+    std::string read(std::string_view query) const override { return pass("read"), list::read(query); }
+    void save(std::ostream &out) const override { pass("save"), list::save(out); }
+    void restore(std::istream &in) override { pass("restore"), list::restore(in); }
+    std::function<void(std::ostream &)> freeze() const override
+    {
+        pass("freeze");
+        if (where != "picture") return {};
+        return [this](std::ostream &) { pass("picture"); };
+    }
+};
+
+static void an_exception_in_a_read_or_a_receiver_ends_only_that(const temporary &root)
+{
+    host all = host::open(root / "read", alone()).value();
+    group jobs = all.open_group(1, std::make_shared<throwing>("read")).value();
+    for (const raftcore::answer &got : {jobs.read(), jobs.read_async().get()}) {
+        FAILS(got, RAFTCORE_ERR_REJECTED);
+        CHECK(std::strstr(got.error().message(), "read is out of order") != nullptr);
+    }
+    jobs.propose_with("a", [](raftcore::answer) { throw std::runtime_error("on purpose"); });
+    CHECK(jobs.propose("b").value() == "1");
+}
+
+/// Proposes commands until events have told all these texts.
+static void fill_until(const std::string &path, const char *where,
+                       std::initializer_list<const char *> texts)
+{
+    std::mutex lock;
+    std::string told;
+    raftcore::host_options options = alone();
+    options.snapshot_entries = 5;
+    // A snapshot that failed is tried again after this time.
+    options.call_timeout = 1s;
+    options.on_event = [&](const raftcore::event &event) {
+        const std::lock_guard held(lock);
+        told += event.text;
+    };
+    host all = host::open(path, options).value();
+    group jobs = all.open_group(1, std::make_shared<throwing>(where)).value();
+    for (const char *text : texts)
+        wait_until([&] {
+            OK(jobs.propose("a", PATIENCE));
+            const std::lock_guard held(lock);
+            return told.find(text) != std::string::npos;
+        });
+}
+
+static void the_text_of_an_exception_around_snapshots_arrives(const temporary &root)
+{
+    fill_until(root / "save", "save", {"save is out of order"});
+    fill_until(root / "picture", "picture", {"picture is out of order"});
+    fill_until(root / "freeze", "freeze", {"freeze is out of order", "made, "});
+    host all = host::open(root / "freeze", alone()).value();
+    const auto opened = all.open_group(1, std::make_shared<throwing>("restore"));
+    CHECK(!opened && std::strstr(opened.error().message(), "restore is out of order") != nullptr);
+}
+#endif
+
+static void a_simulation_accepts_a_correct_state_machine()
+{
+    // ANCHOR: simulation
+    const auto make = [](uint64_t /* member */) { return std::make_shared<list>(); };
+    auto simulation = raftcore::simulation<list>::create({/* seed */ 7}, make).value();
+    const raftcore::result<> agreed = simulation.run(10, [](group &it, uint64_t number) {
+        it.propose(std::to_string(number)).ignore();
+    });
+    if (!agreed) std::puts(std::string(simulation.report().value().text()).c_str());
+    // ANCHOR_END: simulation
+    CHECK(agreed.ok());
+}
+
+static void a_simulation_reports_a_field_that_restore_changes()
+{
+    raftcore::simulation_options<list> options;
+    options.digest = [](const list &it) { return "restores=" + std::to_string(it.restores); };
+    const auto make = [](uint64_t) { return std::make_shared<list>(); };
+    auto simulation = raftcore::simulation<list>::create(options, make).value();
+    const uint64_t other = simulation.leader().value() % 3 + 1;
+    CHECK(simulation.cut(other) && simulation.advance(1s) && simulation.heal());
+    CHECK(simulation.crash(other) && simulation.restart(other));
+    CHECK(simulation.group(other).value().propose("a").value() == "0");
+    CHECK(!simulation.check());
+    CHECK(simulation.report().value().text().find("restores=1") != std::string_view::npos);
+}
+
 int main()
 {
+    a_simulation_accepts_a_correct_state_machine();
+    a_simulation_reports_a_field_that_restore_changes();
     const temporary root;
     answers_come_in_three_ways(root);
     a_session_applies_a_command_once(root);
     a_snapshot_brings_the_state_back(root);
     a_failure_stops_a_group_and_is_told(root);
+    a_batch_without_results_stops_the_group(root);
+    no_caller_gets_the_result_of_another_command(root);
     a_durable_state_is_not_applied_again(root);
     mistakes_are_refused(root);
     members_and_sessions_have_futures(root);
+    a_host_that_is_destroyed_in_a_callback_closes(root);
+    an_empty_receiver_drops_the_answer(root);
+    a_refused_close_keeps_the_host(root);
+#ifndef RAFTCORE_NO_EXCEPTIONS
+    an_exception_in_a_read_or_a_receiver_ends_only_that(root);
+    the_text_of_an_exception_around_snapshots_arrives(root);
+#endif
 }

@@ -1,26 +1,20 @@
-//! Work that takes long: reading old entries, reading and writing snapshots. It is done outside of
-//! the engine, by another thread, and its result comes back as an input.
+//! Jobs: calling a state machine, reading old entries, reading and writing snapshots. They run
+//! outside of the engine, and their results come back as inputs.
 
 use std::io::{Read, Write};
 
 use bytes::Bytes;
-use raftcore::{ConfState, Position, Snapshot};
+use raftcore::Snapshot;
 use raftcore_log::{GroupStorage, SnapshotReader, SnapshotWriter};
 
-use super::apply::call;
-use super::group::Failure;
-use crate::state_machine::{Frozen, StateMachine};
+use super::failure::{Failure, guarded};
+use super::formats::Version;
+use super::ids::{ConnectionId, GroupId};
+use super::machine::{Machine, Output, Save, Saved, Task};
+use crate::state_machine::Frozen;
 
-/// So much of a snapshot travels at a time.
-const PART_BYTES: usize = 1 << 20;
-
-/// What a snapshot is made of.
-pub(super) enum Source {
-    /// A picture of the state. Commands go on meanwhile.
-    Frozen(Frozen),
-    /// The state machine itself.
-    Machine(Box<dyn StateMachine>),
-}
+/// The chunk size of a snapshot transfer.
+const CHUNK_BYTES: usize = 1 << 20;
 
 /// A piece of work: [`run`](Self::run) it and give the result to the engine.
 #[derive(Debug)]
@@ -31,54 +25,73 @@ pub struct Job(pub(super) Work);
 pub struct Done(pub(super) Finished);
 
 pub(super) enum Work {
-    /// Writes a snapshot of the state.
-    Save {
-        storage: GroupStorage,
-        position: Position,
-        conf_state: ConfState,
-        header: Vec<u8>,
-        source: Source,
+    Call {
+        group: GroupId,
+        machine: Machine,
+        version: Version,
+        task: Task,
     },
-    /// Restores the state machine.
-    Restore { group: u64, reader: SnapshotReader, machine: Box<dyn StateMachine>, mark: Vec<u8> },
+    /// Writes a snapshot from a point-in-time copy of the state. Commands go on meanwhile.
+    SaveCopy {
+        save: Box<Save>,
+        copy: Frozen,
+    },
+    /// Drops a state machine, whose destructor is the program's.
+    Drop {
+        group: GroupId,
+        machine: Machine,
+    },
     /// Reads entries that a node wants to send and that are on the disk only.
-    Fetch { storage: GroupStorage },
-    /// Reads what is to be sent next.
-    ReadPart { connection: u64, reader: SnapshotReader, offset: u64 },
-    /// Writes what was received, and finishes the file after the last part.
-    WritePart { transfer: u64, writer: SnapshotWriter, bytes: Bytes, is_last: bool },
+    Fetch {
+        storage: GroupStorage,
+    },
+    /// Reads the next chunk of an outgoing snapshot.
+    ReadChunk {
+        connection: ConnectionId,
+        reader: SnapshotReader,
+        offset: u64,
+    },
+    /// Writes what was received, and finishes the file after the last chunk.
+    WriteChunk {
+        stream: ConnectionId,
+        writer: SnapshotWriter,
+        bytes: Bytes,
+        is_last: bool,
+    },
 }
 
 pub(super) enum Finished {
-    Saved {
-        group: u64,
-        machine: Option<Box<dyn StateMachine>>,
-        saved: Result<(Snapshot, u64), Failure>,
+    Called {
+        group: GroupId,
+        machine: Machine,
+        output: Result<Output, Failure>,
     },
-    Restored {
-        group: u64,
-        machine: Box<dyn StateMachine>,
-        result: Result<bool, Failure>,
+    CopySaved {
+        group: GroupId,
+        saved: Saved,
+    },
+    Dropped {
+        group: GroupId,
     },
     Fetched {
-        group: u64,
+        group: GroupId,
         result: Result<(), Failure>,
     },
-    PartRead {
-        connection: u64,
+    ChunkRead {
+        connection: ConnectionId,
         reader: SnapshotReader,
         offset: u64,
-        part: Result<Bytes, Failure>,
+        chunk: Result<Bytes, Failure>,
     },
-    PartWritten {
-        transfer: u64,
+    ChunkWritten {
+        stream: ConnectionId,
         result: Result<Written, Failure>,
     },
 }
 
 /// How far a received snapshot has come.
 pub(super) enum Written {
-    Part(SnapshotWriter),
+    Chunk(SnapshotWriter),
     All(Snapshot),
 }
 
@@ -86,82 +99,100 @@ impl Job {
     /// Whether it calls a state machine, which may take long: other work should not wait for it.
     #[must_use]
     pub const fn is_for_state_machine(&self) -> bool {
-        matches!(self.0, Work::Save { .. } | Work::Restore { .. })
+        matches!(self.0, Work::Call { .. } | Work::SaveCopy { .. } | Work::Drop { .. })
+    }
+
+    /// The group that waits for it, or zero.
+    pub(crate) fn group(&self) -> u64 {
+        self.0.group().map_or(0, |group| group.0)
+    }
+
+    /// The method that it calls, if it has a state machine.
+    pub(crate) const fn method(&self) -> Option<&'static str> {
+        match &self.0 {
+            Work::Call { task, .. } => Some(task.name()),
+            Work::Drop { .. } => Some("destructor"),
+            _ => None,
+        }
+    }
+
+    /// Whether it only lets a state machine persist, which a closing host still wants.
+    pub(crate) const fn is_last_persist(&self) -> bool {
+        matches!(self.0, Work::Call { task: Task::Persist { freezes: false, .. }, .. })
     }
 
     /// Does the work. It may take as long as the disk and the state machine do.
     #[must_use]
     pub fn run(self) -> Done {
         Done(match self.0 {
-            Work::Save { storage, position, conf_state, header, source } => {
-                let group = storage.id();
-                let save = |write: &mut dyn FnMut(&mut dyn Write) -> std::io::Result<()>| {
-                    let mut out = storage
-                        .write_snapshot(position, conf_state.clone())
-                        .map_err(|error| error.to_string())?;
-                    let written = out.write_all(&header).and_then(|()| write(&mut out));
-                    written.map_err(|error| error.to_string())?;
-                    let bytes = out.bytes();
-                    Ok((out.finish().map_err(|error| error.to_string())?, bytes))
-                };
-                match source {
-                    Source::Frozen(frozen) => {
-                        let mut frozen = Some(frozen);
-                        let saved =
-                            call(|| save(&mut |out| frozen.take().map_or(Ok(()), |f| f(out))));
-                        let saved = saved.and_then(|saved| saved);
-                        Finished::Saved { group, machine: None, saved }
-                    }
-                    Source::Machine(machine) => {
-                        let saved = call(|| save(&mut |out| machine.save(out)));
-                        let saved = saved.and_then(|saved| saved);
-                        Finished::Saved { group, machine: Some(machine), saved }
-                    }
-                }
+            Work::Call { group, mut machine, version, task } => {
+                let output = machine.run(task, version);
+                Finished::Called { group, machine, output }
             }
-            Work::Restore { group, mut reader, mut machine, mark } => {
-                let result = call(|| {
-                    machine.restore(&mut reader)?;
-                    machine.persist(&mark)
-                });
-                let result = result.and_then(|restored| {
-                    restored.map_err(|error| format!("the state was not restored: {error}"))
-                });
-                Finished::Restored { group, machine, result }
+            Work::SaveCopy { save, copy } => {
+                Finished::CopySaved { group: GroupId(save.storage.id()), saved: save.write(copy) }
+            }
+            Work::Drop { group, machine } => {
+                // The panic hook reports a panic.
+                let _ = guarded(|| drop(machine));
+                Finished::Dropped { group }
             }
             Work::Fetch { storage } => {
-                let result = storage.fetch().map_err(|error| error.to_string());
-                Finished::Fetched { group: storage.id(), result }
+                let result = storage.fetch().map_err(Failure::Log);
+                Finished::Fetched { group: GroupId(storage.id()), result }
             }
-            Work::ReadPart { connection, mut reader, offset } => {
+            Work::ReadChunk { connection, mut reader, offset } => {
                 reader.seek_to(offset);
-                let mut part = Vec::with_capacity(PART_BYTES);
-                let read = (&mut reader).take(PART_BYTES as u64).read_to_end(&mut part);
-                let part = read.map(|_| part.into()).map_err(|error| error.to_string());
-                Finished::PartRead { connection, reader, offset, part }
+                let mut chunk = Vec::with_capacity(CHUNK_BYTES);
+                let read = (&mut reader).take(CHUNK_BYTES as u64).read_to_end(&mut chunk);
+                let chunk = read.map(|_| chunk.into()).map_err(Failure::Io);
+                Finished::ChunkRead { connection, reader, offset, chunk }
             }
-            Work::WritePart { transfer, mut writer, bytes, is_last } => {
-                let written = writer.write_all(&bytes).map_err(|error| error.to_string());
-                let result = written.and_then(|()| {
-                    if !is_last {
-                        return Ok(Written::Part(writer));
-                    }
-                    writer.finish().map(Written::All).map_err(|error| error.to_string())
-                });
-                Finished::PartWritten { transfer, result }
+            Work::WriteChunk { stream, writer, bytes, is_last } => {
+                Finished::ChunkWritten { stream, result: write_chunk(writer, &bytes, is_last) }
             }
         })
     }
 }
 
+impl Work {
+    /// The group that cannot be closed before the result is back.
+    pub(super) fn group(&self) -> Option<GroupId> {
+        match self {
+            Self::Call { group, .. } | Self::Drop { group, .. } => Some(*group),
+            Self::SaveCopy { save, .. } => Some(GroupId(save.storage.id())),
+            Self::Fetch { storage } => Some(GroupId(storage.id())),
+            Self::ReadChunk { .. } | Self::WriteChunk { .. } => None,
+        }
+    }
+
+    /// Whether it usually takes microseconds, so that another thread would cost more than it does.
+    pub(super) const fn is_quick(&self) -> bool {
+        match self {
+            Self::Call { task, .. } => !matches!(task, Task::Save(_) | Task::Restore { .. }),
+            _ => matches!(self, Self::Drop { .. }),
+        }
+    }
+}
+
+fn write_chunk(
+    mut writer: SnapshotWriter,
+    bytes: &[u8],
+    is_last: bool,
+) -> Result<Written, Failure> {
+    writer.write_all(bytes)?;
+    Ok(if is_last { Written::All(writer.finish()?) } else { Written::Chunk(writer) })
+}
+
 impl std::fmt::Debug for Work {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {
-            Self::Save { .. } => "Save",
-            Self::Restore { .. } => "Restore",
+            Self::Call { task, .. } => task.name(),
+            Self::SaveCopy { .. } => "SaveCopy",
+            Self::Drop { .. } => "Drop",
             Self::Fetch { .. } => "Fetch",
-            Self::ReadPart { .. } => "ReadPart",
-            Self::WritePart { .. } => "WritePart",
+            Self::ReadChunk { .. } => "ReadChunk",
+            Self::WriteChunk { .. } => "WriteChunk",
         })
     }
 }
@@ -169,11 +200,12 @@ impl std::fmt::Debug for Work {
 impl std::fmt::Debug for Finished {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {
-            Self::Saved { .. } => "Saved",
-            Self::Restored { .. } => "Restored",
+            Self::Called { .. } => "Called",
+            Self::CopySaved { .. } => "CopySaved",
+            Self::Dropped { .. } => "Dropped",
             Self::Fetched { .. } => "Fetched",
-            Self::PartRead { .. } => "PartRead",
-            Self::PartWritten { .. } => "PartWritten",
+            Self::ChunkRead { .. } => "ChunkRead",
+            Self::ChunkWritten { .. } => "ChunkWritten",
         })
     }
 }

@@ -1,355 +1,342 @@
-//! The main thread's view of the world: sockets, clock and callers.
+//! The sockets: the engine's thread polls them, and passes their events to the engine.
 
 use std::collections::BTreeMap;
 use std::io;
-use std::net::{SocketAddr, ToSocketAddrs};
+use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
-use std::sync::mpsc::Sender;
 use std::time::Duration;
 
 use bytes::BytesMut;
-use mio::net::{TcpListener, TcpStream};
+use mio::net::TcpStream;
 use mio::{Events, Interest, Poll, Token};
 
-use super::stream::Stream;
+use super::admission::{Guest, Share, Stage, take_victim};
+use super::closing::Duty;
+use super::connection::{Connection, Origin};
+use super::listener::Listener;
+use super::names::{self, Dial, Names, Resolved};
+use super::stream::{Broken, Stream};
 use super::tls::{self, Identity};
+use super::warnings::Warnings;
 use super::{Input, Link};
-use crate::calls::{Answer, Callback, lock};
-use crate::engine::{Engine, Environment, Job, Request};
-use crate::error::Error;
+use crate::address::{Address, check_network};
+use crate::engine::Engine;
 use crate::event::Event;
-use crate::metrics::Metrics;
-use crate::options::Options;
 
 pub(super) const WAKER: Token = Token(usize::MAX);
 const LISTENER: Token = Token(usize::MAX - 1);
-/// More connections are closed at once. Those that do not say who they are go after a while.
-const MAX_CONNECTIONS: usize = 1024;
-/// So many events wait for a slow receiver. Then the oldest one is dropped.
-const MAX_EVENTS: usize = 1000;
 const READ_BYTES: usize = 256 << 10;
-/// Of one connection no more is read before the others have their turn.
+/// How often one connection is read before the others have their turn.
 const MAX_READS: usize = 16;
+/// How often the certificate is checked while no connection is made.
+const REVIEW_INTERVAL: Duration = Duration::from_secs(10);
+/// The pause after `accept` has failed.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(20);
 
-struct Socket {
-    stream: Stream,
-    is_connected: bool,
-    /// Whether there may be something to read: the system tells it once.
-    is_readable: bool,
-    /// Whether the other side has closed it: then it is read up to its end.
-    is_ending: bool,
-}
-
-/// Sockets, clock and callers.
 pub(super) struct Sockets {
     poll: Poll,
     events: Events,
-    listener: TcpListener,
-    sockets: BTreeMap<u64, Socket>,
+    listener: Listener,
+    /// When to call `accept` next. `None`: no connection waits.
+    next_accept: Option<Duration>,
+    share: Share,
+    connections: BTreeMap<u64, Connection>,
+    /// Connections that have ended. The engine learns of them with the next inputs.
+    ended: Vec<(u64, String)>,
+    /// The TLS sessions of connections that have ended in this turn. The engine has not read their
+    /// last bytes yet, and a hello among them needs its certificate checked like any other.
+    ended_sessions: BTreeMap<u64, Box<rustls::Connection>>,
     buffer: Vec<u8>,
-    link: Arc<Link>,
-    /// Work with state machines, and work with files only.
-    states: Sender<Job>,
-    files: Sender<Job>,
-    names: Sender<(u64, String)>,
-    is_open_network_allowed: bool,
+    names: Names,
     /// `None` without TLS.
     identity: Option<Identity>,
-    /// How often a name was connected to.
-    attempts: BTreeMap<String, usize>,
-    /// Connections that failed at once: told with the next inputs.
-    failed: Vec<(u64, String)>,
-    callbacks: Vec<Callback>,
-}
-
-/// Listens where the options say. Returns the actual address as well.
-pub(super) fn listen(options: &Options) -> Result<(Poll, TcpListener, SocketAddr), Error> {
-    let own = options.members.get(&options.id);
-    let name = options.listen.as_ref().or(own).ok_or_else(|| {
-        Error::misuse("the options do not say where to listen: this host is not among the members")
-    })?;
-    let failed = |error: io::Error| Error::stopped(format!("{name}: {error}"));
-    let mut addresses = name.to_socket_addrs().map_err(failed)?;
-    let address = addresses.next().ok_or_else(|| Error::misuse(format!("{name}: no address")))?;
-    check_network(address, is_network_allowed(options)).map_err(Error::misuse)?;
-    let poll = Poll::new().map_err(failed)?;
-    let mut listener = TcpListener::bind(address).map_err(failed)?;
-    poll.registry().register(&mut listener, LISTENER, Interest::READABLE).map_err(failed)?;
-    let address = listener.local_addr().map_err(failed)?;
-    Ok((poll, listener, address))
-}
-
-const fn is_network_allowed(options: &Options) -> bool {
-    options.tls.is_some() || options.allow_unencrypted_network
-}
-
-/// Without encryption only this machine is talked to.
-fn check_network(address: SocketAddr, is_allowed: bool) -> Result<(), String> {
-    if is_allowed || address.ip().to_canonical().is_loopback() {
-        return Ok(());
-    }
-    Err(format!(
-        "{address} is on a network, where everybody could read and change what is sent: set up \
-         TLS, or `allow_unencrypted_network` if the network itself is protected"
-    ))
+    next_review: Duration,
+    warnings: Warnings,
+    link: Arc<Link>,
 }
 
 impl Sockets {
     pub(super) fn new(
         poll: Poll,
-        listener: TcpListener,
+        mut listener: Listener,
+        identity: Option<Identity>,
+        names: Names,
         link: Arc<Link>,
-        [states, files]: [Sender<Job>; 2],
-        names: Sender<(u64, String)>,
-        options: &Options,
-    ) -> Result<Self, Error> {
-        let identity = options.tls.as_ref().map(Identity::load).transpose();
+    ) -> io::Result<Self> {
+        listener.register(poll.registry(), LISTENER)?;
         Ok(Self {
             poll,
             events: Events::with_capacity(256),
             listener,
-            sockets: BTreeMap::new(),
+            next_accept: None,
+            share: Share::new(),
+            connections: BTreeMap::new(),
+            ended: Vec::new(),
+            ended_sessions: BTreeMap::new(),
             buffer: vec![0; READ_BYTES],
-            link,
-            states,
-            files,
             names,
-            is_open_network_allowed: is_network_allowed(options),
-            identity: identity.map_err(Error::misuse)?,
-            attempts: BTreeMap::new(),
-            failed: Vec::new(),
-            callbacks: Vec::new(),
+            identity,
+            next_review: REVIEW_INTERVAL,
+            warnings: Warnings::default(),
+            link,
         })
     }
 
     /// Waits until something happens or this moment has come, and tells the engine what happened.
     pub(super) fn wait(&mut self, engine: &mut Engine, until: Duration) -> io::Result<()> {
-        let now = self.link.now();
+        let (now, until) = (self.link.now(), self.next_accept.map_or(until, |at| at.min(until)));
         let is_busy = until <= now
-            || !self.failed.is_empty()
-            || self.sockets.values().any(|socket| socket.is_readable)
+            || !self.ended.is_empty()
+            || self.connections.values().any(|it| it.is_readable && it.is_connected)
             || !self.link.calls.fall_asleep();
         let timeout = if is_busy { Duration::ZERO } else { until - now };
         match self.poll.poll(&mut self.events, Some(timeout)) {
             Err(error) if error.kind() != io::ErrorKind::Interrupted => return Err(error),
             _ => {}
         }
-        let mut is_accepting = false;
-        for event in &self.events {
-            match event.token() {
-                LISTENER => is_accepting = true,
-                WAKER => {}
-                Token(number) => {
-                    if let Some(socket) = self.sockets.get_mut(&(number as u64)) {
-                        socket.is_ending |= event.is_read_closed();
-                        socket.is_readable |= event.is_readable() || socket.is_ending;
-                        if event.is_writable()
-                            && let Err(error) = socket.stream.flush()
-                        {
-                            self.failed.push((number as u64, error.to_string()));
-                        }
-                        let is_settled = event.is_writable() || event.is_error();
-                        if !socket.is_connected && is_settled {
-                            finish_connect(number as u64, socket, engine, &mut self.failed);
-                        }
-                    }
-                }
-            }
-        }
-        if is_accepting {
+        self.ended_sessions.clear();
+        self.take_events(engine);
+        self.read(engine);
+        if self.next_accept.is_some_and(|at| at <= now) {
             self.accept(engine);
         }
-        self.read(engine);
-        for (connection, reason) in std::mem::take(&mut self.failed) {
-            self.sockets.remove(&connection);
+        if now >= self.next_review {
+            self.next_review = now + REVIEW_INTERVAL;
+            let warnings = self.identity.as_mut().map(Identity::review).unwrap_or_default();
+            warnings.into_iter().flatten().for_each(|warning| self.warn(&warning));
+        }
+        for (connection, reason) in self.ended.drain(..) {
             engine.on_closed(connection, &reason);
         }
-        if self.link.has_input.swap(false, Ordering::AcqRel) {
-            let inputs = std::mem::take(&mut *lock(&self.link.inbox));
-            for input in inputs {
-                match input {
-                    Input::Done(done) => engine.on_done(done),
-                    Input::Resolved(connection, name, addresses) => {
-                        self.connect(connection, &name, addresses);
-                    }
+        Ok(())
+    }
+
+    fn take_events(&mut self, engine: &mut Engine) {
+        let mut broken = Vec::new();
+        for event in &self.events {
+            let number = match event.token() {
+                WAKER => continue,
+                LISTENER => {
+                    self.next_accept.get_or_insert_default();
+                    continue;
                 }
+                Token(number) => number as u64,
+            };
+            let Some(connection) = self.connections.get_mut(&number) else { continue };
+            match (connection.on_event(event), &connection.origin) {
+                (Ok(true), Origin::Dialed { name, address, .. }) => {
+                    self.names.on_connected(name, *address);
+                    engine.on_connected(number);
+                }
+                (Ok(_), _) => {}
+                (Err(cause), _) => broken.push((number, cause)),
             }
         }
-        Ok(())
-    }
-
-    fn accept(&mut self, engine: &mut Engine) {
-        // Any error ends this: the other host dials again, and the system tells of that.
-        while let Ok((stream, _)) = self.listener.accept() {
-            if self.sockets.len() >= MAX_CONNECTIONS {
-                continue;
-            }
-            let connection = engine.on_accepted();
-            let tls = self.identity.as_mut().map(Identity::server).transpose();
-            let added = tls.and_then(|tls| {
-                let tls = tls.map(Box::new);
-                let stream = Stream { socket: stream, tls };
-                self.add(connection, stream, true).map_err(|error| error.to_string())
-            });
-            if let Err(reason) = added {
-                engine.on_closed(connection, &reason);
-            }
-        }
-    }
-
-    fn add(&mut self, connection: u64, mut stream: Stream, is_connected: bool) -> io::Result<()> {
-        if is_connected {
-            stream.socket.set_nodelay(true)?;
-        }
-        let interest = Interest::READABLE | Interest::WRITABLE;
-        let token = Token(connection as usize);
-        self.poll.registry().register(&mut stream.socket, token, interest)?;
-        let socket = Socket { stream, is_connected, is_readable: false, is_ending: false };
-        self.sockets.insert(connection, socket);
-        Ok(())
-    }
-
-    /// Connects to one of these addresses, and with the next attempt to the next one.
-    fn connect(&mut self, connection: u64, name: &str, addresses: Result<Vec<SocketAddr>, String>) {
-        let connected = addresses.and_then(|addresses| {
-            let attempts = self.attempts.entry(name.to_owned()).or_default();
-            let place = attempts.checked_rem(addresses.len()).ok_or("the name has no address")?;
-            *attempts += 1;
-            let address = addresses[place];
-            check_network(address, self.is_open_network_allowed)?;
-            let socket = TcpStream::connect(address).map_err(|e| format!("{address}: {e}"))?;
-            let tls = self.identity.as_mut().map(|identity| identity.client(name)).transpose()?;
-            let stream = Stream { socket, tls: tls.map(Box::new) };
-            self.add(connection, stream, false).map_err(|error| error.to_string())
-        });
-        if let Err(reason) = connected {
-            self.failed.push((connection, reason));
-        }
+        broken.into_iter().for_each(|(number, cause)| self.on_broken(number, &cause));
     }
 
     fn read(&mut self, engine: &mut Engine) {
-        for (&connection, socket) in &mut self.sockets {
-            if !socket.is_readable || !socket.is_connected {
-                continue;
-            }
+        let mut broken = Vec::new();
+        for (&number, connection) in &mut self.connections {
             for _ in 0..MAX_READS {
-                match socket.stream.read(&mut self.buffer) {
-                    Ok(0) => {
-                        socket.is_readable = false;
-                        self.failed.push((connection, "closed by the other side".to_owned()));
-                    }
-                    Ok(len) => {
-                        engine.on_received(connection, &self.buffer[..len]);
-                        // Less than there was room for: that was all. Windows tells of more only
-                        // after a read that found nothing.
-                        socket.is_readable = cfg!(windows)
-                            || socket.is_ending
-                            || socket.stream.tls.is_some()
-                            || len == self.buffer.len();
-                    }
-                    Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                    Err(error) => {
-                        socket.is_readable = false;
-                        if error.kind() != io::ErrorKind::WouldBlock {
-                            self.failed.push((connection, error.to_string()));
-                        }
-                    }
-                }
-                if !socket.is_readable {
+                if !connection.is_readable || !connection.is_connected {
                     break;
                 }
+                match connection.read(&mut self.buffer) {
+                    Ok(0) => {}
+                    Ok(len) => engine.on_received(number, &self.buffer[..len]),
+                    Err(cause) => {
+                        broken.push((number, cause));
+                        break;
+                    }
+                }
+            }
+        }
+        broken.into_iter().for_each(|(number, cause)| self.on_broken(number, &cause));
+    }
+
+    fn accept(&mut self, engine: &mut Engine) {
+        let limits = self.share.limits();
+        for turn in 0..limits.accepts_per_turn() {
+            let (socket, from) = match self.listener.accept() {
+                Ok(accepted) => accepted,
+                Err(error) => return self.on_accept_error(&error),
+            };
+            if turn == 0 {
+                self.renew_certificate();
+            }
+            let (number, descriptor) = (engine.on_accepted(), descriptor_number(&socket));
+            let origin = Origin::Accepted { ip: from.ip() };
+            let tls = self.identity.as_ref().map(Identity::server).transpose();
+            let added = tls.and_then(|tls| {
+                socket.set_nodelay(true).map_err(|error| error.to_string())?;
+                self.add(number, Stream::new(socket, tls), origin)
+            });
+            self.ended.extend(added.err().map(|reason| (number, reason)));
+            limits.surplus(self.guests(), descriptor).into_iter().for_each(|it| self.displace(it));
+        }
+    }
+
+    fn on_accept_error(&mut self, error: &io::Error) {
+        match error.kind() {
+            io::ErrorKind::WouldBlock => self.next_accept = None,
+            io::ErrorKind::Interrupted | io::ErrorKind::ConnectionAborted => {}
+            // The usual cause is a lack of descriptors. The system reports a pending connection
+            // only once.
+            _ => {
+                self.next_accept = Some(self.link.now() + ACCEPT_PAUSE);
+                let mut strangers = self.guests();
+                strangers.retain(|guest| guest.stage < Stage::Unlisted);
+                take_victim(&mut strangers).into_iter().for_each(|guest| self.displace(guest));
+                self.warn(&format!(
+                    "a connection cannot be accepted: {error}: check the limit of open files"
+                ));
             }
         }
     }
+
+    fn guests(&self) -> Vec<Guest> {
+        self.connections.iter().filter_map(|(&number, it)| it.as_guest(number)).collect()
+    }
+
+    fn displace(&mut self, guest: Guest) {
+        const CAUSE: &str = "closed to make room, because too many clients are connected: keep \
+                             other programs off the host's port, or raise the limit of open files";
+        if let Some(connection) = self.connections.remove(&guest.connection) {
+            self.warn_of(&connection.origin, CAUSE);
+            self.ended.push((guest.connection, CAUSE.to_owned()));
+        }
+    }
+
+    fn add(&mut self, number: u64, mut stream: Stream, origin: Origin) -> Result<(), String> {
+        let (token, interest) = (Token(number as usize), Interest::READABLE | Interest::WRITABLE);
+        let registered = self.poll.registry().register(&mut *stream.socket, token, interest);
+        registered.map_err(|error| error.to_string())?;
+        self.connections.insert(number, Connection::new(stream, origin));
+        Ok(())
+    }
+
+    pub(super) fn dial(&mut self, dial: Dial, name: &str) {
+        // Earlier releases have replicated addresses as they were given.
+        let name = name.trim();
+        if let Ok(address) = name.parse() {
+            return self.connect(dial, name, Ok(address));
+        }
+        if let Err(cause) = Address::parse(name) {
+            return self.connect(dial, name, Err(format!("the address \"{name}\": {cause}")));
+        }
+        let asked = self.names.ask(name, dial, self.link.now());
+        if let Some(address) = asked.address {
+            self.connect(dial, name, address);
+        }
+        if asked.must_start_lookup {
+            let owned = name.to_owned();
+            let started = self.link.spawn(Duty::Lookup, move |link| {
+                let answer = names::lookup(&owned);
+                link.send(Input::Resolved(owned, answer));
+            });
+            if let Err(error) = started {
+                self.on_resolved(name, Err(format!("no thread can resolve {name}: {error}")));
+            }
+        }
+    }
+
+    pub(super) fn on_resolved(&mut self, name: &str, answer: Resolved) {
+        for (dial, address) in self.names.on_resolved(name, answer, self.link.now()) {
+            self.connect(dial, name, address);
+        }
+    }
+
+    fn connect(&mut self, dial: Dial, name: &str, address: Result<SocketAddr, String>) {
+        let connected = address.and_then(|address| {
+            let origin = Origin::Dialed { host: dial.host, name: name.to_owned(), address };
+            self.renew_certificate();
+            let tls = check_network(address.ip(), self.link.is_network_allowed)
+                .and_then(|()| self.identity.as_ref().map(|it| it.client(name)).transpose())
+                .inspect_err(|cause| self.warn_of(&origin, cause))?;
+            let socket = TcpStream::connect(address);
+            let socket = socket.map_err(|error| origin.explain(&Broken::Io(error)).reason)?;
+            self.add(dial.connection, Stream::new(socket, tls), origin)
+        });
+        self.ended.extend(connected.err().map(|reason| (dial.connection, reason)));
+    }
+
+    pub(super) fn send(&mut self, number: u64, bytes: &mut BytesMut) {
+        if let Some(connection) = self.connections.get_mut(&number) {
+            connection.send(bytes);
+        }
+    }
+
+    /// Whether the other side has shown a certificate for one of these addresses.
+    pub(super) fn check_identity(&mut self, number: u64, addresses: &[&str]) -> Result<(), String> {
+        let mut open = self.connections.get_mut(&number);
+        open.iter_mut().for_each(|connection| connection.is_listed = true);
+        if self.identity.is_none() {
+            return Ok(());
+        }
+        let session = open.and_then(|connection| connection.stream.tls.as_ref());
+        let session = session.or_else(|| self.ended_sessions.get(&number));
+        let session = session.ok_or("the connection has ended")?;
+        tls::check_peer(session, addresses).inspect_err(|cause| {
+            self.warn(&format!("a host that claims to be at {}: {cause}", addresses.join(" or ")));
+        })
+    }
+
+    pub(super) fn on_identified(&mut self, number: u64) {
+        if let Some(connection) = self.connections.get_mut(&number) {
+            connection.is_identified = true;
+        }
+    }
+
+    pub(super) fn close(&mut self, number: u64) {
+        if self.connections.remove(&number).is_none() {
+            self.names.cancel(number);
+        }
+    }
+
+    fn on_broken(&mut self, number: u64, cause: &Broken) {
+        let Some(connection) = self.connections.remove(&number) else { return };
+        let explained = connection.origin.explain(cause);
+        if explained.is_warning {
+            self.warn_of(&connection.origin, &explained.reason);
+        }
+        self.ended.push((number, explained.reason));
+        self.ended_sessions.extend(connection.stream.tls.map(|session| (number, session)));
+    }
+
+    fn renew_certificate(&mut self) {
+        if let Some(warning) = self.identity.as_mut().and_then(Identity::renew) {
+            self.warn(&warning);
+        }
+    }
+
+    pub(super) fn warn(&mut self, reason: &str) {
+        self.warn_once(reason, reason.to_owned());
+    }
+
+    /// Accepted connections come from any number of addresses, so only their cause counts as new.
+    fn warn_of(&mut self, origin: &Origin, cause: &str) {
+        let reason = format!("{}: {cause}", origin.peer());
+        match origin {
+            Origin::Dialed { .. } => self.warn(&reason),
+            Origin::Accepted { .. } => self.warn_once(cause, reason),
+        }
+    }
+
+    fn warn_once(&mut self, topic: &str, reason: String) {
+        if self.warnings.is_due(topic, self.link.now()) {
+            self.link.report(Event::Warning { group: 0, reason });
+        }
+    }
 }
 
-/// The system says how connecting went.
-fn finish_connect(
-    connection: u64,
-    socket: &mut Socket,
-    engine: &mut Engine,
-    failed: &mut Vec<(u64, String)>,
-) {
-    let stream = &socket.stream.socket;
-    let result = match stream.take_error() {
-        Ok(None) => stream.peer_addr().and_then(|_| stream.set_nodelay(true)),
-        Ok(Some(error)) | Err(error) => Err(error),
-    };
-    match result {
-        Ok(()) => {
-            socket.is_connected = true;
-            engine.on_connected(connection);
-        }
-        Err(error) if error.kind() == io::ErrorKind::NotConnected => {}
-        Err(error) => failed.push((connection, error.to_string())),
-    }
+#[cfg(unix)]
+fn descriptor_number(socket: &TcpStream) -> usize {
+    usize::try_from(std::os::fd::AsRawFd::as_raw_fd(socket)).unwrap_or(0)
 }
 
-impl Environment for Sockets {
-    fn now(&mut self) -> Duration {
-        self.link.now()
-    }
-
-    fn time(&mut self) -> Duration {
-        self.link.started_at + self.link.now()
-    }
-
-    fn dial(&mut self, connection: u64, _host: u64, address: &str) {
-        match address.parse() {
-            Ok(parsed) => self.connect(connection, address, Ok(vec![parsed])),
-            // The thread lives as long as this one.
-            Err(_) => drop(self.names.send((connection, address.to_owned()))),
-        }
-    }
-
-    fn send(&mut self, connection: u64, bytes: &mut BytesMut) {
-        let Some(socket) = self.sockets.get_mut(&connection) else { return };
-        if socket.is_connected
-            && let Err(error) = socket.stream.write(bytes)
-        {
-            self.failed.push((connection, error.to_string()));
-        }
-    }
-
-    fn check_identity(&mut self, connection: u64, addresses: &[&str]) -> Result<(), String> {
-        let socket = self.sockets.get(&connection);
-        match socket.and_then(|socket| socket.stream.tls.as_ref()) {
-            Some(connection) => tls::check(connection, addresses),
-            None => Ok(()),
-        }
-    }
-
-    fn close(&mut self, connection: u64) {
-        self.sockets.remove(&connection);
-    }
-
-    fn take_requests(&mut self, requests: &mut Vec<Request>) {
-        self.link.calls.take_requests(requests);
-    }
-
-    fn answer(&mut self, answers: &mut Vec<(u64, Answer)>) {
-        self.link.calls.answer(answers, &mut self.callbacks);
-    }
-
-    fn run(&mut self, job: Job) {
-        let thread = if job.is_for_state_machine() { &self.states } else { &self.files };
-        // The thread lives as long as this one.
-        let _ = thread.send(job);
-    }
-
-    fn event(&mut self, event: Event) {
-        let mut events = lock(&self.link.events);
-        events.retain(|older| !event.replaces(older));
-        if events.len() >= MAX_EVENTS {
-            events.remove(0);
-        }
-        events.push(event);
-        drop(events);
-        self.link.has_events.notify_all();
-    }
-
-    fn publish(&mut self, metrics: &Metrics) {
-        lock(&self.link.metrics).clone_from(metrics);
-    }
+/// Windows has no limit that the number of a socket could be compared with.
+#[cfg(not(unix))]
+const fn descriptor_number(_: &TcpStream) -> usize {
+    0
 }

@@ -1,78 +1,142 @@
-//! A connection as a stream of bytes, encrypted or not, that never waits.
+//! A connection as a stream of bytes, encrypted or not, that never blocks.
 
-use std::io::{self, Read, Write};
+use std::io::{self, IoSlice, Read, Write};
 
 use bytes::{Buf, BytesMut};
 use mio::net::TcpStream;
+use raftcore_log::CloseOnFork;
 use rustls::Connection;
 
+/// Why a connection has ended.
+#[derive(Debug)]
+pub(super) enum Broken {
+    /// The other side has closed it.
+    Closed,
+    /// The other side has closed it during the TLS handshake, without an alert.
+    ClosedInHandshake,
+    /// The other side speaks TLS, and this one does not.
+    UnexpectedTls,
+    Tls(rustls::Error),
+    Io(io::Error),
+}
+
 pub(super) struct Stream {
-    pub(super) socket: TcpStream,
+    pub(super) socket: CloseOnFork<TcpStream>,
     pub(super) tls: Option<Box<Connection>>,
+    /// Whether any byte has arrived.
+    pub(super) has_received: bool,
 }
 
 impl Stream {
-    /// Reads what there is. Less than `out` has room for does not mean that there is no more.
-    ///
-    /// # Errors
-    /// [`io::ErrorKind::WouldBlock`] when there is nothing.
-    pub(super) fn read(&mut self, out: &mut [u8]) -> io::Result<usize> {
-        let Some(tls) = &mut self.tls else { return self.socket.read(out) };
-        loop {
-            match tls.reader().read(out) {
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
-                result => return result,
+    pub(super) fn new(socket: TcpStream, tls: Option<Connection>) -> Self {
+        Self { socket: CloseOnFork::new(socket), tls: tls.map(Box::new), has_received: false }
+    }
+
+    /// Reads without blocking, and returns zero if nothing is available. More bytes may be
+    /// available after a short read.
+    pub(super) fn read(&mut self, out: &mut [u8]) -> Result<usize, Broken> {
+        let Some(tls) = &mut self.tls else {
+            let len = received(|| self.socket.read(out))?;
+            let is_first = len > 0 && !std::mem::replace(&mut self.has_received, true);
+            // A TLS alert or handshake record. As a frame's length it is too large for a hello.
+            if is_first && matches!(out[..len], [0x15 | 0x16, 3, 1..=4, ..]) {
+                return Err(Broken::UnexpectedTls);
             }
-            if tls.read_tls(&mut self.socket)? == 0 {
-                return Ok(0);
+            return Ok(len);
+        };
+        loop {
+            let len = received(|| tls.reader().read(out))?;
+            if len > 0 {
+                return Ok(len);
+            }
+            match received(|| tls.read_tls(&mut *self.socket)) {
+                Ok(0) => return Ok(0),
+                Ok(_) => self.has_received = true,
+                Err(_) if tls.is_handshaking() => return Err(Broken::ClosedInHandshake),
+                Err(broken) => return Err(broken),
             }
             let processed = tls.process_new_packets();
-            // An alert tells the other side what was wrong.
-            let flushed = flush(tls, &mut self.socket);
-            processed.map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
-            flushed?;
+            // An alert tells the other side what was wrong. If writing fails, reading will too.
+            let _ = flush(tls, &mut self.socket);
+            processed.map_err(Broken::Tls)?;
         }
     }
 
-    /// Takes bytes off the front, as many as can be sent now.
-    pub(super) fn write(&mut self, bytes: &mut BytesMut) -> io::Result<()> {
-        let Some(tls) = &mut self.tls else {
-            while !bytes.is_empty() {
-                match self.socket.write(bytes) {
-                    Ok(len) => bytes.advance(len),
-                    Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(()),
-                    Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                    Err(error) => return Err(error),
-                }
-            }
-            return Ok(());
-        };
+    /// Sends as many bytes as possible without blocking, and removes them from the buffer.
+    pub(super) fn write(&mut self, bytes: &mut BytesMut) -> Result<(), Broken> {
         while !bytes.is_empty() {
-            let len = tls.writer().write(bytes)?;
+            let (len, has_room) = match &mut self.tls {
+                Some(tls) => {
+                    let len = tls.writer().write(bytes).map_err(Broken::Io)?;
+                    (len, flush(tls, &mut self.socket)?)
+                }
+                None => (unless_blocked(|| self.socket.write(bytes))?.unwrap_or(0), true),
+            };
             bytes.advance(len);
-            if !flush(tls, &mut self.socket)? || len == 0 {
-                return Ok(());
+            if len == 0 || !has_room {
+                break;
             }
         }
         Ok(())
     }
 
-    /// Sends what was taken and has waited for the socket.
-    pub(super) fn flush(&mut self) -> io::Result<()> {
+    /// Sends the buffered TLS records.
+    pub(super) fn flush(&mut self) -> Result<(), Broken> {
         let Some(tls) = &mut self.tls else { return Ok(()) };
         flush(tls, &mut self.socket).map(drop)
     }
 }
 
-/// Sends encrypted bytes. Returns whether that was all.
-fn flush(tls: &mut Connection, socket: &mut TcpStream) -> io::Result<bool> {
-    while tls.wants_write() {
-        match tls.write_tls(socket) {
-            Ok(_) => {}
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(false),
+/// Repeats an interrupted call. `None` if it would block.
+fn unless_blocked(mut call: impl FnMut() -> io::Result<usize>) -> Result<Option<usize>, Broken> {
+    loop {
+        match call() {
+            Ok(len) => return Ok(Some(len)),
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(None),
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-            Err(error) => return Err(error),
+            Err(error) => return Err(Broken::Io(error)),
+        }
+    }
+}
+
+/// How many bytes a read has brought: zero if it would block.
+fn received(read: impl FnMut() -> io::Result<usize>) -> Result<usize, Broken> {
+    match unless_blocked(read)? {
+        Some(0) => Err(Broken::Closed),
+        len => Ok(len.unwrap_or(0)),
+    }
+}
+
+/// Sends encrypted bytes. Returns whether that was all.
+fn flush(tls: &mut Connection, socket: &mut TcpStream) -> Result<bool, Broken> {
+    while tls.wants_write() {
+        if unless_blocked(|| tls.write_tls(&mut WithoutSigpipe(socket)))?.is_none() {
+            return Ok(false);
         }
     }
     Ok(true)
+}
+
+/// A socket whose vectored writes do not raise SIGPIPE.
+///
+/// rustls writes its records with `write_vectored`, which is `writev` and raises the signal when
+/// the peer is gone. `write` is `send` with `MSG_NOSIGNAL`, or on Apple's systems uses a socket
+/// with `SO_NOSIGPIPE`. Copying the records costs less than one system call for each.
+struct WithoutSigpipe<'a>(&'a mut TcpStream);
+
+impl Write for WithoutSigpipe<'_> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0.write(bytes)
+    }
+
+    fn write_vectored(&mut self, parts: &[IoSlice<'_>]) -> io::Result<usize> {
+        match parts {
+            [part] => self.write(part),
+            _ => self.write(&parts.iter().map(|part| &**part).collect::<Vec<_>>().concat()),
+        }
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
 }

@@ -1,91 +1,73 @@
-//! The threads beside the main one: for state machines that are saved or restored, for files, for
-//! host names, and one that watches.
+//! Two threads beside the pool: one that uses files, and one that watches the engine's thread.
 
 use std::hash::{BuildHasher, RandomState};
 use std::io;
-use std::net::ToSocketAddrs;
-use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
 use std::sync::mpsc::{Sender, channel};
-use std::sync::{Arc, PoisonError};
-use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-use super::{Input, Link};
-use crate::calls::{enter_host_thread, lock};
+use super::Link;
+use super::closing::Duty;
+use super::pool::Look;
+use super::task::Task;
 use crate::engine::Job;
-use crate::options::OnEvent;
 
-/// How often calls are looked for whose time is over.
+/// How often the watch thread looks for calls that have timed out.
 const WATCH_INTERVAL: Duration = Duration::from_millis(500);
-/// The main thread answers them itself, unless it hangs for so long.
+/// How long after its deadline a call is left to the engine.
 const GRACE: Duration = Duration::from_secs(1);
+/// From this election timeout on, a tick is as long as [`GRACE`]. The engine checks deadlines
+/// only at a tick, so it may miss one without hanging.
+const LONG_ELECTION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A random number from the operating system.
 pub(crate) fn random() -> u64 {
     RandomState::new().hash_one(std::process::id())
 }
 
-/// Does long work, one after the other. The thread ends with the sender.
-pub(super) fn start_jobs(
-    link: &Arc<Link>,
-    name: &str,
-) -> io::Result<(Sender<Job>, JoinHandle<()>)> {
+/// Runs jobs that only use files, in order. The thread ends with the sender.
+pub(super) fn start_files(link: &Arc<Link>) -> io::Result<Sender<Job>> {
     let (sender, jobs) = channel::<Job>();
-    let link = Arc::clone(link);
-    let thread = thread::Builder::new().name(name.to_owned()).spawn(move || {
-        enter_host_thread();
-        for job in jobs {
-            link.send(Input::Done(job.run()));
+    link.spawn(Duty::Files, move |link| {
+        // A closing host drops the jobs that have not begun. The next start repeats them.
+        for job in jobs.into_iter().filter(|_| !link.is_closing()) {
+            link.send_done(job.run());
         }
     })?;
-    Ok((sender, thread))
+    Ok(sender)
 }
 
-/// A host name to resolve, and the connection that needs it.
-type Name = (u64, String);
-
-/// Resolves host names, which can take long. The thread ends with the sender.
-pub(super) fn start_names(link: &Arc<Link>) -> io::Result<(Sender<Name>, JoinHandle<()>)> {
-    let (sender, names) = channel::<Name>();
-    let link = Arc::clone(link);
-    let thread = thread::Builder::new().name("raftcore-names".to_owned()).spawn(move || {
-        for (connection, name) in names {
-            let addresses = name.to_socket_addrs().map(Iterator::collect);
-            let resolved = addresses.map_err(|error| format!("{name}: {error}"));
-            link.send(Input::Resolved(connection, name, resolved));
-        }
-    })?;
-    Ok((sender, thread))
-}
-
-/// Answers calls that are overdue because the main thread hangs, and tells the program what has
-/// happened. A slow receiver holds up nobody else, and gets the latest.
-pub(super) fn start_watch(
-    link: &Arc<Link>,
-    on_event: Option<OnEvent>,
-) -> io::Result<JoinHandle<()>> {
-    let link = Arc::clone(link);
-    let watch = move || {
-        enter_host_thread();
-        loop {
-            let has_ended = *lock(&link.has_ended);
-            let events = std::mem::take(&mut *lock(&link.events));
-            if let Some(on_event) = &on_event {
-                for event in &events {
-                    // The panic hook reports it, and this thread goes on.
-                    let _ = catch_unwind(AssertUnwindSafe(|| on_event(event)));
+/// Frees the engine from slow calls of the program, reports long ones, and answers calls that are
+/// overdue because the engine hangs in the disk. It runs no code of the program itself.
+pub(super) fn start_watch(link: &Arc<Link>, election_timeout: Duration) -> io::Result<()> {
+    let reason = overdue_reason(election_timeout);
+    link.spawn(Duty::Watch, move |link| {
+        let (mut look, mut next_check) = (Look::default(), Duration::ZERO);
+        while !link.has_ended() {
+            let now = link.now();
+            if now >= next_check {
+                next_check = now + WATCH_INTERVAL;
+                link.pool.report_long_tasks(link);
+                let overdue = link.calls.expire(now.saturating_sub(GRACE), &reason);
+                if !overdue.is_empty() {
+                    link.pool.run_aside(overdue.into_iter().map(Task::from), link);
                 }
             }
-            if has_ended {
-                return;
-            }
-            link.calls.expire(link.now().saturating_sub(GRACE));
-            let events = lock(&link.events);
-            if events.is_empty() && !*lock(&link.has_ended) {
-                let woken = link.has_events.wait_timeout(events, WATCH_INTERVAL);
-                drop(woken.unwrap_or_else(PoisonError::into_inner));
-            }
+            link.pool.watch(&mut look, next_check - now, link);
         }
-    };
-    thread::Builder::new().name("raftcore-watch".to_owned()).spawn(watch)
+    })
+}
+
+/// Why the engine may have missed the deadline of a call.
+fn overdue_reason(election_timeout: Duration) -> String {
+    let hang = "the disk of this host hangs";
+    if election_timeout < LONG_ELECTION_TIMEOUT {
+        return format!("no answer in time: {hang}");
+    }
+    format!(
+        "no answer in time: `election_timeout` is {} seconds, so the group may have no leader \
+         yet: lower it, or give the call more time. If it has one, a majority may be \
+         down, or {hang}",
+        election_timeout.as_secs()
+    )
 }

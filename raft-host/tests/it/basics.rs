@@ -36,6 +36,17 @@ fn a_founder_with_an_impossible_id_is_refused() {
 }
 
 #[test]
+fn a_call_that_times_out_names_a_very_long_election_timeout() {
+    let mut cluster = Cluster::new(&[1, 2]);
+    cluster.change = |options| options.election_timeout = Duration::from_secs(1000);
+    cluster.start(1);
+    let group = cluster.group(1).with_timeout(Duration::from_millis(1));
+    // The first tick may answer one call itself.
+    let is_named = |_| group.propose("a").unwrap_err().reason.contains("is 1000 seconds");
+    assert!((0..2).any(is_named));
+}
+
+#[test]
 fn the_longest_election_timeout_is_refused() {
     let cluster = Cluster::new(&[1]);
     let mut options = cluster.options(1);

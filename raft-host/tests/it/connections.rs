@@ -52,7 +52,7 @@ fn a_frame_before_the_hello_only_closes_the_connection() {
 }
 
 /// The first frame of a host, for host 1.
-fn hello(host: u64) -> Vec<u8> {
+pub(crate) fn hello(host: u64) -> Vec<u8> {
     let (kind, versions, life) = (&[1][..], [1u32; 2].map(u32::to_le_bytes), [1; 41]);
     let hosts = [host, 1].map(u64::to_le_bytes);
     frame(&[kind, b"raftcore", versions.as_flattened(), hosts.as_flattened(), &life].concat())

@@ -18,6 +18,7 @@ struct Alone {
     answers: Vec<(u64, Answer)>,
     events: Vec<Event>,
     closed: Vec<u64>,
+    jobs: Vec<Job>,
 }
 
 impl Environment for Alone {
@@ -38,7 +39,9 @@ impl Environment for Alone {
     fn answer(&mut self, answers: &mut Vec<(u64, Answer)>) {
         self.answers.append(answers);
     }
-    fn run(&mut self, _: Job) {}
+    fn run(&mut self, job: Job) {
+        self.jobs.push(job);
+    }
     fn event(&mut self, event: Event) {
         self.events.push(event);
     }
@@ -52,6 +55,7 @@ impl Alone {
         self.requests.push(Request { group, call: 1, deadline, what });
         for _ in 0..30 {
             self.now += Duration::from_millis(100);
+            self.jobs.drain(..).for_each(|job| engine.on_done(job.run()));
             engine.turn(self);
         }
         self.answers.pop().map(|(_, answer)| answer)
@@ -114,7 +118,7 @@ fn a_full_disk_refuses_commands_until_there_is_space() {
     assert!(refusal.reason.contains("full"), "{refusal}");
     disk.set_capacity(None);
     let is_taken = (0..10).any(|_| matches!(world.ask(&mut engine, 1, command()), Some(Ok(_))));
-    assert!(is_taken && engine.stopped().is_none());
+    assert!(is_taken && engine.stopped().is_none(), "{:#?}", world.events);
     let told: Vec<String> = world.events.iter().map(Event::to_string).collect();
     let count = |text| told.iter().filter(|line| *line == text).count();
     assert!(count("the disk is full") > 0 && count("the disk has space again") > 0, "{told:#?}");

@@ -1,21 +1,12 @@
 //! Folders that are not what they were: empty ones and older copies.
 
 use std::fs;
-use std::path::Path;
 use std::time::Duration;
 
-use raftcore_host::{ErrorKind, Host};
-use raftcore_log::Folder;
+use raftcore_host::{ErrorKind, FirstStart, Host};
 
+use crate::operator::copy;
 use crate::support::{Cluster, List, wait_for};
-
-fn copy(from: &Path, to: &Path) {
-    fs::create_dir_all(to).unwrap();
-    for entry in fs::read_dir(from).unwrap() {
-        let entry = entry.unwrap();
-        fs::copy(entry.path(), to.join(entry.file_name())).unwrap();
-    }
-}
 
 #[test]
 fn the_first_start_waits_for_all_founders_and_says_so() {
@@ -48,18 +39,6 @@ fn a_founder_that_lost_its_disk_does_not_vote_and_can_be_replaced() {
     assert_eq!(cluster.group(1).read(""), Ok(b"a".to_vec()));
 }
 
-/// What host 2 has written down of host 1, from a copy of its folder. `None` if the copy is torn.
-fn seen_of_host_1(cluster: &Cluster) -> Option<Vec<u8>> {
-    let path = cluster.folder.join("look");
-    copy(&cluster.path(2), &path);
-    let folder = Folder::open(&path, &cluster.options(2).log).ok()?;
-    let records = folder.group(0).ok()?.records().ok()?;
-    let record = records.into_iter().find(|(host, _)| *host == 1)?.1.to_vec();
-    drop(folder);
-    fs::remove_dir_all(&path).unwrap();
-    Some(record)
-}
-
 /// Puts an older copy back after host 1 has gone on, with or without another start.
 fn put_an_older_copy_back(is_restarted: bool) {
     let mut cluster = Cluster::started(&[1, 2, 3]);
@@ -73,21 +52,16 @@ fn put_an_older_copy_back(is_restarted: bool) {
         cluster.stop(1);
         cluster.start(1);
         cluster.group(1).read("").unwrap();
-    } else {
-        // After ten election timeouts.
-        let before = seen_of_host_1(&cluster).unwrap();
-        wait_for("host 2 to write down that host 1 lives on", || {
-            seen_of_host_1(&cluster).is_some_and(|record| record != before)
-        });
     }
     cluster.stop(1);
     fs::remove_dir_all(cluster.path(1)).unwrap();
     copy(&backup, &cluster.path(1));
-    cluster.start(1);
-    wait_for("the copy to be refused", || cluster.group(1).status().stopped.is_some());
-    let reason = cluster.group(1).status().stopped.unwrap();
+    let reason = cluster.start_refused(1);
     assert!(reason.contains("older copy"), "{reason}");
+    assert_eq!(cluster.group(2).read(""), Ok(b"a b".to_vec()));
     assert_eq!(cluster.group(2).propose("c"), Ok(b"2".to_vec()));
+    let error = Host::open(cluster.path(1), &cluster.options(1)).unwrap_err();
+    assert!(error.reason.contains("older copy"), "{error}");
 }
 
 #[test]
@@ -108,4 +82,46 @@ fn a_folder_is_open_once() {
     assert!(error.reason.contains("open elsewhere"), "{error}");
     let error = cluster.hosts[&1].0.group(1, Box::new(List::default())).unwrap_err();
     assert_eq!(error.kind, ErrorKind::Misuse, "{error}");
+}
+
+#[test]
+fn a_folder_is_refused_under_another_id() {
+    let mut cluster = Cluster::started(&[1, 2]);
+    cluster.group(1).propose("a").unwrap();
+    cluster.hosts.clear();
+    let error = Host::open(cluster.path(1), &cluster.options(2)).unwrap_err();
+    assert!(error.reason.contains("belongs to host 1"), "{error}");
+    (1..=2).for_each(|host| cluster.start(host));
+    assert_eq!(cluster.group(1).read(""), Ok(b"a".to_vec()));
+}
+
+#[test]
+fn a_host_that_is_told_to_join_founds_nothing() {
+    let mut cluster = Cluster::new(&[1]);
+    cluster.change = |options| options.first_start = FirstStart::Join;
+    cluster.start(1);
+    let error = cluster.group(1).with_timeout(Duration::from_secs(2)).propose("a").unwrap_err();
+    assert!(error.reason.contains("no member yet"), "{error}");
+    cluster.stop(1);
+    cluster.change = |options| options.first_start = FirstStart::Found;
+    cluster.start(1);
+    assert_eq!(cluster.group(1).propose("a"), Ok(b"0".to_vec()));
+}
+
+#[test]
+fn hosts_with_different_cluster_names_refuse_each_other() {
+    let mut cluster = Cluster::new(&[1, 2]);
+    cluster.change = |options| options.cluster = Some(format!("cluster {}", options.id));
+    (1..=2).for_each(|host| cluster.start(host));
+    cluster.wait_for_event("to another cluster");
+    assert_eq!(cluster.group(1).status().waits_for, [2]);
+}
+
+#[test]
+fn a_folder_with_other_files_is_refused_with_the_cure() {
+    let cluster = Cluster::new(&[1]);
+    fs::create_dir_all(cluster.path(1)).unwrap();
+    fs::write(cluster.path(1).join("x.txt"), "").unwrap();
+    let error = Host::open(cluster.path(1), &cluster.options(1)).unwrap_err();
+    assert!(error.reason.contains("x.txt: give the host a folder of its own"), "{error}");
 }

@@ -111,3 +111,33 @@ fn events_go_on_after_a_panic_in_their_callback() {
     cluster.group(1).propose("fail").unwrap_err();
     cluster.wait_for_event("group 1 has stopped here");
 }
+
+/// Puts a surplus result before those of its commands.
+struct Miscounting;
+
+impl StateMachine for Miscounting {
+    fn apply(&mut self, command: &[u8], _: At) -> Result<Vec<u8>, ApplyError> {
+        Ok(command.to_vec())
+    }
+
+    fn apply_many(&mut self, commands: &[(&[u8], At)], all: &mut Vec<Result<Vec<u8>, ApplyError>>) {
+        all.push(Ok(b"surplus".to_vec()));
+        all.extend(commands.iter().map(|(command, at)| self.apply(command, *at)));
+    }
+
+    fn save(&self, _out: &mut dyn Write) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn restore(&mut self, _from: &mut dyn Read) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+#[test]
+fn a_batch_with_a_wrong_number_of_results_answers_no_caller_with_one() {
+    let cluster = Cluster::new(&[1]);
+    let host = Host::open(cluster.path(1), &cluster.options(1)).unwrap();
+    let error = host.group(1, Box::new(Miscounting)).unwrap().propose("a").unwrap_err();
+    assert_eq!(error.kind, ErrorKind::OutcomeUnknown, "{error}");
+}

@@ -156,8 +156,15 @@ fn the_only_voter_leaves_when_its_successor_votes() {
     let mut cluster = Cluster::started(&[1]);
     cluster.add_address(2);
     cluster.group(1).add_member(2, &cluster.addresses[&2]).unwrap();
-    cluster.group(1).remove_member(1).unwrap();
+    let refusal = cluster.group(1).remove_member(1).unwrap_err();
+    assert!(
+        refusal.kind == ErrorKind::Rejected && refusal.reason.contains("only voter"),
+        "{refusal}"
+    );
     cluster.start(2);
+    wait_for("host 2 to connect", || cluster.hosts[&1].0.metrics().connections == 1);
+    cluster.group(1).remove_member(1).unwrap();
+    cluster.stop(1);
     wait_for("host 2 to be alone", || votes(&cluster, 2, 2) && !votes(&cluster, 2, 1));
     assert_eq!(cluster.group(2).propose("a"), Ok(b"0".to_vec()));
 }
@@ -177,4 +184,42 @@ fn a_callback_can_change_members_and_open_a_session() {
     let (added, removed, led, session) = calls.recv().unwrap();
     assert_eq!((added.wait(), removed.wait(), led.wait()), (Ok(2), Ok(()), Ok(())));
     assert_eq!(session.wait().unwrap().propose_async("b").1.wait(), Ok(b"1".to_vec()));
+}
+
+#[test]
+fn one_call_replaces_a_dead_member() {
+    let mut cluster = Cluster::started(&[1, 2, 3]);
+    cluster.group(1).propose("a").unwrap();
+    cluster.stop(3);
+    cluster.add_address(4);
+    cluster.start(4);
+    cluster.group(1).replace_member(3, 4, &cluster.addresses[&4]).unwrap();
+    cluster.stop(2);
+    assert_eq!(cluster.group(4).read(""), Ok(b"a".to_vec()));
+}
+
+#[test]
+fn a_member_with_a_lost_disk_is_shown_and_comes_back_by_one_call() {
+    let mut cluster = Cluster::started(&[1, 2, 3]);
+    cluster.group(3).propose("a").unwrap();
+    cluster.stop(3);
+    std::fs::remove_dir_all(cluster.path(3)).unwrap();
+    cluster.start(3);
+    wait_for("the loss to show", || cluster.group(1).status().members.iter().any(|m| m.is_lost));
+    cluster.group(1).add_member(3, &cluster.addresses[&3]).unwrap();
+    cluster.group(1).wait_until_voter(3).unwrap();
+    cluster.stop(2);
+    assert_eq!(cluster.group(3).read(""), Ok(b"a".to_vec()));
+}
+
+#[test]
+fn a_removal_that_would_leave_no_live_majority_is_refused() {
+    let mut cluster = Cluster::started(&[1, 2, 3]);
+    (1..=3).for_each(|host| drop(cluster.group(host).read("").unwrap()));
+    cluster.stop(3);
+    let refusal = cluster.group(1).remove_member(2).unwrap_err();
+    assert!(refusal.kind == ErrorKind::Rejected && refusal.reason.contains("[3]"), "{refusal}");
+    [3, 2].into_iter().for_each(|host| cluster.group(1).remove_member(host).unwrap());
+    cluster.stop(2);
+    assert_eq!(cluster.group(1).propose("a"), Ok(b"0".to_vec()));
 }

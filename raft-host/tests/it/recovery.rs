@@ -47,6 +47,18 @@ fn stopped_with_equal_logs() -> Cluster {
 }
 
 #[test]
+fn a_forgotten_survivor_is_not_recovered_beside_the_one_that_was() {
+    let cluster = stopped_with_equal_logs();
+    let (first, forgotten) = (cluster.path(1), cluster.path(2));
+    assert_eq!(recover_lost_quorum(&[&first]).unwrap().len(), 1);
+    let last = || inspect(&forgotten, false).unwrap().groups[1].last;
+    let before = last();
+    let error = recover_lost_quorum(&[&first, &forgotten]).unwrap_err();
+    assert!(error.reason.contains("different histories of group 1"), "{error}");
+    assert_eq!(last(), before);
+}
+
+#[test]
 fn survivors_that_are_recovered_separately_get_different_identities() {
     let cluster = stopped_with_equal_logs();
     let [one, other] = [1, 2].map(|host| {

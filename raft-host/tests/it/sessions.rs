@@ -1,9 +1,10 @@
 //! A command in a session is applied once, however often it is sent.
 
 use raftcore_host::ErrorKind;
-use raftcore_host::engine::MAX_COMMAND_BYTES;
+use raftcore_host::engine::{Ask, CommandKind, MAX_COMMAND_BYTES, session_command};
 
-use crate::support::Cluster;
+use crate::pair::{Side, run};
+use crate::support::{Cluster, List};
 
 #[test]
 fn a_repeated_command_is_applied_once_on_all_members() {
@@ -44,4 +45,24 @@ fn a_command_in_a_session_has_the_same_limit_as_others() {
     assert_eq!(session.propose(vec![b'a'; MAX_COMMAND_BYTES]).1, Ok(b"0".to_vec()));
     let (_, answer) = session.propose(vec![b'a'; MAX_COMMAND_BYTES + 1]);
     assert_eq!(answer.unwrap_err().kind, ErrorKind::Misuse);
+}
+
+/// A group keeps no trace of an expired session, so one that was never opened stands for it. A
+/// real expiry takes a million entries.
+#[test]
+fn a_command_of_an_expired_session_is_not_applied_and_the_error_says_to_stop() {
+    let mut pair = [1, 2].map(Side::new::<List>);
+    run(&mut pair, 60);
+    for side in &mut pair {
+        side.ask(2, Ask::Propose(CommandKind::InSession, session_command(7, 1, 1, b"a")));
+    }
+    run(&mut pair, 10);
+    pair[0].ask(3, Ask::Read(Vec::new()));
+    run(&mut pair, 10);
+    for side in &pair {
+        let error = side.outside.answers[&2].clone().unwrap_err();
+        assert_eq!(error.kind, ErrorKind::Misuse, "{error}");
+        assert!(error.reason.contains("stop repeating"), "{error}");
+    }
+    assert_eq!(pair[0].outside.answers[&3], Ok(Vec::new()));
 }

@@ -116,32 +116,40 @@ fn a_member_needs_one_snapshot_however_long_it_takes() {
 
 #[test]
 fn a_damaged_snapshot_is_reported_and_replaced() {
-    let mut cluster = with_small_snapshots(&[1]);
-    cluster.add_address(2);
-    cluster.group(1).add_member(2, &cluster.addresses[&2]).unwrap();
-    cluster.wait_for_event("learners [2]");
-    let mut count = 0;
-    wait_for("a compacted log", || {
-        let is_compacted = cluster.told().iter().filter(|line| line.contains("made")).count() > 2;
-        cluster.group(1).propose(format!("c{count}")).unwrap();
+    let mut cluster = with_small_snapshots(&[1, 2, 3]);
+    cluster.group(1).read("").unwrap();
+    cluster.stop(3);
+    let (session, mut count) = (cluster.group(1).session().unwrap(), 0);
+    wait_for("compacted logs", || {
+        let made = |host| {
+            let about = format!("host {host}: group 1: snapshot");
+            cluster
+                .told()
+                .iter()
+                .filter(|line| line.contains(&about) && line.contains("made"))
+                .count()
+        };
+        let is_compacted = made(1) > 2 && made(2) > 2;
+        session.propose(format!("c{count}")).1.unwrap();
         count += 1;
         is_compacted
     });
     // Only the damage can cause another snapshot after this start.
-    cluster.stop(1);
     cluster.change = |_| {};
-    cluster.start(1);
+    [1, 2].into_iter().for_each(|host| cluster.stop(host));
+    [1, 2].into_iter().for_each(|host| cluster.start(host));
     assert_eq!(cluster.group(1).read(""), Ok(numbers(count)));
-    for file in std::fs::read_dir(cluster.path(1)).unwrap().map(|file| file.unwrap().path()) {
+    let files = [1, 2].into_iter().flat_map(|host| std::fs::read_dir(cluster.path(host)).unwrap());
+    for file in files.map(|file| file.unwrap().path()) {
         if file.extension().is_some_and(|extension| extension == "snapshot") {
             let mut bytes = std::fs::read(&file).unwrap();
             bytes[100] ^= 1;
             std::fs::write(file, bytes).unwrap();
         }
     }
-    cluster.start(2);
-    cluster.wait_for_event("host 1: group 1: the snapshot cannot be read");
-    assert_eq!(cluster.group(2).read(""), Ok(numbers(count)));
+    cluster.start(3);
+    cluster.wait_for_event("group 1: the snapshot cannot be read");
+    assert_eq!(cluster.group(3).read(""), Ok(numbers(count)));
 }
 
 #[test]

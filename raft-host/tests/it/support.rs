@@ -53,6 +53,8 @@ impl StateMachine for List {
 pub(crate) struct Cluster {
     pub(crate) folder: PathBuf,
     pub(crate) addresses: BTreeMap<u64, String>,
+    /// Where hosts listen that the others do not reach directly.
+    pub(crate) hidden: BTreeMap<u64, String>,
     /// The founders.
     pub(crate) members: Vec<u64>,
     pub(crate) hosts: BTreeMap<u64, (Host, Group)>,
@@ -81,6 +83,7 @@ impl Cluster {
         let mut cluster = Self {
             folder,
             addresses,
+            hidden: BTreeMap::new(),
             members: members_list,
             hosts,
             change: |_| {},
@@ -106,6 +109,9 @@ impl Cluster {
         let members = self.members.iter().map(|host| (*host, self.addresses[host].clone()));
         let mut options = Options::new(host, members);
         options.listen = Some(self.addresses[&host].clone());
+        if let Some(hidden) = self.hidden.get(&host) {
+            options.address = options.listen.replace(hidden.clone());
+        }
         options.election_timeout = Duration::from_millis(300);
         options.timeout = TIMEOUT;
         options.log.segment_bytes = 1 << 20;
@@ -185,11 +191,12 @@ pub(crate) fn votes(cluster: &Cluster, at: u64, host: u64) -> bool {
 }
 
 /// An address that no other test has. The system gives out ports from 32768 on, also to what
-/// connects: one of those could be taken before the host listens.
+/// connects: one of those could be taken before the host listens. The tests of other languages run
+/// at the same time, and use the ports from 7000 on.
 pub(crate) fn free_address() -> String {
-    let first = std::process::id().wrapping_mul(101) % 20_000;
+    let first = std::process::id().wrapping_mul(101) % 5000;
     loop {
-        let port = 10_000 + (first + PORTS.fetch_add(1, Ordering::Relaxed)) % 20_000;
+        let port = 2000 + (first + PORTS.fetch_add(1, Ordering::Relaxed)) % 5000;
         let address = format!("127.0.0.1:{port}");
         if TcpListener::bind(&address).is_ok() {
             return address;

@@ -1,41 +1,32 @@
 //! Hosts that prove who they are.
 
-use std::fs;
-use std::path::Path;
+use std::io::{Read, Write};
+use std::net::{Shutdown, TcpListener, TcpStream};
+use std::sync::Arc;
 use std::time::Duration;
 
-use raftcore_host::Tls;
-use rcgen::{BasicConstraints, CertificateParams, IsCa, Issuer, KeyPair};
+use raftcore_host::{Error, Group, Tls};
+use raftcore_log::Folder;
+use rustls::server::WebPkiClientVerifier;
+use rustls::{HandshakeKind, ServerConfig, ServerConnection, StreamOwned};
 
-use crate::support::{Cluster, votes, wait_for};
-
-type Authority = Issuer<'static, KeyPair>;
-
-fn authority(folder: &Path) -> Authority {
-    fs::create_dir_all(folder).unwrap();
-    let mut params = CertificateParams::new([]).unwrap();
-    params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-    let key = KeyPair::generate().unwrap();
-    let certificate = params.self_signed(&key).unwrap();
-    fs::write(folder.join("authority.pem"), certificate.pem()).unwrap();
-    Issuer::new(params, key)
-}
-
-/// Signs a certificate for a name, and says where the files are.
-fn sign(folder: &Path, authority: &Authority, host: u64, name: &str) -> Tls {
-    let key = KeyPair::generate().unwrap();
-    let params = CertificateParams::new([name.to_owned()]).unwrap();
-    let certificate = params.signed_by(&key, authority).unwrap();
-    let file = |kind: &str| folder.join(format!("{host}.{kind}"));
-    fs::write(file("key"), key.serialize_pem()).unwrap();
-    fs::write(file("pem"), certificate.pem()).unwrap();
-    let authority = folder.join("authority.pem");
-    Tls { authority, certificate: file("pem"), key: file("key") }
-}
+use crate::authority::{Authority, client, provider};
+use crate::connections::hello;
+use crate::support::{Cluster, TIMEOUT, votes, wait_for};
 
 fn start(cluster: &mut Cluster, authority: &Authority, host: u64, name: &str) {
+    start_with(cluster, host, Some(authority.sign(host, name)));
+}
+
+/// A host starts with a wrong certificate only in a folder that exists.
+fn start_with_wrong_name(cluster: &mut Cluster, authority: &Authority, host: u64, name: &str) {
+    drop(Folder::open(cluster.path(host), &cluster.options(host).log).unwrap());
+    start(cluster, authority, host, name);
+}
+
+fn start_with(cluster: &mut Cluster, host: u64, tls: Option<Tls>) {
     let mut options = cluster.options(host);
-    options.tls = Some(sign(&cluster.folder, authority, host, name));
+    options.tls = tls;
     // Under an emulator, a handshake takes longer than the usual timeout of these tests.
     options.election_timeout = Duration::from_secs(1);
     cluster.start_with(host, &options);
@@ -53,7 +44,7 @@ fn cluster() -> Cluster {
 #[test]
 fn hosts_with_certificates_for_their_names_form_a_group() {
     let mut cluster = cluster();
-    let authority = authority(&cluster.folder);
+    let authority = Authority::new(&cluster.folder);
     [1, 2, 3].into_iter().for_each(|host| start(&mut cluster, &authority, host, "localhost"));
     let large = "x".repeat(1 << 20);
     for place in 0..6 {
@@ -67,7 +58,7 @@ fn hosts_with_certificates_for_their_names_form_a_group() {
 fn added_members_reach_each_other_by_their_names() {
     let mut cluster = cluster();
     cluster.members = vec![1];
-    let authority = authority(&cluster.folder);
+    let authority = Authority::new(&cluster.folder);
     start(&mut cluster, &authority, 1, "localhost");
     start(&mut cluster, &authority, 2, "localhost");
     start(&mut cluster, &authority, 3, "localhost");
@@ -84,42 +75,178 @@ fn added_members_reach_each_other_by_their_names() {
 #[test]
 fn a_wrong_certificate_is_reported_of_a_host_that_was_down_before() {
     let mut cluster = cluster();
-    let authority = authority(&cluster.folder);
+    let authority = Authority::new(&cluster.folder);
     let reports = |cluster: &Cluster, text: &str| {
         cluster.told().iter().any(|line| line.contains("host 1: host 3") && line.contains(text))
     };
     start(&mut cluster, &authority, 1, "localhost");
     wait_for("the first report", || reports(&cluster, "not connected"));
-    start(&mut cluster, &authority, 3, "elsewhere.example");
+    start_with_wrong_name(&mut cluster, &authority, 3, "elsewhere.example");
     wait_for("the refusal", || reports(&cluster, "elsewhere.example"));
 }
 
 #[test]
 fn a_certificate_for_another_name_is_refused_until_it_is_replaced() {
     let mut cluster = cluster();
-    let authority = authority(&cluster.folder);
+    let authority = Authority::new(&cluster.folder);
     start(&mut cluster, &authority, 1, "localhost");
     start(&mut cluster, &authority, 2, "localhost");
-    start(&mut cluster, &authority, 3, "elsewhere.example");
+    start_with_wrong_name(&mut cluster, &authority, 3, "elsewhere.example");
     let told = |cluster: &Cluster, name: &str| {
         cluster.told().iter().any(|line| line.contains("localhost") && line.contains(name))
     };
     wait_for("the refusal", || told(&cluster, "elsewhere.example"));
+    wait_for("host 2 to answer", || !cluster.group(1).status().waits_for.contains(&2));
     std::thread::sleep(Duration::from_millis(500));
     assert_eq!(cluster.group(1).status().waits_for, [3]);
     // No restart: the next connection shows the new one.
-    sign(&cluster.folder, &authority, 3, "localhost");
+    authority.sign(3, "localhost");
     assert_eq!(cluster.group(1).propose("a"), Ok(b"0".to_vec()));
 }
 
 #[test]
 fn a_refusal_names_the_ip_address_in_a_certificate() {
     let mut cluster = Cluster::new(&[1, 2]);
-    let authority = authority(&cluster.folder);
+    let authority = Authority::new(&cluster.folder);
     start(&mut cluster, &authority, 1, "127.0.0.1");
-    start(&mut cluster, &authority, 2, "127.0.0.9");
+    start_with_wrong_name(&mut cluster, &authority, 2, "127.0.0.9");
     let names_both = |line: &String| {
         ["this is not host 2", "127.0.0.1", "127.0.0.9"].iter().all(|text| line.contains(text))
     };
     wait_for("the refusal", || cluster.told().iter().any(names_both));
+}
+
+/// The warnings about a peer, as opposed to the events about a connection.
+fn warnings(cluster: &Cluster, host: u64, text: &str) -> usize {
+    let is_it = |line: &&String| {
+        let about = line.split_once(&format!(" host {host}: ")).map_or("", |(_, about)| about);
+        about.contains(text) && !about.contains("not connected")
+    };
+    cluster.told().iter().filter(is_it).count()
+}
+
+/// Starts hosts 1 and 2. Host 1 trusts the authorities of both, and host 2 only its own.
+fn start_so_that_host_2_refuses_host_1(cluster: &mut Cluster) {
+    let (ours, theirs) =
+        (Authority::new(&cluster.folder), Authority::new(&cluster.folder.join("b")));
+    let tls = ours.sign(1, "127.0.0.1");
+    let both = [&ours, &theirs].map(|it| std::fs::read(it.file()).unwrap()).concat();
+    std::fs::write(&tls.authority, both).unwrap();
+    start_with(cluster, 1, Some(tls));
+    start(cluster, &theirs, 2, "127.0.0.1");
+}
+
+/// Repeats a call with a short timeout until its error says why host 2 is not connected.
+fn wait_for_the_refusal_in(group: &Group, cause: &str, call: fn(&Group) -> Option<Error>) {
+    let group = group.with_timeout(Duration::from_millis(200));
+    wait_for("the refusal in the error", || {
+        let error = call(&group).expect("the call has succeeded");
+        error.reason.contains(cause) && error.reason.contains("the same authority")
+    });
+}
+
+const REFUSED_BY_2: &str = "host 2: it has refused this host's certificate";
+
+#[test]
+fn a_refusal_is_part_of_the_error_of_a_founder_and_of_a_member() {
+    for has_run_before in [false, true] {
+        let mut cluster = Cluster::new(&[1, 2]);
+        if has_run_before {
+            (1..=2).for_each(|host| cluster.start(host));
+            cluster.group(1).propose("a").unwrap();
+            (1..=2).for_each(|host| cluster.stop(host));
+        }
+        start_so_that_host_2_refuses_host_1(&mut cluster);
+        for (host, cause) in [(1, REFUSED_BY_2), (2, "host 1: its certificate has an issuer")] {
+            wait_for_the_refusal_in(cluster.group(host), cause, |it| it.propose("b").err());
+            wait_for_the_refusal_in(cluster.group(host), cause, |it| it.read("").err());
+        }
+    }
+}
+
+#[test]
+fn a_refusal_by_a_peer_is_a_warning_that_is_not_repeated() {
+    let mut cluster = Cluster::new(&[1, 2]);
+    start_so_that_host_2_refuses_host_1(&mut cluster);
+    let refused = format!("host 2 at {}: it has refused this host's", cluster.addresses[&2]);
+    wait_for("host 1's warning", || warnings(&cluster, 1, &refused) > 0);
+    wait_for("host 2's warning", || warnings(&cluster, 2, "the same authority") > 0);
+    cluster.group(1).with_timeout(Duration::from_secs(3)).propose("a").unwrap_err();
+    assert_eq!(warnings(&cluster, 1, &refused), 1);
+}
+
+#[test]
+fn a_host_without_tls_says_that_its_peer_uses_it() {
+    let mut cluster = Cluster::new(&[1, 2]);
+    let authority = Authority::new(&cluster.folder);
+    start(&mut cluster, &authority, 1, "127.0.0.1");
+    start_with(&mut cluster, 2, None);
+    wait_for("the warning", || warnings(&cluster, 2, "it uses TLS, and this host does not") > 0);
+}
+
+#[test]
+fn a_hello_is_checked_also_when_its_connection_ends_with_it() {
+    let mut cluster = Cluster::new(&[1, 2]);
+    let authority = Authority::new(&cluster.folder);
+    start(&mut cluster, &authority, 1, "127.0.0.1");
+    let mut socket = TcpStream::connect(&cluster.addresses[&1]).unwrap();
+    let mut client = client(&authority.client_config("elsewhere.example"));
+    client.complete_io(&mut socket).unwrap();
+    // One write brings the hello and the end.
+    client.writer().write_all(&hello(2)).unwrap();
+    client.send_close_notify();
+    client.write_tls(&mut socket).unwrap();
+    wait_for("the refusal", || warnings(&cluster, 1, "elsewhere.example") > 0);
+}
+
+/// A resumed session would skip the check of a certificate that has expired since.
+#[test]
+fn a_host_resumes_no_session_as_a_server() {
+    let mut cluster = Cluster::new(&[1]);
+    let authority = Authority::new(&cluster.folder);
+    start(&mut cluster, &authority, 1, "127.0.0.1");
+    let config = authority.client_config("127.0.0.1");
+    for _ in 0..2 {
+        let socket = TcpStream::connect(&cluster.addresses[&1]).unwrap();
+        socket.set_read_timeout(Some(TIMEOUT)).unwrap();
+        let mut stream = StreamOwned::new(client(&config), socket);
+        stream.write_all(&hello(2)).unwrap();
+        // Tickets would arrive before the answer.
+        stream.read_exact(&mut [0]).unwrap();
+        assert_eq!(stream.conn.handshake_kind(), Some(HandshakeKind::Full));
+    }
+}
+
+#[test]
+fn a_host_resumes_no_session_as_a_client() {
+    let mut cluster = Cluster::new(&[1, 2]);
+    let authority = Authority::new(&cluster.folder);
+    let listener = TcpListener::bind(&cluster.addresses[&2]).unwrap();
+    let verifier =
+        WebPkiClientVerifier::builder_with_provider(authority.roots().into(), provider());
+    let (certificate, key) = authority.issue("127.0.0.1", |_| {});
+    let config =
+        ServerConfig::builder_with_provider(provider()).with_safe_default_protocol_versions();
+    let config = config.unwrap().with_client_cert_verifier(verifier.build().unwrap());
+    let config = Arc::new(config.with_single_cert(vec![certificate.into()], key.into()).unwrap());
+    start(&mut cluster, &authority, 1, "127.0.0.1");
+    for _ in 0..3 {
+        let session = ServerConnection::new(Arc::clone(&config)).unwrap();
+        let mut stream = StreamOwned::new(session, listener.accept().unwrap().0);
+        stream.read_exact(&mut [0]).unwrap();
+        stream.flush().unwrap();
+        assert_eq!(stream.conn.handshake_kind(), Some(HandshakeKind::Full));
+        stream.sock.shutdown(Shutdown::Write).unwrap();
+    }
+}
+
+#[test]
+fn a_refusal_is_part_of_the_error_while_a_host_is_added() {
+    let mut cluster = Cluster::new(&[1]);
+    cluster.add_address(2);
+    start_so_that_host_2_refuses_host_1(&mut cluster);
+    cluster.group(1).add_member(2, &cluster.addresses[&2]).unwrap();
+    wait_for_the_refusal_in(cluster.group(1), REFUSED_BY_2, |it| it.wait_until_voter(2).err());
+    let cause = "host 1: its certificate has an issuer";
+    wait_for_the_refusal_in(cluster.group(2), cause, |it| it.propose("a").err());
 }

@@ -1,12 +1,13 @@
-//! What goes wrong in the simulation, and what must be right after it has ended.
+//! Faults of processes, disks and the network. What people do is in `operator`.
 
 use std::io;
 use std::sync::Arc;
 
-use raftcore_host::engine::{Ask, CommandKind, add_member};
-use raftcore_log::{Disk, ErrorKind, Folder, PowerLoss, SimDisk};
+use raftcore_log::{Disk, ErrorKind, Folder, PowerLoss};
 
-use crate::world::{Event, FOUNDERS, HOSTS, MILLIS, SECONDS, World, new_databases};
+use crate::failure::check;
+use crate::plan::Feature;
+use crate::world::{Event, HOSTS, MILLIS, SECONDS, World, seconds, trace};
 
 impl World {
     /// Something goes wrong, or gets better.
@@ -14,83 +15,100 @@ impl World {
         if !self.has_faults {
             return;
         }
-        let host = self.random.next() as usize % HOSTS;
-        let operations = self.hosts[host].disk.operations();
-        let soon = operations + self.random.between(1, 30);
-        let kind = self.random.next() % 20;
-        if self.is_verbose {
-            println!("{:>10} fault {kind} at host {}", self.now, host + 1);
+        if self.now >= self.quiet_until {
+            let host = self.random.index(HOSTS);
+            self.fault_at(host);
         }
-        match kind {
+        let after = self.random.between(10 * MILLIS, self.plan.fault_gap);
+        self.add(after, Event::Fault);
+    }
+
+    fn fault_at(&mut self, host: usize) {
+        let state = &mut self.hosts[host];
+        let soon = state.disk.operations() + self.random.between(1, 30);
+        let is_up = state.engine.is_some();
+        match self.random.next() % 20 {
             // The process is killed; what it wrote stays.
-            0..=2 if self.hosts[host].engine.is_some() => self.crash(host, None),
+            0..=2 if is_up => self.crash(host, None),
             // The power fails in the middle of something.
-            3..=5 if self.hosts[host].engine.is_some() => {
-                self.hosts[host].disk.fail_power_at(soon);
-                self.hosts[host].power_fails_at = Some(soon);
-                self.hosts[host].may_stop = true;
+            3..=5 if is_up => {
+                state.disk.fail_power_at(soon);
+                (state.power_fails_at, state.may_stop) = (Some(soon), true);
             }
-            6 if self.hosts[host].engine.is_some() => {
-                self.hosts[host].disk.fail_sync_at(soon, io::ErrorKind::Other);
-                self.hosts[host].may_stop = true;
+            6 if is_up => {
+                trace!(self, "fault: a sync of {state} may fail");
+                state.disk.fail_sync_at(soon, io::ErrorKind::Other);
+                // The operator cannot wait for a failure that hits no sync and so never comes.
+                (state.power_fails_at, state.may_stop) = (Some(soon + 20), true);
             }
             7 | 8 => {
-                let disk = &self.hosts[host].disk;
-                disk.set_capacity(Some(disk.used() + 4096 * (soon % 8)));
+                trace!(self, "fault: the disk of {state} fills up");
+                state.disk.set_capacity(Some(state.disk.used() + 4096 * (soon % 8)));
+                state.is_disk_limited = true;
             }
-            9 => self.hosts.iter().for_each(|host| host.disk.set_capacity(None)),
+            9 => self.free_disks(),
             10 | 11 => {
-                let other = self.random.next() as usize % HOSTS;
-                self.network.blocked.insert((host.min(other), host.max(other)));
+                let other = self.random.index(HOSTS);
+                trace!(self, "fault: {state} is cut from host {}", other + 1);
+                self.network.cuts.extend([(host, other), (other, host)]);
             }
-            12 | 13 => self.network.blocked.clear(),
+            12 | 13 => self.end_cuts(),
             14 => {
                 let latency = self.random.pick(&[500, 500, 5 * MILLIS, 200 * MILLIS]);
+                trace!(self, "fault: the links of {state} take up to {}", seconds(latency));
                 self.network.latency[host] = latency;
             }
-            // The process or its disk stands still.
             15 => {
-                let until = self.now + self.random.between(100 * MILLIS, 3 * SECONDS);
-                self.hosts[host].busy_until = until;
+                let time = self.random.between(100 * MILLIS, 3 * SECONDS);
+                self.pause(host, time);
             }
             16 => {
-                let latency = self.random.pick(&[100, 100, 100, 20 * MILLIS, 300 * MILLIS]);
-                self.hosts[host].disk_latency = latency;
+                state.disk_latency = self.random.pick(&[100, 100, 100, 20 * MILLIS, 300 * MILLIS]);
+                trace!(self, "fault: the disk of {state} takes {}", seconds(state.disk_latency));
             }
             17 => {
-                for end in self.network.of(host) {
-                    if let Some(other) = self.network.disconnect(end) {
-                        self.add(1, Event::Closed { at: end });
-                        self.add(1, Event::Closed { at: other });
-                    }
-                }
+                trace!(self, "fault: the connections of {state} are reset");
+                self.network.of(host).into_iter().for_each(|end| self.reset(end));
             }
-            // A disk is lost, or damaged.
-            18 if self.may_lose_disk() => {
+            18 if self.may_damage_disk(host) => {
                 self.crash(host, Some(PowerLoss::WholeSectors));
                 if self.random.percent(50) {
-                    self.lose_disk(host);
+                    self.replace_disk(host);
                 } else {
                     self.flip_bit(host);
                     self.replace_disk_if_damaged(host);
                 }
             }
-            _ => self.change_members(host),
+            _ => self.repair_disks(),
         }
-        let after = self.random.between(10 * MILLIS, 1500 * MILLIS);
-        self.add(after, Event::Fault);
     }
 
-    /// One disk is lost in a run at most, and none before the groups are founded.
-    pub(crate) const fn may_lose_disk(&self) -> bool {
-        !self.has_lost_disk && self.has_faults && self.now > 8 * SECONDS
+    /// The process or its disk stands still.
+    pub(crate) fn pause(&mut self, host: usize, time: u64) {
+        let state = &mut self.hosts[host];
+        trace!(self, "fault: {state} pauses for {}", seconds(time));
+        if state.disturbed_at <= self.now + time {
+            (state.busy_until, state.disturbed_at) = (self.now + time, self.now + time);
+        }
     }
 
-    /// A stopped host gets an empty disk.
-    fn lose_disk(&mut self, host: usize) {
-        self.has_lost_disk = true;
-        self.hosts[host].disk = SimDisk::new(self.random.next());
-        self.hosts[host].databases = self.hosts[host].databases.is_some().then(new_databases);
+    pub(crate) fn fail_power(&mut self, host: usize) {
+        if self.may_damage_disk(host) && self.random.percent(50) {
+            self.crash(host, Some(PowerLoss::TornSectors));
+            self.replace_disk_if_damaged(host);
+        } else {
+            self.crash(host, Some(PowerLoss::WholeSectors));
+        }
+    }
+
+    fn may_damage_disk(&self, host: usize) -> bool {
+        let is_allowed = self.has_faults && self.now >= self.quiet_until;
+        is_allowed && self.plan.has(Feature::Wipe) && self.may_lose_folder(host)
+    }
+
+    fn replace_disk(&mut self, host: usize) {
+        self.give_empty_folder(host);
+        self.hosts[host].empty_databases();
     }
 
     /// Changes one bit in the log of a stopped host.
@@ -100,82 +118,58 @@ impl World {
         names.retain(|name| name.starts_with('0') && name.ends_with(".log"));
         let Some(place) = (self.random.next() as usize).checked_rem(names.len()) else { return };
         let bytes = disk.open(&names[place]).and_then(|file| file.bytes()).expect("it is listed");
-        disk.flip_bit(&names[place], self.random.next() % bytes, self.random.next() as u32);
+        let Some(offset) = self.random.next().checked_rem(bytes) else { return };
+        trace!(self, "fault: a bit flips in the log of host {}", host + 1);
+        disk.flip_bit(&names[place], offset, self.random.next() as u32);
     }
 
     /// An operator replaces a disk whose log reports damage. Any other log must have lost nothing.
-    pub(crate) fn replace_disk_if_damaged(&mut self, host: usize) {
+    fn replace_disk_if_damaged(&mut self, host: usize) {
         let copy = Arc::new(self.hosts[host].disk.copy());
-        if let Err(error) = Folder::open_on(copy, &Self::options(host).log) {
-            assert_eq!(error.kind, ErrorKind::Damaged, "{error}");
-            self.lose_disk(host);
+        if let Err(error) = Folder::open_on(copy, &self.options(host).log) {
+            check!(error.kind == ErrorKind::Damaged, "stopped", "{error}");
+            self.replace_disk(host);
         }
     }
 
-    /// Somebody adds or removes a host, or wants another leader.
-    fn change_members(&mut self, host: usize) {
-        let group = self.random.between(1, 3);
-        let other = self.random.next() as usize % HOSTS;
-        let number = other as u64 + 1;
-        let ask = match self.random.next() % 4 {
-            0 => Ask::Transfer(number),
-            1 if other >= FOUNDERS => {
-                Ask::Propose(CommandKind::RemoveMember, number.to_le_bytes().to_vec())
-            }
-            _ => Ask::Propose(CommandKind::AddMember, add_member(number, &other.to_string())),
-        };
-        let now = self.host_time(host);
-        self.clients.ask(host, group, ask, now);
+    fn end_cuts(&mut self) {
+        if !self.network.cuts.is_empty() {
+            trace!(self, "repair: all cuts end");
+        }
+        self.network.cuts.clear();
     }
 
-    /// An operator replaces a member that lost its disk.
-    pub(crate) fn replace(&mut self, host: usize, group: u64) {
-        let other = (host + 1 + self.random.next() as usize % (FOUNDERS - 1)) % FOUNDERS;
-        let number = host as u64 + 1;
-        let now = self.host_time(other);
-        let remove = Ask::Propose(CommandKind::RemoveMember, number.to_le_bytes().to_vec());
-        let add = Ask::Propose(CommandKind::AddMember, add_member(number, &host.to_string()));
-        self.clients.ask(other, group, remove, now);
-        self.clients.ask(other, group, add, now);
-    }
-
-    /// Faults end. Every member must be able to write soon, and all must agree.
-    pub(crate) fn settle(&mut self) {
-        self.has_faults = false;
-        self.clients.is_busy = false;
-        self.network.blocked.clear();
-        self.network.latency = vec![500; HOSTS];
-        for host in &mut self.hosts {
+    fn free_disks(&mut self) {
+        for host in self.hosts.iter_mut().filter(|host| host.is_disk_limited) {
+            trace!(self, "repair: the disk of {host} has space");
             host.disk.set_capacity(None);
-            host.disk_latency = 100;
+            host.is_disk_limited = false;
         }
-        // A failure that still waits for its turn on the disk must not come during the checks.
+    }
+
+    fn repair_disks(&mut self) {
+        self.free_disks();
+        for host in &mut self.hosts {
+            if std::mem::replace(&mut host.disk_latency, 100) > MILLIS {
+                trace!(self, "repair: the disk of {host} is fast");
+            }
+        }
+    }
+
+    /// Ends the lasting faults of the network and the disks, and those that wait for their turn.
+    pub(crate) fn repair(&mut self) {
+        self.end_cuts();
+        self.network.firewalled = None;
+        self.network.latency.fill(500);
+        self.repair_disks();
         for host in 0..HOSTS {
+            if self.hosts[host].hangs_until > self.now || self.hosts[host].is_closed.contains(&true)
+            {
+                self.restart(host);
+            }
             if self.hosts[host].may_stop && self.hosts[host].engine.is_some() {
                 self.crash(host, Some(PowerLoss::WholeSectors));
             }
         }
-        self.run_until(self.now + 30 * SECONDS);
-        for group in 1..=self.clients.referees.len() as u64 {
-            for host in 0..FOUNDERS {
-                let before = self.answers(group);
-                let now = self.host_time(host);
-                self.clients.read(host, group, now);
-                self.run_until(self.now + 3 * SECONDS);
-                let is_answered = self.answers(group) > before;
-                assert!(
-                    is_answered,
-                    "host {} cannot read in group {group}: {:#?}",
-                    host + 1,
-                    self.hosts.iter().flat_map(|host| &host.statuses).collect::<Vec<_>>()
-                );
-            }
-            let count = self.clients.referees[group as usize - 1].lock().expect("fine").len();
-            assert!(count > 20, "group {group} applied {count} commands only");
-        }
-    }
-
-    fn answers(&self, group: u64) -> u64 {
-        self.clients.referees[group as usize - 1].lock().expect("no panic before").answers
     }
 }

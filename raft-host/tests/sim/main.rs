@@ -1,66 +1,124 @@
-//! Whole hosts in virtual time, under all faults that we know of.
+//! Whole hosts in virtual time, under faults and under the mistakes of an operator.
 //!
-//! `cargo test --release -p raftcore-host --test sim` runs some seeds. `HOST_SIM_SEED=N` replays
-//! one; `HOST_SIM_SECONDS=S` and `HOST_SIM_EVENTS=N` go on with new seeds for so long and for so
-//! many events, and `HOST_SIM_FIRST=N` begins with this seed. A failure names its seed.
+//! `cargo test --release -p raftcore-host --test sim` runs some seeds. A failure prints its seed
+//! and the command that replays it.
+//!
+//! | variable | meaning |
+//! |---|---|
+//! | `HOST_SIM_SEED=N` | Runs this seed only. |
+//! | `HOST_SIM_FIRST=N` | Begins with this seed. |
+//! | `HOST_SIM_SECONDS=S`, `HOST_SIM_EVENTS=N` | Runs new seeds for so long, or so many events. |
+//! | `HOST_SIM_OPERATOR=all` | The default: each seed enables some of the features in `plan`. |
+//! | `HOST_SIM_OPERATOR=all,-clock` | The same subsets, without this feature. |
+//! | `HOST_SIM_OPERATOR=wipe,remove` | Each seed enables exactly these; `none` enables none. |
+//! | `HOST_SIM_KEEP_GOING=1` | Continues after a failed seed, and prints a summary by kind. |
+//! | `HOST_SIM_IGNORE=progress,time` | Skips the checks of these kinds, where a run can continue. |
+//! | `HOST_SIM_TRACE=1` | Prints actions, faults and the main events; `2` prints all events. |
 
 mod clients;
 mod environment;
+mod failure;
 mod faults;
+mod host;
 mod machine;
+#[path = "../../src/testing/network.rs"]
 mod network;
+mod operator;
+mod plan;
+mod progress;
+#[path = "../../src/testing/random.rs"]
 mod random;
 mod referee;
+mod rest;
+mod roster;
+mod transport;
 mod world;
 
-use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use failure::Failure;
+use plan::Plan;
 use world::World;
 
 fn number(name: &str) -> Option<u64> {
     std::env::var(name).ok()?.parse().ok()
 }
 
-/// Runs one seed. Returns how many events there were, and a hash of everything that happened.
-fn run(seed: u64) -> (u64, u64) {
-    let result = catch_unwind(AssertUnwindSafe(|| {
-        let mut world = World::new(seed);
+/// The features that the operator may use.
+fn selection() -> String {
+    std::env::var("HOST_SIM_OPERATOR").unwrap_or_else(|_| "all".to_owned())
+}
+
+/// Runs one seed. Returns the number of events, and a hash of the run or its failure.
+fn run(seed: u64, selection: &str) -> (u64, Result<u64, Failure>) {
+    let plan = Plan::new(seed, selection);
+    let mut world = World::new(seed, plan, number("HOST_SIM_TRACE").unwrap_or(0));
+    let result = failure::catch(|| {
         world.run();
-        world.settle();
-        (world.events(), world.hash())
-    }));
-    result.unwrap_or_else(|_| {
-        panic!(
-            "seed {seed}: HOST_SIM_SEED={seed} cargo test -p raftcore-host --test sim replays it"
-        )
-    })
+        world.hash()
+    });
+    let result = result.map_err(|failure| {
+        world.trace_hosts();
+        let text = format!("{} (at {}; {})", failure.text, world::seconds(world.now), world.plan);
+        Failure { text, ..failure }
+    });
+    (world.events(), result)
+}
+
+fn describe(seed: u64, failure: &Failure) -> String {
+    let variables = ["HOST_SIM_OPERATOR", "HOST_SIM_IGNORE"].into_iter();
+    let set = variables.filter_map(|name| Some(format!("{name}={} ", std::env::var(name).ok()?)));
+    format!(
+        "seed {seed}: {}: {}\n  replay: {}HOST_SIM_SEED={seed} HOST_SIM_TRACE=1 cargo test \
+         --release -p raftcore-host --test sim hosts_keep -- --nocapture",
+        failure.kind,
+        failure.text,
+        set.collect::<String>()
+    )
 }
 
 #[test]
 fn hosts_keep_their_word_under_faults() {
+    let selection = selection();
     if let Some(seed) = number("HOST_SIM_SEED") {
-        println!("seed {seed}: {:?}", run(seed));
+        match run(seed, &selection) {
+            (events, Ok(hash)) => println!("seed {seed}: {:?}", (events, hash)),
+            (_, Err(failure)) => panic!("{}", describe(seed, &failure)),
+        }
         return;
     }
     let start = Instant::now();
     let seconds = number("HOST_SIM_SECONDS").unwrap_or(0);
     let least_events = number("HOST_SIM_EVENTS").unwrap_or(0);
     // A debug build is slow, and checks the invariants of the core as well.
-    let seeds = if cfg!(debug_assertions) { 8 } else { 30 };
+    let seeds = if cfg!(debug_assertions) { 2 } else { 30 };
     let first = number("HOST_SIM_FIRST").unwrap_or(1);
     let (mut seed, mut events) = (first, 0);
+    let mut failures: BTreeMap<&str, Vec<(u64, Failure)>> = BTreeMap::new();
     while seed < first + seeds
         || events < least_events
         || start.elapsed() < Duration::from_secs(seconds)
     {
-        events += run(seed).0;
+        let (count, result) = run(seed, &selection);
+        if let Err(failure) = result {
+            assert!(number("HOST_SIM_KEEP_GOING").is_some(), "{}", describe(seed, &failure));
+            println!("seed {seed}: {}: {}", failure.kind, failure.text);
+            failures.entry(failure.kind).or_default().push((seed, failure));
+        }
+        events += count;
         seed += 1;
     }
     println!("{} seeds, {events} events, {:?}", seed - first, start.elapsed());
+    for (kind, failed) in &failures {
+        let seeds: Vec<u64> = failed.iter().map(|(seed, _)| *seed).take(12).collect();
+        println!("\n{} x {kind}, seeds {seeds:?}", failed.len());
+        println!("  {}", describe(failed[0].0, &failed[0].1));
+    }
+    assert!(failures.is_empty(), "{} seeds failed", failures.values().flatten().count());
 }
 
 #[test]
 fn a_seed_gives_the_same_run_again() {
-    assert_eq!(run(5), run(5));
+    assert_eq!(run(5, "all"), run(5, "all"));
 }

@@ -5,23 +5,48 @@
 //! one that was answered before it began.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
+
+use raftcore_host::At;
+
+use crate::environment::FIRST_DATE;
+use crate::failure::check;
+use crate::host::MAX_SKEW;
+use crate::world::SECONDS;
+
+/// How far the time of a command may be from the span between its call and its first `apply`.
+const TIME_TOLERANCE: u64 = MAX_SKEW + 20 * SECONDS;
+
+/// A command in the history, with the hash of the state after it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Applied {
+    pub(crate) command: u64,
+    pub(crate) hash: u64,
+    pub(crate) at: At,
+}
 
 /// What is known of the calls and the history of one group.
 #[derive(Debug, Default)]
 pub(crate) struct Referee {
-    /// The commands in the order in which they were applied, and the state's hash after each.
-    history: Vec<(u64, u64)>,
-    /// By the number that the host gave them: which command, and its time.
-    numbered: BTreeMap<u64, (u64, Duration)>,
-    /// Each command, and the least place that it can have.
-    begun: BTreeMap<u64, u64>,
+    history: Vec<Applied>,
+    /// Each command, the least place that it can have, and when it was proposed.
+    begun: BTreeMap<u64, (u64, u64)>,
     applied: BTreeSet<u64>,
     /// Commands of which callers were told that they were not accepted.
     refused: BTreeSet<u64>,
     /// No call that begins now can stand before this place.
     floor: u64,
+    /// After the recovery of a lost quorum, the history may be cut once, at this index or later.
+    may_lose_from: Option<u64>,
+    /// The last command that has set a deadline, and the last call for one.
+    pub(crate) timer_indexes: (u64, u64),
     pub(crate) answers: u64,
+    /// The time of the world.
+    pub(crate) now: u64,
+    /// Whether wrong clocks have always been a minority.
+    pub(crate) has_true_time: bool,
+    /// Whether a clock was set back. While only a bare majority is connected, a leader cannot tell
+    /// that from a clock that is ahead, so the time may stay behind.
+    pub(crate) may_lag: bool,
 }
 
 /// The hash of a state after one more command.
@@ -31,60 +56,99 @@ pub(crate) const fn mix(hash: u64, command: u64) -> u64 {
 }
 
 impl Referee {
-    /// A call begins. Returns the least place that it can have.
-    pub(crate) fn begin(&mut self, command: Option<u64>) -> u64 {
-        if let Some(command) = command {
-            self.begun.entry(command).or_insert(self.floor);
-        }
+    pub(crate) fn new() -> Self {
+        Self { has_true_time: true, ..Self::default() }
+    }
+
+    /// The least place of a call that begins now.
+    pub(crate) const fn floor(&self) -> u64 {
         self.floor
     }
 
-    /// A member applies a command as its n-th, and has this hash then.
-    pub(crate) fn on_apply(&mut self, place: u64, command: u64, hash: u64, at: (u64, Duration)) {
-        let known = *self.numbered.entry(at.0).or_insert((command, at.1));
-        assert_eq!(known, (command, at.1), "number {} or time differs between members", at.0);
-        match self.history.get(place as usize) {
-            Some(first) => assert_eq!(*first, (command, hash), "members differ at place {place}"),
-            None => {
-                assert_eq!(self.history.len() as u64, place, "a member is ahead of the history");
-                self.history.push((command, hash));
-                assert!(self.applied.insert(command), "command {command} was applied twice");
-                let floor = self.begun.get(&command).copied();
-                let floor = floor.expect("somebody proposed it");
-                // A place between two reads: they stand at even numbers.
-                assert!(2 * place + 1 > floor, "command {command} stands before its time");
-                let is_refused = self.refused.contains(&command);
-                assert!(!is_refused, "command {command} was called not accepted");
-            }
-        }
+    pub(crate) fn begin_write(&mut self, command: u64, now: u64) {
+        self.begun.insert(command, (self.floor, now));
     }
 
-    /// A restored state must be one that the group had.
-    pub(crate) fn on_restore(&self, count: u64, hash: u64) {
-        let expected = count.checked_sub(1).map_or(0, |last| self.history[last as usize].1);
-        assert_eq!(hash, expected, "the state after {count} commands was restored wrongly");
+    /// A member applies a command as its n-th.
+    pub(crate) fn on_apply(&mut self, place: u64, applied: Applied) {
+        let command = applied.command;
+        let begun = self.begun.get(&command).copied();
+        check!(begun.is_some(), "clusters-mixed", "command {command} is of another group");
+        if let Some(&first) = self.history.get(place as usize) {
+            if first == applied {
+                return;
+            }
+            let may_be_lost = self.may_lose_from.take().is_some_and(|from| first.at.index >= from);
+            check!(may_be_lost, "history", "place {place} has {first:?} and {applied:?}");
+            for lost in self.history.drain(place as usize..) {
+                self.applied.remove(&lost.command);
+            }
+        }
+        check!(self.len() == place, "history", "a member is ahead of the history");
+        let last = self.history.last().map_or_else(At::default, |last| last.at);
+        check!(applied.at.time >= last.time, "time", "{:?} follows {last:?}", applied.at);
+        self.history.push(applied);
+        check!(self.applied.insert(command), "applied-twice", "command {command}");
+        check!(!self.refused.contains(&command), "applied-refused", "command {command}");
+        let (floor, begun) = begun.unwrap_or_default();
+        // A place between two reads: they stand at even numbers.
+        check!(2 * place + 1 > floor, "history", "command {command} stands before its time");
+        let time = self.last_time();
+        let off = time - time.clamp(begun as i64, self.now.max(begun) as i64);
+        let is_near =
+            off.unsigned_abs() <= TIME_TOLERANCE || off < 0 && self.may_lag || !self.has_true_time;
+        check!(is_near, "time", "at.time is off by {} s", off / SECONDS as i64);
+    }
+
+    /// A state that is restored or read must be one that the group had.
+    pub(crate) fn check_state(&self, count: u64, hash: u64) {
+        let last = count.checked_sub(1);
+        let expected = last.map_or(Some(0), |last| Some(self.history.get(last as usize)?.hash));
+        check!(Some(hash) == expected, "history", "the state after {count} commands is wrong");
     }
 
     /// A write was answered with its place.
     pub(crate) fn on_written(&mut self, command: u64, place: u64) {
         self.answers += 1;
-        let found = self.history.get(place as usize).map(|(command, _)| *command);
-        assert_eq!(found, Some(command), "place {place} has another command");
+        let found = self.history.get(place as usize).map(|applied| applied.command);
+        check!(found == Some(command), "answer", "place {place} has {found:?}, not {command}");
         self.floor = self.floor.max(2 * place + 1);
     }
 
     /// A read was answered with the number of writes that it saw.
     pub(crate) fn on_read(&mut self, floor: u64, count: u64, hash: u64) {
         self.answers += 1;
-        self.on_restore(count, hash);
-        assert!(2 * count >= floor, "a stale read: it saw {count} writes, floor {floor}");
+        self.check_state(count, hash);
+        let least = floor.div_ceil(2);
+        check!(count >= least, "stale-read", "a read saw {count} of {least} writes");
         self.floor = self.floor.max(2 * count);
     }
 
     /// A caller was told that nothing happened, and will not.
     pub(crate) fn on_refused(&mut self, command: u64) {
-        assert!(!self.applied.contains(&command), "command {command} was applied and refused");
+        check!(!self.applied.contains(&command), "applied-refused", "command {command}");
         self.refused.insert(command);
+    }
+
+    /// A lost quorum was recovered from a member that had applied so many commands.
+    pub(crate) fn on_recovery(&mut self, commands: u64) {
+        self.may_lose_from = Some(commands + 1);
+        self.floor = 0;
+        self.begun.values_mut().for_each(|(floor, _)| *floor = 0);
+    }
+
+    pub(crate) const fn is_timer_open(&self) -> bool {
+        self.timer_indexes.0 > self.timer_indexes.1
+    }
+
+    /// The index of the last command in the history, and the number of writes up to it.
+    pub(crate) fn last_index(&self) -> (u64, u64) {
+        (self.history.last().map_or(0, |last| last.at.index), self.len())
+    }
+
+    /// The time of the last command, on the scale of the world's clock.
+    pub(crate) fn last_time(&self) -> i64 {
+        self.history.last().map_or(0, |last| last.at.time.as_micros() as i64 - FIRST_DATE)
     }
 
     pub(crate) fn len(&self) -> u64 {
@@ -92,6 +156,6 @@ impl Referee {
     }
 
     pub(crate) fn hash(&self) -> u64 {
-        self.history.last().map_or(0, |(_, hash)| mix(*hash, self.answers))
+        self.history.last().map_or(0, |last| mix(last.hash, self.answers))
     }
 }

@@ -314,3 +314,24 @@ fn what_a_crash_left_unfinished_is_reported() {
     assert_eq!(lines[0], "cut off a write that never finished, file 0000000001.log, offset 1024");
     assert_eq!(open(&disk).unwrap().metrics().unfinished_writes, 0);
 }
+
+#[test]
+fn a_change_that_a_snapshot_takes_from_the_log_is_reported() {
+    let lines = Arc::new(Mutex::new(Vec::new()));
+    let mut options = small_options();
+    let kept = lines.clone();
+    options.log = Some(Arc::new(move |line: &str| kept.lock().unwrap().push(line.to_owned())));
+    let folder = Folder::open_on(Arc::new(SimDisk::new(1)), &options).unwrap();
+    let storage = folder.create_group(1, ConfState::with_voters([1])).unwrap();
+    let change = ConfChange { node: 2, ..Default::default() };
+    let (kind, data) = encode_conf_change(&change.into());
+    let mut ready = Ready::default();
+    ready.entries = vec![entry(1, 1, ""), Entry { kind, ..entry(1, 2, data) }].into();
+    storage.write(&ready).unwrap();
+    for index in [1, 2] {
+        storage.create_snapshot(Index(index), None, "").unwrap();
+    }
+    let lines = lines.lock().unwrap();
+    assert_eq!(lines.len(), 1, "{lines:?}");
+    assert!(lines[0].starts_with("group 1: the snapshot at index 2 took membership"), "{lines:?}");
+}

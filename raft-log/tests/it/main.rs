@@ -1,11 +1,15 @@
 //! The log from outside, on the simulated disk and on the real one.
 
+mod bounds;
 mod cluster;
 mod command;
+mod concurrency;
+mod copies;
 mod damage;
 mod fixture;
 mod full_disk;
 mod groups;
+mod limits;
 mod power_loss;
 mod real_disk;
 #[cfg(target_os = "linux")]
@@ -15,3 +19,6 @@ mod soak;
 mod support;
 #[cfg(target_os = "linux")]
 mod system_calls;
+#[cfg(target_os = "linux")]
+mod system_errors;
+mod watched;

@@ -1,29 +1,12 @@
 //! The real disk: locks, and folders that are not ours.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use raftcore::{ConfState, Ready, Storage};
 use raftcore_log::{Error, ErrorKind, Folder, Options, inspect};
 
-use crate::support::{Group, entry};
-
-/// A folder that is removed at the end.
-struct Temporary(PathBuf);
-
-impl Temporary {
-    fn new(name: &str) -> Self {
-        let path = std::env::temp_dir().join(format!("raftcore-log-{name}-{}", std::process::id()));
-        let _ = fs::remove_dir_all(&path);
-        Self(path)
-    }
-}
-
-impl Drop for Temporary {
-    fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.0);
-    }
-}
+use crate::support::{Group, Temporary, entry};
 
 fn open(path: &Path) -> Result<Folder, Error> {
     let mut options = Options::default();

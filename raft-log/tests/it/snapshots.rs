@@ -136,6 +136,9 @@ fn a_snapshot_without_members_takes_them_from_the_log() {
     let mut ready = Ready::default();
     ready.entries = [change(2), change(3)].into_iter().collect();
     storage.write(&ready).unwrap();
+    let later = ConfState::with_voters([1, 2, 3]);
+    let (_, warning) = storage.snapshot_members(&later, Index(11), Index(10)).unwrap();
+    assert!(warning.unwrap().to_string().contains("may contain the later change at index 11"));
     storage.create_snapshot(Index(10), None, b"two").unwrap();
     assert_eq!(storage.snapshot().unwrap().conf_state, ConfState::with_voters([1, 2]));
     assert_eq!(Storage::membership_index(&storage), Ok(Some(Index(10))));

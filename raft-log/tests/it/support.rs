@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
+use std::fs;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -13,6 +15,34 @@ use raftcore_log::{Error, Folder, GroupStorage, Options, SimDisk};
 /// The words that start a program of this platform: under an emulator, that comes first.
 pub(crate) fn command_line(program: impl Into<OsString>) -> Vec<OsString> {
     std::env::var_os("RAFTCORE_TEST_EMULATOR").into_iter().chain([program.into()]).collect()
+}
+
+/// A folder that is removed at the end.
+pub(crate) struct Temporary(pub(crate) PathBuf);
+
+impl Temporary {
+    pub(crate) fn new(name: &str) -> Self {
+        let path = std::env::temp_dir().join(format!("raftcore-log-{name}-{}", std::process::id()));
+        let _ = fs::remove_dir_all(&path);
+        Self(path)
+    }
+
+    /// A copy of a folder in `tests/fixtures`.
+    pub(crate) fn with_fixture(name: &str, fixture: &str) -> Self {
+        let stored = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures").join(fixture);
+        let copy = Self::new(name);
+        fs::create_dir(&copy.0).unwrap();
+        for file in fs::read_dir(stored).unwrap().map(Result::unwrap) {
+            fs::copy(file.path(), copy.0.join(file.file_name())).unwrap();
+        }
+        copy
+    }
+}
+
+impl Drop for Temporary {
+    fn drop(&mut self) {
+        let _ = fs::remove_dir_all(&self.0);
+    }
 }
 
 /// What a group contains.
@@ -71,6 +101,22 @@ pub(crate) fn open(disk: &SimDisk) -> Result<Folder, Error> {
 
 pub(crate) fn entry(term: u64, index: u64, data: impl Into<Bytes>) -> Entry {
     Entry { term: Term(term), index: Index(index), data: data.into(), ..Entry::default() }
+}
+
+/// Writes so many entries of this size behind the last one, without a sync.
+pub(crate) fn write_entries(storage: &GroupStorage, count: u64, bytes: usize) {
+    let next = storage.last_index().unwrap().next().0;
+    let mut ready = Ready::default();
+    let indexes = next..next + count;
+    ready.entries = indexes.map(|index| entry(1, index, vec![index as u8; bytes])).collect();
+    storage.write(&ready).unwrap();
+}
+
+/// Drops all entries with the next sync, as a program does whose own state is durable.
+pub(crate) fn compact_all(storage: &GroupStorage) {
+    let last = storage.last_index().unwrap();
+    storage.set_conf_state(last, ConfState::with_voters([1, 2, 3])).unwrap();
+    storage.compact(last).unwrap();
 }
 
 /// A program with a few groups that does something at random in each step.

@@ -12,14 +12,20 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/raftcore/raftcore/tests/processes"
 )
 
-// member is a process that is started again whenever it was killed.
+// member is a host. While it is switched on, its process is started again whenever it was killed.
 type member struct {
 	number  int
+	address string // of its relay
 	command []string
-	disk    string // a small file system of its own
+	disk    string     // a small file system of its own
+	power   sync.Mutex // held while a process starts or is killed, and taken before mu
 	mu      sync.Mutex
+	isOn    bool
+	ended   chan struct{} // closed when the last process has ended
 	process *exec.Cmd
 	input   io.WriteCloser
 	waiting map[int]chan string // by the number of the call; closed when the process ends
@@ -29,14 +35,7 @@ type member struct {
 }
 
 func (m *member) start() error {
-	log, err := os.OpenFile(m.disk+".log", os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = log.Close() }()
 	process := exec.Command(m.command[0], m.command[1:]...)
-	process.Stderr = log
-	process.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	input, err := process.StdinPipe()
 	if err != nil {
 		return err
@@ -45,14 +44,17 @@ func (m *member) start() error {
 	if err != nil {
 		return err
 	}
-	if err := process.Start(); err != nil {
+	if err := processes.Start(process, m.disk+".log"); err != nil {
 		return err
 	}
-	waiting := map[int]chan string{}
+	waiting, ended := map[int]chan string{}, make(chan struct{})
 	m.mu.Lock()
-	m.process, m.input, m.waiting = process, input, waiting
+	m.process, m.input, m.waiting, m.ended = process, input, waiting, ended
 	m.mu.Unlock()
-	go m.listen(process, output, waiting)
+	go func() {
+		m.listen(process, output, waiting)
+		close(ended)
+	}()
 	return nil
 }
 
@@ -118,26 +120,54 @@ func (m *member) signal(signal syscall.Signal) {
 	}
 }
 
+// kill returns when the folder and the port are free.
 func (m *member) kill() {
+	m.power.Lock()
+	defer m.power.Unlock()
 	m.mu.Lock()
-	process := m.process
+	process, ended := m.process, m.ended
 	m.process = nil
 	m.mu.Unlock()
 	if process != nil {
 		_ = process.Process.Kill()
+		<-ended
 	}
 }
 
-// ensure starts the process if it does not run.
+// ensure starts the process if it is switched on and does not run.
 func (m *member) ensure() error {
+	m.power.Lock()
+	defer m.power.Unlock()
 	m.mu.Lock()
-	isRunning := m.process != nil
+	isDue := m.isOn && m.process == nil
 	m.mu.Unlock()
-	if isRunning {
+	if !isDue {
 		return nil
 	}
 	return m.start()
 }
+
+func (m *member) switchOn() error {
+	m.mu.Lock()
+	m.isOn = true
+	m.mu.Unlock()
+	return m.ensure()
+}
+
+func (m *member) switchOff() {
+	m.mu.Lock()
+	m.isOn = false
+	m.mu.Unlock()
+	m.kill()
+}
+
+func (m *member) isSwitchedOn() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.isOn
+}
+
+func (m *member) folder() string { return filepath.Join(m.disk, "data") }
 
 func (m *member) ballast() string { return filepath.Join(m.disk, "ballast") }
 

@@ -1,11 +1,20 @@
 //! A member for the test beside it: registers in a replicated map.
 //!
-//! `member ID FOLDER LISTEN ADDRESS ADDRESS ADDRESS [stale]`, with the addresses of all members as
-//! the others reach them. It reads `NUMBER get KEY` and `NUMBER put KEY VALUE`, and answers in any
-//! order with `NUMBER ok VALUE`, `NUMBER refused` or `NUMBER unknown`. With `stale` it answers
-//! reads from its own state at once: a mistake that the test must find.
+//! `member ID FOLDER LISTEN ADDRESS FOUNDER FOUNDER FOUNDER [stale]`, with its own address and
+//! those of hosts 1 to 3 as the others reach them. It reads lines of a number and a call, and
+//! answers in any order with `NUMBER ok VALUE`, `NUMBER refused` or `NUMBER unknown`. With `stale`
+//! it answers reads from its own state at once: a mistake that the test must find.
+//!
+//! | call | value |
+//! |---|---|
+//! | `get KEY`, `put KEY VALUE` | what was read |
+//! | `add HOST ADDRESS`, `remove HOST`, `replace OLD NEW ADDRESS`, `wait HOST` | none |
+//! | `members` | `HOST:MEMBER:ROLE` for each member, as this host shows it |
+//! | `stopped` | why this host has stopped, if it has |
 
-use raftcore_host::{Answer, ApplyError, At, ErrorKind, Host, Options, StateMachine};
+use raftcore_host::{
+    Answer, ApplyError, At, Callback, ErrorKind, Group, Host, MemberStatus, Options, StateMachine,
+};
 use std::collections::BTreeMap;
 use std::io::{self, BufRead, Read, Write};
 use std::sync::{Arc, Mutex};
@@ -41,7 +50,7 @@ fn answer(number: &str, answer: Answer) {
         Ok(value) => format!("{number} ok {}\n", String::from_utf8_lossy(&value)),
         Err(error) => {
             eprintln!("{error}");
-            let is_refused = matches!(error.kind, ErrorKind::NotAccepted | ErrorKind::Rejected);
+            let is_refused = error.kind != ErrorKind::OutcomeUnknown;
             format!("{number} {}\n", if is_refused { "refused" } else { "unknown" })
         }
     };
@@ -49,16 +58,31 @@ fn answer(number: &str, answer: Answer) {
     let _ = io::stdout().write_all(text.as_bytes());
 }
 
+fn members(group: &Group) -> Vec<u8> {
+    let describe = |member: &MemberStatus| {
+        let role = match (member.is_lost, member.is_voter) {
+            (true, _) => "lost",
+            (false, true) => "voter",
+            (false, false) => "learner",
+        };
+        format!("{}:{}:{role}", member.host, member.member)
+    };
+    group.status().members.iter().map(describe).collect::<Vec<_>>().join(" ").into()
+}
+
+fn without_value<T: 'static>(callback: Callback) -> Callback<T> {
+    Box::new(move |answer| callback(answer.map(|_| Vec::new())))
+}
+
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let [id, folder, listen, addresses @ ..] = &arguments[..] else {
-        return Err("usage: member ID FOLDER LISTEN ADDRESS ADDRESS ADDRESS [stale]".into());
+    let [id, folder, listen, address, founders @ ..] = &arguments[..] else {
+        return Err("usage: member ID FOLDER LISTEN ADDRESS FOUNDER FOUNDER FOUNDER [stale]".into());
     };
-    let is_stale = addresses.len() > 3;
-    let id: u64 = id.parse()?;
-    let mut options = Options::new(id, (1..).zip(addresses.iter().take(3).cloned()));
+    let is_stale = founders.len() > 3;
+    let mut options = Options::new(id.parse()?, (1..).zip(founders.iter().take(3).cloned()));
     options.listen = Some(listen.clone());
-    options.address = addresses.get(id as usize - 1).cloned();
+    options.address = Some(address.clone());
     options.timeout = Duration::from_secs(3);
     options.election_timeout = Duration::from_millis(300);
     options.snapshot_entries = 300;
@@ -70,17 +94,22 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let group = host.group(1, Box::new(registers.clone()))?;
     for line in io::stdin().lock().lines() {
         let line = line?;
-        let mut words = line.splitn(3, ' ');
-        let [Some(number), Some(kind), Some(rest)] = [words.next(), words.next(), words.next()]
-        else {
-            return Err(format!("{line:?}: what is that?").into());
-        };
+        let (number, call) = line.split_once(' ').ok_or("a line has a number and a call")?;
         let number = number.to_owned();
-        let callback = Box::new(move |result| answer(&number, result));
-        match kind {
-            "put" => group.propose_with(rest, callback),
-            _ if is_stale => callback(Ok(registers.read(rest.as_bytes()))),
-            _ => group.read_with(rest, callback),
+        let done: Callback = Box::new(move |result| answer(&number, result));
+        match call.split(' ').collect::<Vec<_>>()[..] {
+            ["put", key, value] => group.propose_with(format!("{key} {value}"), done),
+            ["get", key] if is_stale => done(Ok(registers.read(key.as_bytes()))),
+            ["get", key] => group.read_with(key, done),
+            ["add", host, at] => group.add_member_with(host.parse()?, at, without_value(done)),
+            ["remove", host] => group.remove_member_with(host.parse()?, without_value(done)),
+            ["replace", old, new, at] => {
+                group.replace_member_with(old.parse()?, new.parse()?, at, without_value(done));
+            }
+            ["wait", host] => group.wait_until_voter_with(host.parse()?, without_value(done)),
+            ["members"] => done(Ok(members(&group))),
+            ["stopped"] => done(Ok(group.status().stopped.unwrap_or_default().into())),
+            _ => return Err(format!("unknown call: {line:?}").into()),
         }
     }
     host.close();

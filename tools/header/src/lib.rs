@@ -36,14 +36,20 @@ pub const HOST: Header = Header {
     chapters: &[
         &["host/streams"],
         &["host/machine"],
+        &["host/failures"],
         &["host/event"],
         &["host/options"],
         &["host/lifecycle"],
         &["host/answer"],
         &["host/group"],
+        &["host/reads"],
         &["host/session"],
         &["host/members"],
+        &["host/leadership"],
+        &["host/maintenance"],
+        &["host/many_groups"],
         &["host/group_status"],
+        &["host/simulation"],
     ],
     overview: "header/host_overview.h",
     inline: "header/host_inline.h",
@@ -111,6 +117,24 @@ pub fn generate(root: &Path, which: Header) -> Result<String, String> {
     header.push_str(&read(&crate_dir.join(which.inline))?);
     let contents = contents(&header);
     Ok(header.replace(" * @CHAPTERS@\n", &contents))
+}
+
+/// Where the list of exported functions is, below the workspace's folder.
+pub const EXPORTS: &str = "raft-ffi/exports.txt";
+
+/// The text of [`EXPORTS`]: the functions of both headers, sorted, one on each line.
+///
+/// # Errors
+/// A text that says which file could not be read.
+pub fn exports(root: &Path) -> Result<String, String> {
+    let mut lines = Vec::new();
+    for file in [CORE, HOST].iter().flat_map(|header| header.chapters.concat()) {
+        let source = read(&root.join("raft-ffi/src").join(file).with_extension("rs"))?;
+        let functions = items(&source).into_iter().filter(|it| it.text.contains("(no_mangle)"));
+        lines.extend(functions.map(|function| function.name + "\n"));
+    }
+    lines.sort();
+    Ok(lines.concat())
 }
 
 /// The names of the header's chapters in their order, as a paragraph of its overview.

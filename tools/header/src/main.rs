@@ -1,17 +1,22 @@
-//! `make header`: writes the headers in `include`.
+//! `make header`: writes the headers in `include`, and the list of their functions.
 
 use std::path::Path;
 use std::process::ExitCode;
 
-fn main() -> ExitCode {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let write = |header: raftcore_header::Header| {
-        let text = raftcore_header::generate(&root, header)?;
-        let path = root.join("include").join(header.file);
-        std::fs::write(&path, text).map_err(|error| format!("{}: {error}", path.display()))
+use raftcore_header::{CORE, EXPORTS, HOST, exports, generate};
+
+fn write_all(root: &Path) -> Result<(), String> {
+    let write = |path: &Path, text: String| {
+        std::fs::write(path, text).map_err(|error| format!("{}: {error}", path.display()))
     };
-    let written = write(raftcore_header::CORE).and_then(|()| write(raftcore_header::HOST));
-    match written {
+    for header in [CORE, HOST] {
+        write(&root.join("include").join(header.file), generate(root, header)?)?;
+    }
+    write(&root.join(EXPORTS), exports(root)?)
+}
+
+fn main() -> ExitCode {
+    match write_all(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("header: {error}");

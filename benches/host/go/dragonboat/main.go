@@ -1,4 +1,5 @@
-// Command dragonboat is a member of a replicated counter with dragonboat and its Tan log.
+// Command dragonboat is a member of a replicated counter with dragonboat and its Tan log:
+// dragonboat ID FOLDER. With a third argument, PORT, it runs many groups as groups.rs does.
 package main
 
 import (
@@ -19,18 +20,19 @@ import (
 	"github.com/raftcore/raftcore/benches/host/load"
 )
 
-const (
-	group   = 1
-	timeout = 10 * time.Second
-)
+const timeout = 10 * time.Second
 
 type counter struct{ count uint64 }
 
-func (c *counter) Update(statemachine.Entry) (statemachine.Result, error) {
+func (c *counter) Update(entry statemachine.Entry) (statemachine.Result, error) {
+	load.SleepIfAsked(entry.Cmd)
 	c.count++
 	return statemachine.Result{Value: c.count}, nil
 }
-func (c *counter) Lookup(any) (any, error) { return c.count, nil }
+func (c *counter) Lookup(query any) (any, error) {
+	load.SleepIfAsked(query.([]byte))
+	return c.count, nil
+}
 func (c *counter) SaveSnapshot(
 	out io.Writer, _ statemachine.ISnapshotFileCollection, _ <-chan struct{},
 ) error {
@@ -45,45 +47,62 @@ func (c *counter) Close() error { return nil }
 
 type node struct {
 	*dragonboat.NodeHost
-	id uint64
+	id, port uint64
+	// hasMany says that it runs many groups.
+	hasMany bool
 }
 
-func address(id uint64) string { return fmt.Sprintf("127.0.0.1:%d", 21100+id) }
+func (n *node) address(id uint64) string { return fmt.Sprintf("127.0.0.1:%d", n.port+id) }
 
-func open(id uint64, folder string) (*node, error) {
+func (n *node) start(folder string) (err error) {
 	options := config.NodeHostConfig{
-		NodeHostDir: folder, RTTMillisecond: 100, RaftAddress: address(id),
+		NodeHostDir: folder, RTTMillisecond: 100, RaftAddress: n.address(n.id),
 	}
-	options.Expert.LogDBFactory = tan.Factory
-	host, err := dragonboat.NewNodeHost(options)
-	if err != nil {
-		return nil, err
+	// Tan allocates 64 MiB of the disk for each group, so many groups use Pebble, the default.
+	if !n.hasMany {
+		options.Expert.LogDBFactory = tan.Factory
 	}
-	members := map[uint64]dragonboat.Target{1: address(1), 2: address(2), 3: address(3)}
+	if n.NodeHost, err = dragonboat.NewNodeHost(options); err != nil || n.hasMany {
+		return err
+	}
+	return n.Open(1)
+}
+
+func (n *node) Open(group uint64) error {
+	members := map[uint64]dragonboat.Target{1: n.address(1), 2: n.address(2), 3: n.address(3)}
 	create := func(_, _ uint64) statemachine.IStateMachine { return &counter{} }
-	return &node{host, id}, host.StartReplica(members, false, create, config.Config{
-		ReplicaID: id, ShardID: group, ElectionRTT: 10, HeartbeatRTT: 1, CheckQuorum: true,
+	return n.StartReplica(members, false, create, config.Config{
+		ReplicaID: n.id, ShardID: group, ElectionRTT: 10, HeartbeatRTT: 1, CheckQuorum: true,
+		Quiesce: n.hasMany,
 	})
 }
 
-func (n *node) Leads() bool {
-	leader, _, isKnown, err := n.GetLeaderID(group)
-	return isKnown && err == nil && leader == n.id
+func (n *node) ID() uint64 { return n.id }
+
+func (n *node) Leader(group uint64) uint64 {
+	if leader, _, isKnown, err := n.GetLeaderID(group); isKnown && err == nil {
+		return leader
+	}
+	return 0
 }
 
-func (n *node) Write(command []byte) error {
+func (n *node) WriteTo(group uint64, command []byte) error {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	_, err := n.SyncPropose(ctx, n.GetNoOPSession(group), command)
 	return err
 }
 
-func (n *node) Read() error {
+func (n *node) Query(group uint64, query []byte) error {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	_, err := n.SyncRead(ctx, group, nil)
+	_, err := n.SyncRead(ctx, group, query)
 	return err
 }
+
+func (n *node) Leads() bool                { return n.Leader(1) == n.id }
+func (n *node) Write(command []byte) error { return n.WriteTo(1, command) }
+func (n *node) Read() error                { return n.Query(1, nil) }
 
 func main() {
 	for _, name := range []string{
@@ -92,9 +111,12 @@ func main() {
 	} {
 		logger.GetLogger(name).SetLevel(logger.ERROR)
 	}
-	id, _ := strconv.ParseUint(os.Args[1], 10, 64)
-	n, err := open(id, os.Args[2])
-	if err != nil {
+	n := &node{port: 21100, hasMany: len(os.Args) > 3}
+	n.id, _ = strconv.ParseUint(os.Args[1], 10, 64)
+	if n.hasMany {
+		n.port, _ = strconv.ParseUint(os.Args[3], 10, 64)
+	}
+	if err := n.start(os.Args[2]); err != nil {
 		panic(err)
 	}
 	load.Serve(n)

@@ -22,41 +22,92 @@ type Node interface {
 	Close()
 }
 
-// run keeps so many calls going, and measures them for a time after a warm-up of half of it.
-func run(flight int, seconds float64, call func() error) map[string]any {
+// Starter is a [Node] with asynchronous writes.
+type Starter interface {
+	// StartWrite begins a write, and returns the function that waits for it.
+	StartWrite(command []byte) (wait func() error)
+}
+
+// A caller waits for the end of one call, and returns when that call began.
+type caller func() (began time.Time, err error)
+
+func timed(call func() error) caller {
+	return func() (time.Time, error) { return time.Now(), call() }
+}
+
+// blocking returns so many callers, each of which makes one call at a time.
+func blocking(count int, call func() error) []caller {
+	return slices.Repeat([]caller{timed(call)}, count)
+}
+
+// pipeline returns a caller that keeps so many calls in flight, and waits for the oldest.
+func pipeline(flight int, start func() (wait func() error)) caller {
+	type call struct {
+		began time.Time
+		wait  func() error
+	}
+	calls := make([]call, flight)
+	for i := range calls {
+		calls[i] = call{time.Now(), start()}
+	}
+	oldest := 0
+	return func() (time.Time, error) {
+		began, err := calls[oldest].began, calls[oldest].wait()
+		calls[oldest] = call{time.Now(), start()}
+		oldest = (oldest + 1) % flight
+		return began, err
+	}
+}
+
+// failures counts the calls that have failed, and prints the first error.
+type failures struct{ atomic.Int64 }
+
+func (f *failures) note(err error) {
+	if err != nil && f.Add(1) == 1 {
+		fmt.Fprintln(os.Stderr, "first failure:", err)
+	}
+}
+
+// run gives each caller a goroutine, and measures for a time after a warm-up of half of it.
+func run(callers []caller, seconds float64) map[string]any {
 	var hasEnded, isCounting atomic.Bool
-	var failed atomic.Int64
-	var callers sync.WaitGroup
-	took := make([][]uint32, flight)
-	for caller := range flight {
-		callers.Go(func() {
+	var failed failures
+	var running sync.WaitGroup
+	took := make([][]uint32, len(callers))
+	for i, call := range callers {
+		running.Go(func() {
 			for !hasEnded.Load() {
-				began := time.Now()
-				if err := call(); err != nil {
-					if failed.Add(1) == 1 {
-						fmt.Fprintln(os.Stderr, "first failure:", err)
-					}
+				if began, err := call(); err != nil {
+					failed.note(err)
 					time.Sleep(time.Millisecond)
 				} else if isCounting.Load() && !hasEnded.Load() {
-					took[caller] = append(took[caller], uint32(time.Since(began).Microseconds()))
+					took[i] = append(took[i], uint32(time.Since(began).Microseconds()))
 				}
 			}
 		})
 	}
-	time.Sleep(time.Duration(seconds / 2 * float64(time.Second)))
+	time.Sleep(duration(seconds / 2))
 	say(map[string]any{"begin": true})
 	began := time.Now()
 	isCounting.Store(true)
-	time.Sleep(time.Duration(seconds * float64(time.Second)))
+	time.Sleep(duration(seconds))
 	hasEnded.Store(true)
 	elapsed := time.Since(began).Seconds()
 	say(map[string]any{"end": true})
-	callers.Wait()
-	all := slices.Concat(took...)
-	slices.Sort(all)
-	result := map[string]any{"n": len(all), "secs": elapsed, "fails": failed.Load()}
-	if len(all) > 0 {
-		result["p50"], result["p99"] = all[len(all)/2], all[len(all)*99/100]
+	running.Wait()
+	return summary(slices.Concat(took...), elapsed, failed.Load())
+}
+
+func duration(seconds float64) time.Duration {
+	return time.Duration(seconds * float64(time.Second))
+}
+
+// summary is the answer to an order that measures. The latencies are in microseconds.
+func summary(took []uint32, seconds float64, fails int64) map[string]any {
+	slices.Sort(took)
+	result := map[string]any{"n": len(took), "secs": seconds, "fails": fails}
+	if len(took) > 0 {
+		result["p50"], result["p99"] = took[len(took)/2], took[len(took)*99/100]
 	}
 	return result
 }
@@ -66,10 +117,13 @@ func say(value any) {
 	fmt.Printf("@%s\n", text)
 }
 
-// Serve takes orders until the last one: leader, write FLIGHT BYTES SECONDS, read FLIGHT SECONDS.
+// Serve takes orders until an unknown one: leader, write FLIGHT BYTES SECONDS, read FLIGHT SECONDS;
+// for a [Starter] also async FLIGHT BYTES SECONDS; for [Groups] also those of groups.go.
 func Serve(n Node) {
 	say(map[string]any{"up": true})
 	lines := bufio.NewScanner(os.Stdin)
+	many := manyGroups{}
+	many.Groups, _ = n.(Groups)
 	for lines.Scan() {
 		var flight, bytes int
 		var seconds float64
@@ -80,10 +134,17 @@ func Serve(n Node) {
 		case "write":
 			_, _ = fmt.Sscan(rest, &flight, &bytes, &seconds)
 			command := make([]byte, bytes)
-			say(run(flight, seconds, func() error { return n.Write(command) }))
+			say(run(blocking(flight, func() error { return n.Write(command) }), seconds))
+		case "async":
+			_, _ = fmt.Sscan(rest, &flight, &bytes, &seconds)
+			command, starter := make([]byte, bytes), n.(Starter)
+			start := func() func() error { return starter.StartWrite(command) }
+			say(run([]caller{pipeline(flight, start)}, seconds))
 		case "read":
 			_, _ = fmt.Sscan(rest, &flight, &seconds)
-			say(run(flight, seconds, n.Read))
+			say(run(blocking(flight, n.Read), seconds))
+		case "open", "leaders", "spread", "beside":
+			say(many.obey(order, rest))
 		default:
 			n.Close()
 			return

@@ -8,7 +8,6 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"runtime"
 	"strconv"
 
 	"github.com/raftcore/raftcore/bindings/go/host"
@@ -45,6 +44,14 @@ func (n node) Write(command []byte) error {
 	return err
 }
 
+func (n node) StartWrite(command []byte) func() error {
+	pending := n.group.ProposeAsync(context.Background(), command)
+	return func() error {
+		_, err := pending.Wait(context.Background())
+		return err
+	}
+}
+
 func (n node) Read() error {
 	_, err := n.group.Read(context.Background(), nil)
 	return err
@@ -53,8 +60,6 @@ func (n node) Read() error {
 func (n node) Close() { _ = n.Host.Close() }
 
 func main() {
-	// As the package advises.
-	runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 2)
 	id, _ := strconv.ParseUint(os.Args[1], 10, 64)
 	options := host.Options{
 		ID: id, Members: map[uint64]string{}, Logger: slog.New(slog.DiscardHandler),

@@ -68,6 +68,8 @@ const (
 	StatusOperatingSystem   = C.RAFTCORE_ERR_OS
 	RefusalLocalKind        = C.RAFTCORE_REFUSAL_LOCAL_KIND
 	RefusalNotAMember       = C.RAFTCORE_REFUSAL_NOT_A_MEMBER
+	RefusalCommitBeyondLog  = C.RAFTCORE_REFUSAL_COMMIT_BEYOND_LOG
+	RefusalConflict         = C.RAFTCORE_REFUSAL_CONFLICT_WITH_COMMITTED
 	OutcomeReplaced         = C.RAFTCORE_OUTCOME_REPLACED
 	OutcomeForwarded        = C.RAFTCORE_OUTCOME_FORWARDED
 	ReadOnlySafe            = C.RAFTCORE_READ_ONLY_SAFE

@@ -78,7 +78,15 @@ func (n *Node) StoreEntries(entries []*pb.Entry) bool {
 		return false
 	}
 	h := n.handed.entries
-	return n.store(C.RAFTCORE_PERSIST_ENTRIES, len(h) == len(entries) && &h[0] == &entries[0])
+	return n.store(C.RAFTCORE_PERSIST_ENTRIES, len(h) == len(entries) &&
+		(&h[0] == &entries[0] || slices.EqualFunc(h, entries, isShallowCopy)))
+}
+
+// isShallowCopy reports whether two entries are equal and share their payload.
+func isShallowCopy(a, b *pb.Entry) bool {
+	return b != nil && a.GetIndex() == b.GetIndex() && a.GetTerm() == b.GetTerm() &&
+		a.GetType() == b.GetType() && len(a.Data) == len(b.Data) &&
+		(len(a.Data) == 0 || &a.Data[0] == &b.Data[0])
 }
 
 // StoreHardState is like StoreEntries, for the hard state.

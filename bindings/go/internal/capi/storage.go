@@ -73,7 +73,12 @@ func (s *Storage) Append(entries []*pb.Entry) error {
 	err = s.call(func(pointer *C.raftcore_storage, e *C.raftcore_error) C.int32_t {
 		return C.rc_storage_append(pointer, bytes(packed), C.size_t(len(entries)), e)
 	})
-	if err == nil && len(entries) > 0 {
+	if err != nil || len(entries) == 0 {
+		return err
+	}
+	// Entries that are all compacted replace nothing, and the log still needs its payloads.
+	first, err := s.FirstIndex()
+	if err == nil && entries[len(entries)-1].GetIndex() >= first {
 		s.kept.change(func(m *mirror) { m.cut(entries[0].GetIndex()) })
 	}
 	return err

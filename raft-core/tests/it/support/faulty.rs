@@ -2,10 +2,11 @@
 
 use std::cell::{Cell, RefCell};
 use std::fmt;
+use std::ops::RangeInclusive;
 
 use raftcore::{
-    ConfState, Entries, Entry, HardState, Index, MemoryStorage, Snapshot, Storage, StorageError,
-    Term,
+    ConfState, Entries, Entry, HardState, Index, Membership, MemoryStorage, Snapshot, Storage,
+    StorageError, Term,
 };
 
 /// The calls that a node makes on its storage.
@@ -134,6 +135,18 @@ impl Storage for FaultyStorage {
 
     fn membership_index(&self) -> Result<Option<Index>, StorageError> {
         self.inner.membership_index()
+    }
+
+    fn before_start(&mut self, membership_index: Index) {
+        self.inner.before_start(membership_index);
+    }
+
+    fn on_start(&mut self, membership_index: Index) {
+        self.inner.on_start(membership_index);
+    }
+
+    fn on_membership(&mut self, membership: &Membership, cause: RangeInclusive<Index>) {
+        self.inner.on_membership(membership, cause);
     }
 
     fn entries(&self, low: Index, high: Index, max_bytes: u64) -> Result<Entries, StorageError> {

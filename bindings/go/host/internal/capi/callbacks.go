@@ -13,6 +13,8 @@ import (
 	"fmt"
 	"io"
 	"runtime/cgo"
+	"slices"
+	"strings"
 	"unsafe"
 )
 
@@ -41,6 +43,10 @@ type Machine interface {
 	IsDurable() bool
 	Persist(mark []byte) error
 	Persisted() ([]byte, error)
+	HasTimers() bool
+	// NextDeadline returns microseconds since 1970, or 0 for none.
+	NextDeadline() uint64
+	OnDeadline(at Command) error
 }
 
 // replica is a machine and C memory for the answers to its last batch.
@@ -50,6 +56,8 @@ type replica struct {
 	capacity int
 	commands []Command
 	applied  []Applied
+	// fault is a panic of NextDeadline, which cannot fail in C. It fails the next command.
+	fault error
 }
 
 func replicaOf(handle C.uint64_t) *replica { return cgo.Handle(handle).Value().(*replica) }
@@ -58,18 +66,24 @@ func replicaOf(handle C.uint64_t) *replica { return cgo.Handle(handle).Value().(
 const blockBytes = 16 << 10
 
 // copier copies pieces of C memory, several into one block.
-type copier struct{ block []byte }
+type copier struct {
+	block []byte
+	// left is at least the length of the pieces to come, so that a small batch gets a small block.
+	left int
+}
 
 func (c *copier) copy(data *C.uint8_t, length C.size_t) []byte {
 	n := int(length)
 	if n == 0 {
 		return nil
 	}
+	left := max(c.left, n)
+	c.left = left - n
 	if n > cap(c.block)-len(c.block) {
 		if n > blockBytes/4 {
-			return C.GoBytes(unsafe.Pointer(data), C.int(n))
+			return slices.Clone(unsafe.Slice((*byte)(unsafe.Pointer(data)), n))
 		}
-		c.block = make([]byte, 0, blockBytes)
+		c.block = make([]byte, 0, min(left, blockBytes))
 	}
 	start := len(c.block)
 	c.block = append(c.block, unsafe.Slice((*byte)(unsafe.Pointer(data)), n)...)
@@ -90,6 +104,9 @@ func raftcoreHostApply(machine C.uint64_t, commands *C.raftcore_commands,
 	r.commands, r.applied = r.commands[:0], r.applied[:0]
 	copier := copier{}
 	first, stride := unsafe.Pointer(commands.items), int(commands.stride)
+	for i := range int(commands.count) {
+		copier.left += int((*C.raftcore_command)(unsafe.Add(first, i*stride)).data.len)
+	}
 	for i := range int(commands.count) {
 		c := (*C.raftcore_command)(unsafe.Add(first, i*stride))
 		r.commands = append(r.commands, Command{
@@ -120,21 +137,33 @@ func raftcoreHostApply(machine C.uint64_t, commands *C.raftcore_commands,
 }
 
 func (r *replica) apply() {
+	if r.fault != nil {
+		r.applied[0] = Applied{StatusStorage, []byte(r.fault.Error())}
+		return
+	}
 	defer failed(&r.applied[0])
 	r.Apply(r.commands, r.applied)
 }
 
-// run does what returns an error or panics, and returns a status.
+// run calls a method of the state machine. The library gets the text of its error or its panic.
 func run(act func() error) (status C.int32_t) {
 	defer func() {
-		if recover() != nil {
-			status = C.RAFTCORE_ERR_STORAGE
+		if p := recover(); p != nil {
+			status = fail(fmt.Sprintf("the state machine panicked: %v", p))
 		}
 	}()
-	if act() != nil {
-		return C.RAFTCORE_ERR_STORAGE
+	if err := act(); err != nil {
+		return fail(err.Error())
 	}
 	return C.RAFTCORE_OK
+}
+
+// fail tells the library why the running callback fails. Go keeps a callback on its C thread.
+func fail(reason string) C.int32_t {
+	text := C.CString(strings.ReplaceAll(reason, "\x00", `\x00`))
+	defer C.free(unsafe.Pointer(text))
+	C.raftcore_state_machine_fail(text, nil)
+	return C.RAFTCORE_ERR_STORAGE
 }
 
 // output writes to a raftcore_output.
@@ -143,8 +172,7 @@ type output struct{ to *C.raftcore_output }
 func (o output) Write(data []byte) (int, error) {
 	var e C.raftcore_error
 	e.struct_size = C.size_t(unsafe.Sizeof(e))
-	first := unsafe.Pointer(unsafe.SliceData(data))
-	status := C.raftcore_output_write(o.to, first, C.size_t(len(data)), &e)
+	status := C.rh_output_write(o.to, bytes(data), C.size_t(len(data)), &e)
 	if err := failure(status, &e); err != nil {
 		return 0, err
 	}
@@ -158,8 +186,7 @@ func (i input) Read(data []byte) (int, error) {
 	var e C.raftcore_error
 	var length C.size_t
 	e.struct_size = C.size_t(unsafe.Sizeof(e))
-	first := unsafe.Pointer(unsafe.SliceData(data))
-	err := failure(C.raftcore_input_read(i.from, first, C.size_t(len(data)), &length, &e), &e)
+	err := failure(C.rh_input_read(i.from, bytes(data), C.size_t(len(data)), &length, &e), &e)
 	if err == nil && length == 0 && len(data) > 0 {
 		err = io.EOF
 	}
@@ -230,6 +257,37 @@ func raftcoreHostPersisted(machine C.uint64_t, mark *C.raftcore_output) C.int32_
 	})
 }
 
+//export raftcoreHostNextDeadline
+func raftcoreHostNextDeadline(machine C.uint64_t) (micros C.uint64_t) {
+	r := replicaOf(machine)
+	defer func() {
+		if p := recover(); p != nil {
+			// A deadline in the past makes the host call OnDeadline, which stops this member.
+			r.fault, micros = fmt.Errorf("the state machine panicked in NextDeadline: %v", p), 1
+		}
+	}()
+	return C.uint64_t(r.NextDeadline())
+}
+
+//export raftcoreHostOnDeadline
+func raftcoreHostOnDeadline(machine C.uint64_t, at *C.raftcore_command) C.int32_t {
+	r := replicaOf(machine)
+	return run(func() error {
+		if r.fault != nil {
+			return r.fault
+		}
+		return r.OnDeadline(Command{Index: uint64(at.index), TimeMicros: uint64(at.time_us)})
+	})
+}
+
+//export raftcoreHostRead
+func raftcoreHostRead(reader C.uint64_t) {
+	run(func() error {
+		cgo.Handle(reader).Value().(func())()
+		return nil
+	})
+}
+
 // Event is what a host tells its program.
 type Event struct {
 	Kind                int32
@@ -240,13 +298,12 @@ type Event struct {
 
 //export raftcoreHostEvent
 func raftcoreHostEvent(events C.uint64_t, event *C.raftcore_event) {
-	run(func() error {
-		cgo.Handle(events).Value().(func(Event))(Event{
-			Kind: int32(event.kind), Group: uint64(event.group), Host: uint64(event.host),
-			Number: uint64(event.number), Hosts: ids(event.hosts), Learners: ids(event.learners),
-			Text: C.GoString(event.text),
-		})
-		return nil
+	// A panic must not unwind into C. The receiver reports those of the program itself.
+	defer func() { _ = recover() }()
+	cgo.Handle(events).Value().(func(Event))(Event{
+		Kind: int32(event.kind), Group: uint64(event.group), Host: uint64(event.host),
+		Number: uint64(event.number), Hosts: ids(event.hosts), Learners: ids(event.learners),
+		Text: C.GoString(event.text),
 	})
 }
 

@@ -1,15 +1,7 @@
 package capi
 
 /*
-#cgo nocallback rh_propose
-#cgo nocallback rh_read
-#cgo nocallback rh_session_propose
-#cgo nocallback rh_session_repeat
 #cgo nocallback rh_is_inside
-#cgo noescape rh_propose
-#cgo noescape rh_read
-#cgo noescape rh_session_propose
-#cgo noescape rh_session_repeat
 #include "shim.h"
 */
 import "C"
@@ -21,103 +13,84 @@ import (
 	"unsafe"
 )
 
-// Answer is the answer to a call.
-type Answer struct {
-	Status  int32
-	Data    []byte
-	Message string
-	Silent  []uint64
-}
-
-// call is a place for an answer. It is used for many calls, one after the other.
-type call struct {
-	slot *C.rh_slot
-	// Receives the answer, unless nobody waits for it any more.
-	answer      chan Answer
-	isAbandoned bool
-}
-
-// calls are those of a host that wait for answers.
-type calls struct {
-	mu    sync.Mutex
-	all   []*call
-	free  []*call
-	queue *C.rh_queue
-}
-
-func (c *calls) take() *call {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if last := len(c.free) - 1; last >= 0 {
-		taken := c.free[last]
-		c.free = c.free[:last]
-		return taken
+// CheckMayWait fails inside a callback of a host.
+func CheckMayWait() error {
+	if C.rh_is_inside() != 0 {
+		return errInside
 	}
-	slot := C.rh_slot_new(c.queue, C.uint64_t(len(c.all)))
+	return nil
+}
+
+// CheckMayWait is the same before a call begins. A closed host has its own error in a callback too,
+// so that a callback that repeats calls can end.
+func (h *Host) CheckMayWait() error {
+	err := CheckMayWait()
+	if err != nil {
+		h.mu.RLock()
+		defer h.mu.RUnlock()
+		if h.isClosed {
+			return ErrClosed
+		}
+	}
+	return err
+}
+
+// slots tell C where the answers of a host go. A slot serves one call after the other.
+type slots struct {
+	mu    sync.Mutex
+	queue *C.rh_queue
+	// The call that each slot serves, by the slot's number; nil while it is free.
+	calls []*Call
+	all   []*C.rh_slot
+	free  []*C.rh_slot
+}
+
+func (s *slots) take(call *Call) *C.rh_slot {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if last := len(s.free) - 1; last >= 0 {
+		slot := s.free[last]
+		s.free = s.free[:last]
+		s.calls[slot.number] = call
+		return slot
+	}
+	slot := C.rh_slot_new(s.queue, C.uint64_t(len(s.all)))
 	if slot == nil {
 		panic("raftcore: out of memory")
 	}
-	taken := &call{slot: slot, answer: make(chan Answer, 1)}
-	c.all = append(c.all, taken)
-	return taken
+	s.all, s.calls = append(s.all, slot), append(s.calls, call)
+	return slot
 }
 
-func (c *calls) giveBack(done *call) {
-	c.mu.Lock()
-	c.free = append(c.free, done)
-	c.mu.Unlock()
+// release frees a slot and returns its call. It needs the lock.
+func (s *slots) release(slot *C.rh_slot) *Call {
+	call := s.calls[slot.number]
+	s.calls[slot.number], s.free = nil, append(s.free, slot)
+	return call
 }
 
-// abandon says that nobody waits for an answer. It returns false if the answer is there.
-func (c *calls) abandon(left *call) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if len(left.answer) > 0 {
-		return false
+// start is the path of all calls. begin calls a function of C whose user_data is the slot. closes
+// is nil, or the group that the call closes.
+func (h *Host) start(ctx context.Context, closes *Group, begin func(*C.rh_slot) C.int32_t) *Call {
+	if err := ctx.Err(); err != nil {
+		return FailedCall(err)
 	}
-	left.isAbandoned = true
-	return true
-}
-
-// deliver passes answers on until the queue is closed and empty.
-func (c *calls) deliver() {
-	var batch *C.uint8_t
-	for {
-		length := C.rh_queue_take(c.queue, &batch)
-		if length == 0 {
-			break
-		}
-		copier := copier{}
-		at := func(offset int) *C.uint8_t {
-			return (*C.uint8_t)(unsafe.Add(unsafe.Pointer(batch), offset))
-		}
-		c.mu.Lock()
-		for offset := 0; offset < int(length); offset = (offset + 7) &^ 7 {
-			head := (*C.rh_answer)(unsafe.Pointer(at(offset)))
-			offset += int(unsafe.Sizeof(*head))
-			answer := Answer{Status: int32(head.status)}
-			answer.Data = copier.copy(at(offset), C.size_t(head.data_len))
-			offset += int(head.data_len)
-			if head.message_len > 0 {
-				message := (*C.char)(unsafe.Pointer(at(offset)))
-				answer.Message = C.GoStringN(message, C.int(head.message_len))
-				offset += int(head.message_len)
-			}
-			for range int(head.silent_count) {
-				answer.Silent = append(answer.Silent, nativeEndian(copier.copy(at(offset), 8)))
-				offset += 8
-			}
-			to := c.all[head.slot]
-			if to.isAbandoned {
-				to.isAbandoned = false
-				c.free = append(c.free, to)
-			} else {
-				to.answer <- answer
-			}
-		}
-		c.mu.Unlock()
+	// The slots are freed with the host.
+	h.mu.RLock()
+	defer h.mu.RUnlock()
+	if h.isClosed {
+		return FailedCall(ErrClosed)
 	}
-	C.rh_queue_free(c.queue)
+	call := unusedCalls.Get().(*Call)
+	call.closes = closes
+	slot := h.slots.take(call)
+	if err := failure(begin(slot), &slot.error); err != nil {
+		h.slots.mu.Lock()
+		defer h.slots.mu.Unlock()
+		h.slots.release(slot)
+		return FailedCall(err)
+	}
+	return call
 }
 
 // milliseconds returns the time until the deadline of a context, for C; 0: it has none.
@@ -130,79 +103,66 @@ func milliseconds(ctx context.Context) C.uint32_t {
 	return C.uint32_t(min(max(left, 1), 1<<31))
 }
 
-// wait starts a call and waits for its answer, or for the end of the context.
-func (h *Host) wait(ctx context.Context,
-	start func(slot *C.rh_slot) C.int32_t) (Answer, error) {
-	if err := ctx.Err(); err != nil {
-		return Answer{}, err
-	}
-	h.mu.RLock()
-	if h.isClosed {
-		h.mu.RUnlock()
-		return Answer{}, ErrClosed
-	}
-	call := h.calls.take()
-	status := start(call.slot)
-	h.mu.RUnlock()
-	if status != C.RAFTCORE_OK {
-		err := failure(status, &call.slot.error)
-		h.calls.giveBack(call)
-		return Answer{}, err
-	}
-	var answer Answer
-	if ctx.Done() == nil {
-		answer = <-call.answer
-	} else {
-		select {
-		case answer = <-call.answer:
-		case <-ctx.Done():
-			if h.calls.abandon(call) {
-				return Answer{}, &Abandoned{ctx.Err()}
-			}
-			answer = <-call.answer
+// answered is a call with its answer, and the session that it has opened, if any.
+type answered struct {
+	call    *Call
+	session *C.raftcore_session
+}
+
+// deliver passes answers on until the queue is closed and empty. It is the host's only goroutine.
+func (h *Host) deliver() {
+	var batch *C.uint8_t
+	var found []answered
+	for {
+		length := C.rh_queue_take(h.slots.queue, &batch)
+		if length == 0 {
+			break
 		}
+		found = h.slots.read(unsafe.Pointer(batch), int(length), found[:0])
+		for _, one := range found {
+			if one.session != nil {
+				h.adopt(one.call, one.session)
+			}
+			if group := one.call.closes; group != nil && one.call.answer.Err == nil {
+				group.release()
+			}
+			one.call.finish()
+		}
+		clear(found)
 	}
-	h.calls.giveBack(call)
-	return answer, nil
+	C.rh_queue_free(h.slots.queue)
 }
 
-// Abandoned says that a context ended after the call had begun.
-type Abandoned struct{ Err error }
-
-func (a *Abandoned) Error() string { return a.Err.Error() }
-
-// Propose replicates a command.
-func (g *Group) Propose(ctx context.Context, command []byte) (Answer, error) {
-	return g.host.wait(ctx, func(slot *C.rh_slot) C.int32_t {
-		return C.rh_propose(g.pointer, bytes(command), C.size_t(len(command)), milliseconds(ctx),
-			slot)
-	})
-}
-
-// Read asks the state machine.
-func (g *Group) Read(ctx context.Context, query []byte) (Answer, error) {
-	return g.host.wait(ctx, func(slot *C.rh_slot) C.int32_t {
-		return C.rh_read(g.pointer, bytes(query), C.size_t(len(query)), milliseconds(ctx), slot)
-	})
-}
-
-// Propose replicates a command, and returns its number in the session.
-func (s *Session) Propose(ctx context.Context, command []byte) (number uint64, a Answer,
-	err error) {
-	a, err = s.host.wait(ctx, func(slot *C.rh_slot) C.int32_t {
-		var sent C.uint64_t
-		status := C.rh_session_propose(s.pointer, bytes(command), C.size_t(len(command)), &sent,
-			slot)
-		number = uint64(sent)
-		return status
-	})
-	return number, a, err
-}
-
-// Repeat sends a command again.
-func (s *Session) Repeat(ctx context.Context, number uint64, command []byte) (Answer, error) {
-	return s.host.wait(ctx, func(slot *C.rh_slot) C.int32_t {
-		return C.rh_session_repeat(s.pointer, C.uint64_t(number), bytes(command),
-			C.size_t(len(command)), slot)
-	})
+// read gives the calls their answers from a batch, frees their slots, and appends them to found.
+func (s *slots) read(batch unsafe.Pointer, length int, found []answered) []answered {
+	copier := copier{left: length}
+	at := func(offset int) *C.uint8_t { return (*C.uint8_t)(unsafe.Add(batch, offset)) }
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for offset := 0; offset < length; offset = (offset + 7) &^ 7 {
+		head := (*C.rh_answer)(unsafe.Add(batch, offset))
+		offset += int(unsafe.Sizeof(*head))
+		data := copier.copy(at(offset), C.size_t(head.data_len))
+		offset += int(head.data_len)
+		message := C.GoStringN((*C.char)(unsafe.Add(batch, offset)), C.int(head.message_len))
+		offset += int(head.message_len)
+		var silent []uint64
+		for range int(head.silent_count) {
+			silent = append(silent, nativeEndian(copier.copy(at(offset), 8)))
+			offset += 8
+		}
+		slot := s.all[head.slot]
+		call := s.release(slot)
+		switch head.status {
+		case StatusOK:
+			call.answer = Answer{Data: data, Number: uint64(slot.value)}
+		case StatusRejected:
+			call.answer.Err = &Error{Status: StatusRejected, Text: string(data)}
+		default:
+			call.answer.Err = &Error{Status: int32(head.status), Text: message, Silent: silent}
+		}
+		found = append(found, answered{call, slot.session})
+		slot.session = nil
+	}
+	return found
 }

@@ -12,9 +12,9 @@ package capi
 import "C"
 
 import (
-	"context"
 	"encoding/binary"
 	"errors"
+	"math"
 	"runtime/cgo"
 	"strings"
 	"sync"
@@ -38,6 +38,7 @@ const (
 type Error struct {
 	Status int32
 	Text   string
+	Silent []uint64
 }
 
 func (e *Error) Error() string { return e.Text }
@@ -53,10 +54,10 @@ func failure(status C.int32_t, e *C.raftcore_error) error {
 	if e.status == status && e.message[0] != 0 {
 		text = C.GoString(&e.message[0])
 	}
-	return &Error{int32(status), text}
+	return &Error{Status: int32(status), Text: text}
 }
 
-// call calls C with an error to fill.
+// do calls C with an error to fill.
 func do(act func(e *C.raftcore_error) C.int32_t) error {
 	var e C.raftcore_error
 	e.struct_size = C.size_t(unsafe.Sizeof(e))
@@ -86,16 +87,35 @@ func text(buffer *C.raftcore_buffer) string {
 type Options struct {
 	ID                                                       uint64
 	Members                                                  map[uint64]string
-	Listen, Address                                          string
+	FirstStart                                               int32
+	Cluster, Listen, Address                                 string
 	Timeout, ElectionTimeout                                 time.Duration
 	SnapshotBytes, SnapshotEntries, SnapshotBytesPerSecond   uint64
 	MaxWaitingBytes, SegmentBytes, ReserveBytes, MemoryBytes uint64
 	TLSAuthority, TLSCertificate, TLSKey                     string
-	AllowUnencryptedNetwork                                  bool
+	AllowUnencryptedNetwork, BalanceLeaders                  bool
+	Metadata                                                 string
+	PersistInterval, RequestWindow                           time.Duration
+	MaxRequestBytes                                          uint64
 	OnEvent                                                  func(Event)
 }
 
-// arena has C copies of texts until it is freed.
+func flag(isSet bool) C.uint32_t {
+	if isSet {
+		return 1
+	}
+	return 0
+}
+
+// roundedUp returns whole milliseconds. Rounding down could give zero, which means the default.
+func roundedUp(duration time.Duration) int64 {
+	if duration%time.Millisecond != 0 {
+		return duration.Milliseconds() + 1
+	}
+	return duration.Milliseconds()
+}
+
+// arena has C copies of arguments until it is freed.
 type arena []unsafe.Pointer
 
 func (a *arena) text(text string) *C.char {
@@ -107,40 +127,87 @@ func (a *arena) text(text string) *C.char {
 	return copied
 }
 
+func (a *arena) slice(data string) C.raftcore_slice {
+	return C.raftcore_slice{(*C.uint8_t)(unsafe.Pointer(a.text(data))), C.size_t(len(data))}
+}
+
+// array returns zeroed C memory for count values.
+func array[T any](a *arena, count int) []T {
+	var one T
+	first := C.calloc(C.size_t(max(count, 1)), C.size_t(unsafe.Sizeof(one)))
+	if first == nil {
+		panic("raftcore: out of memory")
+	}
+	*a = append(*a, first)
+	return unsafe.Slice((*T)(first), count)
+}
+
+func (a *arena) addresses(members map[uint64]string) *C.raftcore_address {
+	list := array[C.raftcore_address](a, len(members))[:0]
+	for id, address := range members {
+		list = append(list, C.raftcore_address{C.uint64_t(id), a.text(address)})
+	}
+	return unsafe.SliceData(list)
+}
+
+// machine returns the table of a state machine. The library frees the handle in it, also when
+// opening fails.
+func (a *arena) machine(machine Machine) *C.raftcore_state_machine {
+	table := &array[C.raftcore_state_machine](a, 1)[0]
+	C.rh_set_machine(table, C.uint64_t(cgo.NewHandle(&replica{Machine: machine})),
+		C.int32_t(flag(machine.IsDurable())), C.int32_t(flag(machine.HasTimers())))
+	return table
+}
+
 func (a *arena) free() {
 	for _, one := range *a {
 		C.free(one)
 	}
 }
 
-// Host is a raftcore_host. Its groups live as long.
+// Host is a raftcore_host. Its groups live as long at most.
 type Host struct {
-	// Held for reading while a call begins, so that Close waits for that.
+	// Held for reading while a call begins. Nobody waits for the library while holding it: a
+	// callback may need it.
 	mu       sync.RWMutex
 	isClosed bool
+	// Counts the groups that are being opened, which use pointer without the lock.
+	opening sync.WaitGroup
+	// Closed when the first Close has its result, which is closeErr.
+	closed   chan struct{}
+	closeErr error
 	pointer  *C.raftcore_host
-	calls    *calls
-	groups   []*C.raftcore_group
+	slots    slots
+	groups   map[*Group]struct{}
 	sessions map[*Session]struct{}
+	// end closes the library's host, or the simulation that takes its place.
+	end func() error
+}
+
+func newHost() *Host {
+	h := &Host{slots: slots{queue: C.rh_queue_new()}, sessions: map[*Session]struct{}{}}
+	h.groups, h.closed = map[*Group]struct{}{}, make(chan struct{})
+	return h
 }
 
 // Open opens a host.
 func Open(path string, o Options) (*Host, error) {
 	if strings.IndexByte(path, 0) >= 0 {
-		return nil, &Error{StatusMisuse, "a path with a zero byte"}
+		return nil, &Error{Status: StatusMisuse, Text: "a path with a zero byte"}
+	}
+	if strings.IndexByte(o.Cluster, 0) >= 0 {
+		return nil, &Error{Status: StatusMisuse, Text: "a cluster name with a zero byte"}
+	}
+	if o.PersistInterval < 0 || o.RequestWindow < 0 {
+		text := "PersistInterval and RequestWindow must not be negative"
+		return nil, &Error{Status: StatusMisuse, Text: text}
 	}
 	var memory arena
 	defer memory.free()
-	count := max(len(o.Members), 1)
-	size := unsafe.Sizeof(C.raftcore_address{})
-	members := (*C.raftcore_address)(C.calloc(C.size_t(count), C.size_t(size)))
-	memory = append(memory, unsafe.Pointer(members))
-	list := unsafe.Slice(members, count)[:0]
-	for id, address := range o.Members {
-		list = append(list, C.raftcore_address{C.uint64_t(id), memory.text(address)})
-	}
 	options := C.raftcore_host_options{
-		id: C.uint64_t(o.ID), members: members, member_count: C.size_t(len(list)),
+		id: C.uint64_t(o.ID), members: memory.addresses(o.Members),
+		member_count: C.size_t(len(o.Members)),
+		first_start:  C.raftcore_first_start(o.FirstStart), cluster: memory.text(o.Cluster),
 		listen: memory.text(o.Listen), address: memory.text(o.Address),
 		timeout_ms:                C.uint32_t(o.Timeout.Milliseconds()),
 		election_timeout_ms:       C.uint32_t(o.ElectionTimeout.Milliseconds()),
@@ -154,14 +221,17 @@ func Open(path string, o Options) (*Host, error) {
 		tls_authority:             memory.text(o.TLSAuthority),
 		tls_certificate:           memory.text(o.TLSCertificate),
 		tls_key:                   memory.text(o.TLSKey),
+		allow_unencrypted_network: flag(o.AllowUnencryptedNetwork),
+		balance_leaders:           flag(o.BalanceLeaders),
+		metadata:                  memory.slice(o.Metadata),
+		persist_interval_ms:       C.uint32_t(min(roundedUp(o.PersistInterval), math.MaxUint32)),
+		request_window_ms:         C.uint64_t(roundedUp(o.RequestWindow)),
+		max_request_bytes:         C.uint64_t(o.MaxRequestBytes),
 	}
 	options.struct_size = C.size_t(unsafe.Sizeof(options))
-	if o.AllowUnencryptedNetwork {
-		options.allow_unencrypted_network = 1
-	}
 	// The library frees the handle, also when opening fails.
 	C.rh_set_events(&options, C.uint64_t(cgo.NewHandle(o.OnEvent)))
-	h := &Host{calls: &calls{queue: C.rh_queue_new()}, sessions: map[*Session]struct{}{}}
+	h := newHost()
 	name := C.CString(path)
 	memory = append(memory, unsafe.Pointer(name))
 	var pointer *C.raftcore_host
@@ -169,40 +239,84 @@ func Open(path string, o Options) (*Host, error) {
 		return C.raftcore_host_open(name, &options, &pointer, e)
 	})
 	if err != nil {
-		C.rh_queue_free(h.calls.queue)
+		C.rh_queue_free(h.slots.queue)
 		return nil, err
 	}
 	h.pointer = pointer
-	go h.calls.deliver()
+	h.end = func() error {
+		return do(func(e *C.raftcore_error) C.int32_t { return C.raftcore_host_close(pointer, e) })
+	}
+	go h.deliver()
 	return h, nil
 }
+
+// openingPatience is how long Close waits for groups that are being opened.
+const openingPatience = 5 * time.Second
+
+var errInside = &Error{
+	Status: StatusReentry, Text: "a callback of the host cannot wait for the host"}
 
 // Close hands leadership over and closes the host. It must not be called by a callback.
 func (h *Host) Close() error {
 	if C.rh_is_inside() != 0 {
-		return &Error{StatusReentry, "a callback of the host cannot close it"}
+		return &Error{Status: StatusReentry, Text: "a callback of the host cannot close it"}
+	}
+	select {
+	case <-h.closed:
+		return ErrClosed
+	default:
 	}
 	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.isClosed {
-		return ErrClosed
-	}
+	isFirst := !h.isClosed
 	h.isClosed = true
-	err := do(func(e *C.raftcore_error) C.int32_t { return C.raftcore_host_close(h.pointer, e) })
-	for _, group := range h.groups {
-		C.raftcore_group_destroy(group)
+	h.mu.Unlock()
+	if isFirst {
+		h.closeErr = h.freeAfterOpening()
+		close(h.closed)
+	}
+	<-h.closed
+	return h.closeErr
+}
+
+// freeAfterOpening calls free once no group is being opened.
+func (h *Host) freeAfterOpening() error {
+	opened, closed := make(chan struct{}), make(chan error, 1)
+	go func() {
+		h.opening.Wait()
+		close(opened)
+		closed <- h.free()
+	}()
+	select {
+	case <-opened:
+		return <-closed
+	case <-time.After(openingPatience):
+		return &Error{Status: StatusCannotContinue, Text: "a state machine is still being " +
+			"restored or hangs: the host closes when that call returns"}
+	}
+}
+
+// free closes the library's host, and frees what belongs to it. No call begins any more.
+func (h *Host) free() error {
+	err := h.end()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for group := range h.groups {
+		group.free()
 	}
 	for session := range h.sessions {
-		C.raftcore_session_destroy(session.pointer)
+		session.free()
 	}
-	C.rh_queue_close(h.calls.queue)
+	// After a failure a thread of the host still runs, and may put answers into the queue.
+	if err == nil {
+		C.rh_queue_close(h.slots.queue)
+	}
 	return err
 }
 
-// call calls C while the host is open. It may wait.
+// call calls a function of C that does not wait, while the host is open.
 func (h *Host) call(act func(e *C.raftcore_error) C.int32_t) error {
-	if C.rh_is_inside() != 0 {
-		return &Error{StatusReentry, "a callback of the host cannot wait for the host"}
+	if err := CheckMayWait(); err != nil {
+		return err
 	}
 	h.mu.RLock()
 	defer h.mu.RUnlock()
@@ -210,24 +324,6 @@ func (h *Host) call(act func(e *C.raftcore_error) C.int32_t) error {
 		return ErrClosed
 	}
 	return do(act)
-}
-
-// callWithin does the same, and returns earlier when the context ends.
-func (h *Host) callWithin(ctx context.Context, act func(e *C.raftcore_error) C.int32_t) error {
-	if C.rh_is_inside() != 0 || ctx.Done() == nil {
-		return h.call(act)
-	}
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	done := make(chan error, 1)
-	go func() { done <- h.call(act) }()
-	select {
-	case err := <-done:
-		return err
-	case <-ctx.Done():
-		return &Abandoned{ctx.Err()}
-	}
 }
 
 // Address returns where the host listens.
@@ -250,4 +346,33 @@ func (h *Host) Metrics() (metrics string, err error) {
 		return status
 	})
 	return metrics, err
+}
+
+// MetricValues has the fields of raftcore_metric_values.
+type MetricValues struct {
+	Answered, NotAccepted, Unknown, Rejected, Connections                         uint64
+	LogSyncs, LogBytesWritten, LogUnfinishedWrites, LogSegments, LogBytesInMemory uint64
+	IsSpaceShort                                                                  bool
+}
+
+// MetricValues returns the host's counters.
+func (h *Host) MetricValues() (MetricValues, error) {
+	var m C.raftcore_metric_values
+	m.struct_size = C.size_t(unsafe.Sizeof(m))
+	err := h.call(func(e *C.raftcore_error) C.int32_t {
+		return C.raftcore_host_metric_values(h.pointer, &m, e)
+	})
+	return MetricValues{
+		Answered:            uint64(m.answered),
+		NotAccepted:         uint64(m.not_accepted),
+		Unknown:             uint64(m.unknown),
+		Rejected:            uint64(m.rejected),
+		Connections:         uint64(m.connections),
+		LogSyncs:            uint64(m.log_syncs),
+		LogBytesWritten:     uint64(m.log_bytes_written),
+		LogUnfinishedWrites: uint64(m.log_unfinished_writes),
+		LogSegments:         uint64(m.log_segments),
+		LogBytesInMemory:    uint64(m.log_bytes_in_memory),
+		IsSpaceShort:        m.is_space_short != 0,
+	}, err
 }

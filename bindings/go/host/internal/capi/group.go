@@ -1,7 +1,12 @@
 package capi
 
 /*
-#include <stdlib.h>
+#cgo nocallback rh_propose
+#cgo nocallback rh_propose_once
+#cgo nocallback rh_read
+#cgo noescape rh_propose
+#cgo noescape rh_propose_once
+#cgo noescape rh_read
 #include "shim.h"
 */
 import "C"
@@ -9,183 +14,229 @@ import "C"
 import (
 	"context"
 	"runtime/cgo"
-	"time"
 	"unsafe"
 )
 
-// Group is a raftcore_group, which lives as long as its host.
+// Group is a raftcore_group, which lives until it or its host is closed.
 type Group struct {
-	host    *Host
+	host *Host
+	// Nil when the group is closed. The host's lock guards it.
 	pointer *C.raftcore_group
 }
 
-// Open opens a group.
-func (h *Host) Open(id uint64, machine Machine) (*Group, error) {
-	g := &Group{host: h}
-	isDurable := C.int32_t(0)
-	if machine.IsDurable() {
-		isDurable = 1
+// NewGroup has the fields of raftcore_new_group.
+type NewGroup struct {
+	ID      uint64
+	Machine Machine
+	Members map[uint64]string
+}
+
+// Open opens groups, all or none.
+func (h *Host) Open(groups []NewGroup) ([]*Group, error) {
+	begin := func(*C.raftcore_error) C.int32_t { h.opening.Add(1); return C.RAFTCORE_OK }
+	if err := h.call(begin); err != nil {
+		return nil, err
 	}
-	err := h.call(func(e *C.raftcore_error) C.int32_t {
-		// The library frees the handle, also when opening fails.
-		handle := cgo.NewHandle(&replica{Machine: machine})
-		var pointer *C.raftcore_group
-		status := C.rh_group_open(h.pointer, C.uint64_t(id), C.uint64_t(handle), isDurable,
-			&pointer, e)
-		g.pointer = pointer
-		return status
+	defer h.opening.Done()
+	var memory arena
+	defer memory.free()
+	items := array[C.raftcore_new_group](&memory, len(groups))
+	for i, group := range groups {
+		items[i].id, items[i].machine = C.uint64_t(group.ID), memory.machine(group.Machine)
+		items[i].members = memory.addresses(group.Members)
+		items[i].member_count = C.size_t(len(group.Members))
+	}
+	list := C.raftcore_new_groups{
+		unsafe.SliceData(items), C.size_t(len(items)), C.sizeof_raftcore_new_group}
+	pointers := array[*C.raftcore_group](&memory, len(groups))
+	err := do(func(e *C.raftcore_error) C.int32_t {
+		return C.raftcore_group_open_many(h.pointer, &list, unsafe.SliceData(pointers), e)
 	})
 	if err != nil {
 		return nil, err
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.groups = append(h.groups, g.pointer)
-	return g, nil
+	opened := make([]*Group, len(groups))
+	for i, pointer := range pointers {
+		opened[i] = &Group{host: h, pointer: pointer}
+		h.groups[opened[i]] = struct{}{}
+	}
+	return opened, nil
 }
 
-// Session is a raftcore_session, which lives as long as its host.
-type Session struct {
-	host    *Host
-	pointer *C.raftcore_session
+// release frees the handle of a group that is closed.
+func (g *Group) release() {
+	g.host.mu.Lock()
+	defer g.host.mu.Unlock()
+	g.free()
+}
+
+// free needs the host's lock.
+func (g *Group) free() {
+	C.raftcore_group_destroy(g.pointer)
+	g.pointer = nil
+	delete(g.host.groups, g)
+}
+
+// refuseClosed fails as a function of C does.
+func refuseClosed(e *C.raftcore_error) C.int32_t {
+	e.status = StatusCannotContinue
+	message := unsafe.Slice((*byte)(unsafe.Pointer(&e.message[0])), len(e.message))
+	copy(message, "the group is closed on this host: open it again\x00")
+	return e.status
+}
+
+// start is [Host.start] for a call that needs the group's handle.
+func (g *Group) start(ctx context.Context, begin func(*C.rh_slot) C.int32_t) *Call {
+	return g.host.start(ctx, nil, g.ifOpen(begin))
+}
+
+func (g *Group) ifOpen(begin func(*C.rh_slot) C.int32_t) func(*C.rh_slot) C.int32_t {
+	return func(slot *C.rh_slot) C.int32_t {
+		if g.pointer == nil {
+			return refuseClosed(&slot.error)
+		}
+		return begin(slot)
+	}
+}
+
+// call is [Host.call] for a call that needs the group's handle.
+func (g *Group) call(act func(e *C.raftcore_error) C.int32_t) error {
+	return g.host.call(func(e *C.raftcore_error) C.int32_t {
+		if g.pointer == nil {
+			return refuseClosed(e)
+		}
+		return act(e)
+	})
+}
+
+// The callbacks that put an answer into the queue.
+var (
+	onAnswer  = C.raftcore_answer_fn(C.rh_answered)
+	onNumber  = C.raftcore_number_fn(C.rh_number_answered)
+	onSession = C.raftcore_session_fn(C.rh_session_opened)
+)
+
+// Propose replicates a command.
+func (g *Group) Propose(ctx context.Context, command []byte) *Call {
+	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
+		return C.rh_propose(g.pointer, bytes(command), C.size_t(len(command)), milliseconds(ctx),
+			slot)
+	})
+}
+
+// ProposeOnce replicates a command once for its request id.
+func (g *Group) ProposeOnce(ctx context.Context, id string, command []byte) *Call {
+	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
+		return C.rh_propose_once(g.pointer, (*C.uint8_t)(unsafe.StringData(id)), C.size_t(len(id)),
+			bytes(command), C.size_t(len(command)), milliseconds(ctx), slot)
+	})
+}
+
+// Locality has the fields of rh_locality.
+type Locality struct {
+	IsLocal  bool
+	MinIndex uint64
+}
+
+func (l Locality) toC() C.rh_locality {
+	return C.rh_locality{min_index: C.uint64_t(l.MinIndex), is_local: C.int32_t(flag(l.IsLocal))}
+}
+
+// Read asks the state machine.
+func (g *Group) Read(ctx context.Context, locality Locality, query []byte) *Call {
+	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
+		return C.rh_read(g.pointer, locality.toC(), bytes(query), C.size_t(len(query)),
+			milliseconds(ctx), slot)
+	})
+}
+
+// ReadFunc runs a function while no method of the state machine runs. If the call succeeds, the
+// function has returned. Otherwise it may still run.
+func (g *Group) ReadFunc(ctx context.Context, locality Locality, read func()) *Call {
+	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
+		return C.rh_read_fn(g.pointer, locality.toC(), C.uint64_t(cgo.NewHandle(read)),
+			milliseconds(ctx), slot)
+	})
+}
+
+// Barrier waits until everything that was acknowledged is applied here.
+func (g *Group) Barrier(ctx context.Context) *Call {
+	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
+		return C.raftcore_group_barrier_async(g.pointer, milliseconds(ctx),
+			onNumber, unsafe.Pointer(slot), &slot.error)
+	})
+}
+
+// WaitForNewer waits until a command above index is applied here.
+func (g *Group) WaitForNewer(ctx context.Context, index uint64) *Call {
+	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
+		return C.raftcore_group_wait_for_newer_async(g.pointer, C.uint64_t(index),
+			milliseconds(ctx), onNumber, unsafe.Pointer(slot), &slot.error)
+	})
 }
 
 // OpenSession opens a session.
-func (g *Group) OpenSession(ctx context.Context) (*Session, error) {
-	out := make(chan *C.raftcore_session, 1)
-	err := g.host.callWithin(ctx, func(e *C.raftcore_error) C.int32_t {
-		var pointer *C.raftcore_session
-		status := C.raftcore_group_open_session(g.pointer, milliseconds(ctx), &pointer, e)
-		out <- pointer
-		return status
-	})
-	if err != nil {
-		return nil, err
-	}
-	s := &Session{host: g.host, pointer: <-out}
-	g.host.mu.Lock()
-	defer g.host.mu.Unlock()
-	g.host.sessions[s] = struct{}{}
-	return s, nil
-}
-
-// Close frees the session.
-func (s *Session) Close() {
-	s.host.mu.Lock()
-	defer s.host.mu.Unlock()
-	if _, ok := s.host.sessions[s]; ok && !s.host.isClosed {
-		C.raftcore_session_destroy(s.pointer)
-		delete(s.host.sessions, s)
-	}
-}
-
-// AddMember adds a host and returns its member number.
-func (g *Group) AddMember(ctx context.Context, host uint64, address string) (uint64, error) {
-	out := make(chan uint64, 1)
-	err := g.host.callWithin(ctx, func(e *C.raftcore_error) C.int32_t {
-		var number C.uint64_t
-		name := C.CString(address)
-		defer C.free(unsafe.Pointer(name))
-		status := C.raftcore_group_add_member(g.pointer, C.uint64_t(host), name, milliseconds(ctx),
-			&number, e)
-		out <- uint64(number)
-		return status
-	})
-	if err != nil {
-		return 0, err
-	}
-	return <-out, nil
-}
-
-// RemoveMember removes a host.
-func (g *Group) RemoveMember(ctx context.Context, host uint64) error {
-	return g.host.callWithin(ctx, func(e *C.raftcore_error) C.int32_t {
-		return C.raftcore_group_remove_member(g.pointer, C.uint64_t(host), milliseconds(ctx), e)
+func (g *Group) OpenSession(ctx context.Context) *Call {
+	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
+		return C.raftcore_group_open_session_async(g.pointer, milliseconds(ctx), onSession,
+			unsafe.Pointer(slot), &slot.error)
 	})
 }
 
 // TransferLeadership lets a host lead.
-func (g *Group) TransferLeadership(ctx context.Context, host uint64) error {
-	return g.host.callWithin(ctx, func(e *C.raftcore_error) C.int32_t {
-		return C.raftcore_group_transfer_leadership(g.pointer, C.uint64_t(host), milliseconds(ctx),
-			e)
+func (g *Group) TransferLeadership(ctx context.Context, host uint64) *Call {
+	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
+		return C.raftcore_group_transfer_leadership_async(g.pointer, C.uint64_t(host),
+			milliseconds(ctx), onAnswer, unsafe.Pointer(slot), &slot.error)
 	})
 }
 
-// Member has the fields of raftcore_member. Lag is -1 and LastContact negative when not known.
-type Member struct {
-	Host, Number uint64
-	Address      string
-	IsVoter      bool
-	Lag          int64
-	LastContact  time.Duration
-}
-
-// Status has the fields of raftcore_group_state.
-type Status struct {
-	Group, Host, Number, Leader, Term, Commit, Applied, Last, Commands uint64
-
-	Members  []Member
-	WaitsFor []uint64
-	Stopped  string
-}
-
-// Status returns the state of the group.
-func (g *Group) Status() (s Status, err error) {
-	err = g.host.call(func(e *C.raftcore_error) C.int32_t {
-		var state *C.raftcore_group_state
-		status := C.raftcore_group_status(g.pointer, &state, e)
-		if status != C.RAFTCORE_OK {
-			return status
-		}
-		defer C.raftcore_group_state_destroy(state)
-		s = Status{
-			Group: uint64(state.group), Host: uint64(state.host), Number: uint64(state.number),
-			Leader: uint64(state.leader), Term: uint64(state.term), Commit: uint64(state.commit),
-			Applied: uint64(state.applied), Last: uint64(state.last),
-			Commands: uint64(state.commands), WaitsFor: ids(state.waits_for),
-			Stopped: C.GoString(state.stopped),
-		}
-		for i := range int(state.members.count) {
-			m := (*C.raftcore_member)(unsafe.Add(unsafe.Pointer(state.members.items),
-				i*int(state.members.stride)))
-			s.Members = append(s.Members, Member{
-				Host: uint64(m.host), Number: uint64(m.number), Address: C.GoString(m.address),
-				IsVoter: m.is_voter != 0, Lag: int64(m.lag),
-				LastContact: time.Duration(m.last_contact_ms) * time.Millisecond,
-			})
-		}
-		return status
+// HandOver lets any other member lead.
+func (g *Group) HandOver(ctx context.Context) *Call {
+	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
+		return C.raftcore_group_hand_over_async(g.pointer, milliseconds(ctx),
+			onAnswer, unsafe.Pointer(slot), &slot.error)
 	})
-	return s, err
 }
 
-// Recovered has the fields of raftcore_recovered.
-type Recovered struct{ Group, Folder, Last uint64 }
-
-// RecoverLostQuorum lets groups go on with the survivors in these folders.
-func RecoverLostQuorum(folders []string) ([]Recovered, error) {
-	var memory arena
-	defer memory.free()
-	paths := (**C.char)(C.calloc(C.size_t(len(folders)+1), C.size_t(unsafe.Sizeof(uintptr(0)))))
-	memory = append(memory, unsafe.Pointer(paths))
-	list := unsafe.Slice(paths, len(folders))
-	for i, folder := range folders {
-		list[i] = memory.text(folder)
-	}
-	var out *C.raftcore_recoveries
-	err := do(func(e *C.raftcore_error) C.int32_t {
-		return C.raftcore_host_recover_lost_quorum(paths, C.size_t(len(folders)), &out, e)
+// WatchLeadership waits until the term in which this member leads is another.
+func (g *Group) WatchLeadership(ctx context.Context, knownTerm uint64) *Call {
+	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
+		return C.raftcore_group_watch_leadership_async(g.pointer, C.uint64_t(knownTerm),
+			milliseconds(ctx), onNumber, unsafe.Pointer(slot), &slot.error)
 	})
-	if err != nil {
-		return nil, err
-	}
-	defer C.raftcore_recoveries_destroy(out)
-	var recovered []Recovered
-	for i := range int(out.count) {
-		one := (*C.raftcore_recovered)(unsafe.Add(unsafe.Pointer(out.items), i*int(out.stride)))
-		recovered = append(recovered,
-			Recovered{uint64(one.group), uint64(one.folder), uint64(one.last)})
-	}
-	return recovered, nil
+}
+
+// Snapshot stores a snapshot.
+func (g *Group) Snapshot(ctx context.Context) *Call {
+	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
+		return C.raftcore_group_snapshot_async(g.pointer, milliseconds(ctx),
+			onNumber, unsafe.Pointer(slot), &slot.error)
+	})
+}
+
+// WaitUntilSafeToStop waits until the other voters are a live, current majority.
+func (g *Group) WaitUntilSafeToStop(ctx context.Context) *Call {
+	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
+		return C.raftcore_group_wait_until_safe_to_stop_async(g.pointer, milliseconds(ctx),
+			onAnswer, unsafe.Pointer(slot), &slot.error)
+	})
+}
+
+// Close closes the group on this host.
+func (g *Group) Close(ctx context.Context) *Call {
+	return g.host.start(ctx, g, g.ifOpen(func(slot *C.rh_slot) C.int32_t {
+		return C.raftcore_group_close_async(g.pointer, milliseconds(ctx),
+			onAnswer, unsafe.Pointer(slot), &slot.error)
+	}))
+}
+
+// Delete closes the group and deletes this host's data of it.
+func (g *Group) Delete(ctx context.Context) *Call {
+	return g.host.start(ctx, g, g.ifOpen(func(slot *C.rh_slot) C.int32_t {
+		return C.raftcore_group_delete_async(g.pointer, milliseconds(ctx),
+			onAnswer, unsafe.Pointer(slot), &slot.error)
+	}))
 }

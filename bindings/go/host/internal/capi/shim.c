@@ -15,6 +15,9 @@ extern uint64_t raftcoreHostFreeze(uint64_t machine);
 extern int32_t raftcoreHostSaveFrozen(uint64_t picture, raftcore_output *output);
 extern int32_t raftcoreHostPersist(uint64_t machine, uint8_t *mark, size_t len);
 extern int32_t raftcoreHostPersisted(uint64_t machine, raftcore_output *mark);
+extern uint64_t raftcoreHostNextDeadline(uint64_t machine);
+extern int32_t raftcoreHostOnDeadline(uint64_t machine, raftcore_command *at);
+extern void raftcoreHostRead(uint64_t reader);
 extern void raftcoreHostEvent(uint64_t events, raftcore_event *event);
 extern void raftcoreHostRelease(uint64_t handle);
 
@@ -49,7 +52,7 @@ rh_slot *rh_slot_new(rh_queue *queue, uint64_t number)
     queue->slots = slots;
     rh_slot *slot = malloc(sizeof *slot);
     if (slot == NULL) return NULL;
-    *slot = (rh_slot){queue, number, RAFTCORE_ERROR_INIT};
+    *slot = (rh_slot){queue, number, RAFTCORE_ERROR_INIT, 0, NULL};
     slots[queue->slot_count++] = slot;
     return slot;
 }
@@ -60,8 +63,7 @@ static uint8_t *put(uint8_t *to, const void *from, size_t len)
     return to + len;
 }
 
-/* A raftcore_answer_fn. */
-static void answered(void *user_data, const raftcore_answer *answer)
+void rh_answered(void *user_data, const raftcore_answer *answer)
 {
     const rh_slot *slot = user_data;
     rh_queue *queue = slot->queue;
@@ -87,6 +89,18 @@ static void answered(void *user_data, const raftcore_answer *answer)
     if (is_waiting) pthread_cond_signal(&queue->changed);
 }
 
+void rh_number_answered(void *user_data, const raftcore_answer *answer, uint64_t number)
+{
+    ((rh_slot *)user_data)->value = number;
+    rh_answered(user_data, answer);
+}
+
+void rh_session_opened(void *user_data, const raftcore_answer *answer, raftcore_session *session)
+{
+    ((rh_slot *)user_data)->session = session;
+    rh_answered(user_data, answer);
+}
+
 size_t rh_queue_take(rh_queue *queue, const uint8_t **batch)
 {
     pthread_mutex_lock(&queue->lock);
@@ -107,8 +121,9 @@ void rh_queue_close(rh_queue *queue)
 {
     pthread_mutex_lock(&queue->lock);
     queue->is_closed = 1;
-    pthread_mutex_unlock(&queue->lock);
+    /* Signal under the lock: the reader frees the queue as soon as it sees the flag. */
     pthread_cond_signal(&queue->changed);
+    pthread_mutex_unlock(&queue->lock);
 }
 
 void rh_queue_free(rh_queue *queue)
@@ -131,32 +146,51 @@ int32_t rh_is_inside(void)
     return inside;
 }
 
+void rh_add_inside(int32_t change)
+{
+    inside += change;
+}
+
 int32_t rh_propose(raftcore_group *group, const uint8_t *data, size_t len, uint32_t timeout_ms,
                    rh_slot *slot)
 {
-    if (inside) return RAFTCORE_ERR_REENTRY;
-    return raftcore_group_propose_async(group, data, len, timeout_ms, answered, slot, &slot->error);
+    return raftcore_group_propose_async(group, data, len, timeout_ms, rh_answered, slot,
+                                        &slot->error);
 }
 
-int32_t rh_read(raftcore_group *group, const uint8_t *data, size_t len, uint32_t timeout_ms,
-                rh_slot *slot)
+int32_t rh_propose_once(raftcore_group *group, const uint8_t *id, size_t id_len,
+                        const uint8_t *data, size_t len, uint32_t timeout_ms, rh_slot *slot)
 {
-    if (inside) return RAFTCORE_ERR_REENTRY;
-    return raftcore_group_read_async(group, data, len, timeout_ms, answered, slot, &slot->error);
+    return raftcore_group_propose_once_async(group, id, id_len, data, len, timeout_ms,
+                                             rh_answered, slot, &slot->error);
 }
 
 int32_t rh_session_propose(raftcore_session *session, const uint8_t *data, size_t len,
                            uint64_t *number, rh_slot *slot)
 {
-    if (inside) return RAFTCORE_ERR_REENTRY;
-    return raftcore_session_propose_async(session, data, len, number, answered, slot, &slot->error);
+    return raftcore_session_propose_async(session, data, len, number, rh_answered, slot,
+                                          &slot->error);
 }
 
 int32_t rh_session_repeat(raftcore_session *session, uint64_t number, const uint8_t *data,
                           size_t len, rh_slot *slot)
 {
-    if (inside) return RAFTCORE_ERR_REENTRY;
-    return raftcore_session_repeat_async(session, number, data, len, answered, slot, &slot->error);
+    return raftcore_session_repeat_async(session, number, data, len, rh_answered, slot,
+                                         &slot->error);
+}
+
+/* ---- Streams */
+
+int32_t rh_output_write(raftcore_output *output, const uint8_t *data, size_t len,
+                        raftcore_error *error)
+{
+    return raftcore_output_write(output, data, len, error);
+}
+
+int32_t rh_input_read(raftcore_input *input, uint8_t *buffer, size_t size, size_t *len,
+                      raftcore_error *error)
+{
+    return raftcore_input_read(input, buffer, size, len, error);
 }
 
 /* ---- Callbacks. user_data is a cgo handle */
@@ -226,6 +260,31 @@ static raftcore_status persisted(void *user_data, raftcore_output *mark)
     return status;
 }
 
+static uint64_t next_deadline(void *user_data)
+{
+    inside++;
+    uint64_t time_us = raftcoreHostNextDeadline(HANDLE(user_data));
+    inside--;
+    return time_us;
+}
+
+static raftcore_status on_deadline(void *user_data, const raftcore_command *at)
+{
+    inside++;
+    raftcore_status status = raftcoreHostOnDeadline(HANDLE(user_data), (raftcore_command *)at);
+    inside--;
+    return status;
+}
+
+/* The result of a read function stays in Go. */
+static void run_reader(void *user_data, raftcore_output *answer)
+{
+    (void)answer;
+    inside++;
+    raftcoreHostRead(HANDLE(user_data));
+    inside--;
+}
+
 static void release(void *user_data)
 {
     raftcoreHostRelease(HANDLE(user_data));
@@ -245,22 +304,57 @@ void rh_set_events(raftcore_host_options *options, uint64_t events)
     options->event_finalizer = release;
 }
 
-int32_t rh_group_open(raftcore_host *host, uint64_t id, uint64_t machine, int32_t is_durable,
-                      raftcore_group **out, raftcore_error *error)
+void rh_set_machine(raftcore_state_machine *table, uint64_t machine, int32_t is_durable,
+                    int32_t has_timers)
 {
-    raftcore_state_machine table = RAFTCORE_STATE_MACHINE_INIT;
-    table.user_data = (void *)(uintptr_t)machine;
-    table.apply_many = apply;
-    table.read = query;
-    table.save = save;
-    table.restore = restore;
-    table.finalizer = release;
-    table.freeze = freeze;
-    table.save_frozen = save_frozen;
-    table.free_frozen = release;
+    *table = (raftcore_state_machine)RAFTCORE_STATE_MACHINE_INIT;
+    table->user_data = (void *)(uintptr_t)machine;
+    table->apply_many = apply;
+    table->read = query;
+    table->save = save;
+    table->restore = restore;
+    table->finalizer = release;
+    table->freeze = freeze;
+    table->save_frozen = save_frozen;
+    table->free_frozen = release;
     if (is_durable) {
-        table.persist = persist;
-        table.persisted = persisted;
+        table->persist = persist;
+        table->persisted = persisted;
     }
-    return raftcore_group_open(host, id, &table, out, error);
+    if (has_timers) {
+        table->next_deadline = next_deadline;
+        table->on_deadline = on_deadline;
+    }
+}
+
+/* ---- Reads. A local read has a handle of its own while it begins, so Go need not free one. */
+
+int32_t rh_read(raftcore_group *group, rh_locality locality, const uint8_t *data, size_t len,
+                uint32_t timeout_ms, rh_slot *slot)
+{
+    if (locality.is_local) {
+        int32_t status = raftcore_group_local(group, locality.min_index, &group, &slot->error);
+        if (status != RAFTCORE_OK) return status;
+    }
+    int32_t status =
+        raftcore_group_read_async(group, data, len, timeout_ms, rh_answered, slot, &slot->error);
+    if (locality.is_local) raftcore_group_destroy(group);
+    return status;
+}
+
+int32_t rh_read_fn(raftcore_group *group, rh_locality locality, uint64_t reader,
+                   uint32_t timeout_ms, rh_slot *slot)
+{
+    if (locality.is_local) {
+        int32_t status = raftcore_group_local(group, locality.min_index, &group, &slot->error);
+        if (status != RAFTCORE_OK) {
+            raftcoreHostRelease(reader);
+            return status;
+        }
+    }
+    int32_t status =
+        raftcore_group_read_fn_async(group, run_reader, (void *)(uintptr_t)reader, release,
+                                     timeout_ms, rh_answered, slot, &slot->error);
+    if (locality.is_local) raftcore_group_destroy(group);
+    return status;
 }

@@ -21,6 +21,9 @@ typedef struct rh_slot {
     uint64_t number;
     /* Why the last call could not begin. */
     raftcore_error error;
+    /* What the last call has made: a number, or a session that Go must take. */
+    uint64_t value;
+    raftcore_session *session;
 } rh_slot;
 
 /* An answer in a batch. Its data, its message and the ids of the silent hosts follow, and up to
@@ -34,6 +37,12 @@ typedef struct rh_answer {
     uint32_t reserved;
 } rh_answer;
 
+/* Whether a read is local, and the index that it then waits for. */
+typedef struct rh_locality {
+    uint64_t min_index;
+    int32_t is_local;
+} rh_locality;
+
 /* NULL without memory. */
 rh_queue *rh_queue_new(void);
 rh_slot *rh_slot_new(rh_queue *queue, uint64_t number);
@@ -46,21 +55,43 @@ void rh_queue_free(rh_queue *queue);
 
 /* Whether this thread is in a callback into Go: then it must not wait for the host. */
 int32_t rh_is_inside(void);
+/* A callback adds 1 at its start and -1 at its end. */
+void rh_add_inside(int32_t change);
 
-/* Calls whose answer goes to a slot. Inside a callback they are refused. */
+/* The callbacks of all calls: a raftcore_answer_fn, a raftcore_number_fn and a raftcore_session_fn.
+   Their user_data is a slot. */
+void rh_answered(void *slot, const raftcore_answer *answer);
+void rh_number_answered(void *slot, const raftcore_answer *answer, uint64_t number);
+void rh_session_opened(void *slot, const raftcore_answer *answer, raftcore_session *session);
+
+/* The calls that take bytes from Go. Go makes the others directly.
+
+   Bytes from Go are passed as uint8_t *, never as void *: for the latter cgo checks the whole
+   object around them, which may hold pointers. */
 int32_t rh_propose(raftcore_group *group, const uint8_t *data, size_t len, uint32_t timeout_ms,
                    rh_slot *slot);
-int32_t rh_read(raftcore_group *group, const uint8_t *data, size_t len, uint32_t timeout_ms,
-                rh_slot *slot);
+int32_t rh_propose_once(raftcore_group *group, const uint8_t *id, size_t id_len,
+                        const uint8_t *data, size_t len, uint32_t timeout_ms, rh_slot *slot);
+int32_t rh_read(raftcore_group *group, rh_locality locality, const uint8_t *data, size_t len,
+                uint32_t timeout_ms, rh_slot *slot);
+/* reader is a cgo handle, which is freed also when this fails. */
+int32_t rh_read_fn(raftcore_group *group, rh_locality locality, uint64_t reader,
+                   uint32_t timeout_ms, rh_slot *slot);
 int32_t rh_session_propose(raftcore_session *session, const uint8_t *data, size_t len,
                            uint64_t *number, rh_slot *slot);
 int32_t rh_session_repeat(raftcore_session *session, uint64_t number, const uint8_t *data,
                           size_t len, rh_slot *slot);
 
+/* raftcore_output_write and raftcore_input_read, for bytes from Go. */
+int32_t rh_output_write(raftcore_output *output, const uint8_t *data, size_t len,
+                        raftcore_error *error);
+int32_t rh_input_read(raftcore_input *input, uint8_t *buffer, size_t size, size_t *len,
+                      raftcore_error *error);
+
 /* The options that have no other place; events is a cgo handle. */
 void rh_set_events(raftcore_host_options *options, uint64_t events);
-/* Opens a group whose state machine is behind a cgo handle. */
-int32_t rh_group_open(raftcore_host *host, uint64_t id, uint64_t machine, int32_t is_durable,
-                      raftcore_group **out, raftcore_error *error);
+/* Fills the table of a state machine that is behind a cgo handle. */
+void rh_set_machine(raftcore_state_machine *table, uint64_t machine, int32_t is_durable,
+                    int32_t has_timers);
 
 #endif

@@ -1,0 +1,235 @@
+//! A host with many groups, for `benches/host/goals`: `groups ID FOLDER PORT`, three times. Host N
+//! listens at PORT + N.
+//!
+//! It takes orders from standard input, and its answers are those of `examples/host/load.rs`:
+//!
+//! | order | what it does |
+//! |---|---|
+//! | `open COUNT` | opens the groups 1 to COUNT |
+//! | `leaders DEAD` | waits until every group has a leader but DEAD; says how many it leads |
+//! | `leader` | says whether it leads group 1 |
+//! | `write FLIGHT BYTES SECONDS` | writes to group 1 |
+//! | `spread FLIGHT BYTES SECONDS` | writes to the groups that it leads, each in turn |
+//! | `read FLIGHT SECONDS`, `local FLIGHT SECONDS` | reads group 1, with or without a quorum |
+//! | `beside KIND SECONDS` | writes to group 1 while group 2 is in an `apply`, `read` or `callback` |
+//! | `syncs` | says how often the log was synced |
+
+use std::error::Error;
+use std::io::{self, BufRead, Read, Write};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::mpsc::{Sender, channel};
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+
+use raftcore_host::{
+    Answer, ApplyError, At, Callback, Group, Host, NewGroup, Options, StateMachine,
+};
+
+/// A command or query of this form takes as many seconds as follow it.
+const SLOW: &str = "sleep ";
+/// The pause between the writes of `beside`.
+const PACE: Duration = Duration::from_millis(2);
+
+struct Counter(u64);
+
+fn sleep_if_asked(bytes: &[u8]) {
+    if let Some(seconds) = bytes.strip_prefix(SLOW.as_bytes()) {
+        sleep(Duration::from_secs_f64(String::from_utf8_lossy(seconds).parse().unwrap()));
+    }
+}
+
+impl StateMachine for Counter {
+    fn apply(&mut self, command: &[u8], _: At) -> Result<Vec<u8>, ApplyError> {
+        sleep_if_asked(command);
+        self.0 += 1;
+        Ok(self.0.to_le_bytes().into())
+    }
+    fn read(&self, query: &[u8]) -> Vec<u8> {
+        sleep_if_asked(query);
+        self.0.to_le_bytes().into()
+    }
+    fn save(&self, out: &mut dyn Write) -> io::Result<()> {
+        write!(out, "{}", self.0)
+    }
+    fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
+        self.0 = io::read_to_string(from)?.parse().map_err(io::Error::other)?;
+        Ok(())
+    }
+}
+
+/// What the callers of a measurement share. They only read it, so they do not wait for each other.
+struct Load {
+    groups: Vec<Group>,
+    /// The length of a command; `None` for reads.
+    bytes: Option<usize>,
+    is_counting: AtomicBool,
+    has_ended: AtomicBool,
+    /// Each caller ends by sending its latencies, or the error that stopped it.
+    done: Sender<Outcome>,
+}
+
+type Outcome = Result<Vec<Duration>, raftcore_host::Error>;
+
+/// Starts each call from the callback of the last one, in the next group.
+struct Caller {
+    load: Arc<Load>,
+    position: usize,
+    took: Vec<Duration>,
+}
+
+impl Caller {
+    fn call(mut self, load: &Load) {
+        self.position = (self.position + 1) % load.groups.len();
+        let (group, began) = (&load.groups[self.position], Instant::now());
+        let callback = Box::new(move |answer| self.on_answer(answer, began));
+        match load.bytes {
+            Some(bytes) => group.propose_with(vec![7; bytes], callback),
+            None => group.read_with(Vec::new(), callback),
+        }
+    }
+
+    fn on_answer(mut self, answer: Answer, began: Instant) {
+        let load = Arc::clone(&self.load);
+        if answer.is_err() || load.has_ended.load(Relaxed) {
+            return load.done.send(answer.map(|_| self.took)).unwrap();
+        }
+        if load.is_counting.load(Relaxed) {
+            self.took.push(began.elapsed());
+        }
+        self.call(&load);
+    }
+}
+
+/// Keeps so many calls in flight, and measures them for a time after a warm-up of half of it.
+fn measure(groups: Vec<Group>, flight: usize, bytes: Option<usize>, time: Duration) {
+    let (done, outcomes) = channel();
+    let load =
+        Arc::new(Load { groups, bytes, is_counting: false.into(), has_ended: false.into(), done });
+    for caller in 0..flight {
+        let position = caller * load.groups.len() / flight;
+        Caller { load: Arc::clone(&load), position, took: Vec::new() }.call(&load);
+    }
+    sleep(time / 2);
+    say(r#"{"begin": true}"#);
+    let began = Instant::now();
+    load.is_counting.store(true, Relaxed);
+    sleep(time);
+    load.has_ended.store(true, Relaxed);
+    report(began.elapsed(), outcomes.iter().take(flight));
+}
+
+/// Writes at a fixed pace while a call of another group is slow. A latency counts from the time at
+/// which the write was due, so a stall shows in every write that it delays.
+fn beside(fast: &Group, slow: &Group, kind: &str, time: Duration) {
+    let (slow_done, slow_outcome) = channel();
+    let (order, began) = (format!("{SLOW}{}", time.as_secs_f64()), Instant::now());
+    let pause = if kind == "callback" { time } else { Duration::ZERO };
+    let callback: Callback = Box::new(move |answer| {
+        sleep(pause);
+        slow_done.send(answer.map(|_| Vec::new())).unwrap();
+    });
+    match kind {
+        "apply" => slow.propose_with(order, callback),
+        "read" => slow.read_with(order, callback),
+        _ => slow.propose_with([7], callback),
+    }
+    say(r#"{"begin": true}"#);
+    let (done, outcomes) = channel();
+    let count = time.div_duration_f64(PACE) as u32;
+    for due in (1..=count).map(|turn| began + PACE * turn) {
+        sleep(due.saturating_duration_since(Instant::now()));
+        let done = done.clone();
+        let callback =
+            move |answer: Answer| done.send(answer.map(|_| vec![due.elapsed()])).unwrap();
+        fast.propose_with([7; 16], Box::new(callback));
+    }
+    report(time, outcomes.iter().take(count as usize).chain(slow_outcome.iter().take(1)));
+}
+
+fn report(elapsed: Duration, outcomes: impl Iterator<Item = Outcome>) {
+    say(r#"{"end": true}"#);
+    let (mut took, mut fails) = (Vec::new(), 0);
+    for outcome in outcomes {
+        match outcome {
+            Ok(latencies) => took.extend(latencies),
+            Err(error) => {
+                eprintln!("a call failed: {error}");
+                fails += 1;
+            }
+        }
+    }
+    took.sort_unstable();
+    let (n, secs) = (took.len(), elapsed.as_secs_f64());
+    let [p50, p99] = [50, 99]
+        .map(|share| took.get(n * share / 100).map_or(0.0, |took| took.as_secs_f64() * 1e6));
+    say(&format!(r#"{{"n": {n}, "secs": {secs}, "fails": {fails}, "p50": {p50}, "p99": {p99}}}"#));
+}
+
+fn leads(group: &Group) -> bool {
+    let status = group.status();
+    status.leader == Some(status.host)
+}
+
+/// Returns after a pass over all groups in which each had a leader other than `dead`.
+fn wait_for_leaders(groups: &[Group], dead: u64) {
+    let mut has_waited = true;
+    while std::mem::take(&mut has_waited) {
+        for group in groups {
+            while group.status().leader.is_none_or(|leader| leader == dead) {
+                has_waited = true;
+                sleep(Duration::from_millis(10));
+            }
+        }
+    }
+}
+
+fn say(line: &str) {
+    println!("@{line}");
+}
+
+fn obey(order: &str, host: &Host, groups: &mut Vec<Group>) -> Result<(), Box<dyn Error>> {
+    let time = |seconds: &str| seconds.parse().map(Duration::from_secs_f64);
+    match order.split(' ').collect::<Vec<_>>()[..] {
+        ["open", count] => {
+            let new = (1..=count.parse()?).map(|id| NewGroup::new(id, Box::new(Counter(0))));
+            *groups = host.groups(new)?;
+            say("true");
+        }
+        ["leaders", dead] => {
+            wait_for_leaders(groups, dead.parse()?);
+            say(&groups.iter().filter(|group| leads(group)).count().to_string());
+        }
+        ["leader"] => say(&leads(&groups[0]).to_string()),
+        ["write", flight, bytes, seconds] => {
+            measure(groups[..1].to_vec(), flight.parse()?, Some(bytes.parse()?), time(seconds)?);
+        }
+        ["spread", flight, bytes, seconds] => {
+            let led = groups.iter().filter(|group| leads(group)).cloned().collect();
+            measure(led, flight.parse()?, Some(bytes.parse()?), time(seconds)?);
+        }
+        ["read", flight, seconds] => {
+            measure(groups[..1].to_vec(), flight.parse()?, None, time(seconds)?);
+        }
+        ["local", flight, seconds] => {
+            measure(vec![groups[0].local(0)], flight.parse()?, None, time(seconds)?);
+        }
+        ["beside", kind, seconds] => beside(&groups[0], &groups[1], kind, time(seconds)?),
+        ["syncs"] => say(&host.metrics().log.syncs.to_string()),
+        _ => return Err(format!("unknown order: {order}").into()),
+    }
+    Ok(())
+}
+
+fn main() -> Result<(), Box<dyn Error>> {
+    let arguments: Vec<String> = std::env::args().collect();
+    let [_, id, folder, port] = &arguments[..] else {
+        return Err("usage: groups ID FOLDER PORT".into());
+    };
+    let port: u64 = port.parse()?;
+    let members = (1..=3).map(|id| (id, format!("127.0.0.1:{}", port + id)));
+    let host = Host::open(folder, &Options::new(id.parse()?, members))?;
+    say(r#"{"up": true}"#);
+    let mut groups = Vec::new();
+    io::stdin().lock().lines().try_for_each(|order| obey(&order?, &host, &mut groups))
+}

@@ -1,0 +1,215 @@
+"""Three processes of a contender, which take orders from standard input, and how they are timed."""
+
+import contextlib
+import ctypes
+import json
+import os
+import select
+import shutil
+import statistics
+import subprocess
+import time
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from typing import Any, Self
+
+from builds import PROGRAMS
+
+GOMAXPROCS = os.environ.get("GOMAXPROCS") or str(len(os.sched_getaffinity(0)))
+LIMIT_SECONDS = 60
+"""How long a member may take to answer."""
+# What is measured in one group, and the order for it.
+WORKLOADS = {
+    "one writer, 16 bytes": "write 1 16",
+    "256 writes in flight, 16 bytes": "write 256 16",
+    "256 writes in flight, 1 KiB": "write 256 1024",
+    "256 reads in flight": "read 256",
+}
+
+Figures = dict[str, float]
+Turn = Callable[[float], Figures]
+"""Measures a contender for so many seconds."""
+
+
+class MemberError(Exception):
+    """A member has ended, or has not answered in time."""
+
+
+def kernel_workers() -> dict[str, float]:
+    """The CPU time of each worker thread of the kernel, in seconds. A container sees none."""
+    seconds = {}
+    for thread in Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(OSError):  # it has ended
+            if (thread / "comm").read_bytes().startswith(b"kworker/"):
+                seconds[thread.name] = int((thread / "schedstat").read_bytes().split()[0]) / 1e9
+    return seconds
+
+
+class Member:
+    """A process that takes orders from standard input. Its answers are lines of JSON after an @."""
+
+    def __init__(self, name: str, number: int, folder: Path, port: int | None) -> None:
+        self.number, self.folder, self.log = number, folder, folder.with_suffix(".txt")
+        self.unread = b""
+        folder.mkdir(parents=True)
+        with self.log.open("w") as log:
+            self.process = subprocess.Popen(
+                [*PROGRAMS[name], str(number), folder, *([str(port)] if port else [])],
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                stderr=log,
+                bufsize=0,
+                env={**os.environ, "GOMAXPROCS": GOMAXPROCS},
+            )
+
+    def tell(self, order: str) -> None:
+        assert self.process.stdin
+        with contextlib.suppress(BrokenPipeError):  # hear() reports it
+            self.process.stdin.write(f"{order}\n".encode())
+
+    def hear(self) -> Any:
+        assert self.process.stdout
+        deadline = time.monotonic() + LIMIT_SECONDS
+        while True:
+            while b"\n" in self.unread:
+                line, self.unread = self.unread.split(b"\n", 1)
+                if line.startswith(b"@"):
+                    return json.loads(line[1:])
+            left = max(deadline - time.monotonic(), 0)
+            if not select.select([self.process.stdout], [], [], left)[0]:
+                raise MemberError(f"no answer within {LIMIT_SECONDS} s: see {self.log.name}")
+            if not (data := self.process.stdout.read(4096)):
+                raise MemberError(f"a member ended: see {self.log.name}")
+            self.unread += data
+
+    def ask(self, order: str) -> Any:
+        self.tell(order)
+        return self.hear()
+
+    def cpu(self) -> float:
+        """User and system time, in seconds."""
+        clock = ctypes.c_int()
+        if ctypes.CDLL(None).clock_getcpuclockid(self.process.pid, ctypes.byref(clock)):
+            raise MemberError(f"a member ended: see {self.log.name}")
+        return time.clock_gettime(clock.value)
+
+    def memory(self) -> int:
+        """Resident bytes."""
+        pages = Path(f"/proc/{self.process.pid}/statm").read_text().split()[1]
+        return int(pages) * os.sysconf("SC_PAGE_SIZE")
+
+    def stop(self) -> None:
+        """Kills the process and deletes its data. Its log stays."""
+        with self.process:
+            self.process.kill()
+        shutil.rmtree(self.folder, ignore_errors=True)
+
+
+class Cluster:
+    """Three members of a contender. With a port, member N listens at that port + N."""
+
+    def __init__(self, name: str, folder: Path, port: int | None = None) -> None:
+        self.began, self.port = time.monotonic(), port
+        prefix = f"{name}-{port}" if port else name
+        with contextlib.ExitStack() as started:
+            self.members = []
+            for number in (1, 2, 3):
+                self.members.append(Member(name, number, folder / f"{prefix}-{number}", port))
+                started.callback(self.members[-1].stop)
+            for member in self.members:
+                member.hear()
+            self.stop = started.pop_all().close
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.stop()
+
+    def ask(self, order: str) -> list[Any]:
+        """Gives all members the same order at once."""
+        for member in self.members:
+            member.tell(order)
+        return [member.hear() for member in self.members]
+
+    def cpu(self) -> float:
+        return sum(member.cpu() for member in self.members)
+
+    def leader(self) -> Member:
+        deadline = time.monotonic() + LIMIT_SECONDS
+        while time.monotonic() < deadline:
+            for member in self.members:
+                if member.ask("leader"):
+                    return member
+            time.sleep(0.01)
+        raise MemberError(f"no leader within {LIMIT_SECONDS} s: see {self.members[0].log.name}")
+
+    def turn(self, order: str) -> Turn:
+        """The leader carries out the order."""
+        return lambda seconds: self.measure({self.leader(): f"{order} {seconds}"})
+
+    def measure(self, orders: Mapping[Member, str]) -> Figures:
+        """Each of these members says when it begins, when it ends, and what it has found."""
+        for member, order in orders.items():
+            member.tell(order)
+        for member in orders:
+            member.hear()
+        before, workers_before = self.cpu(), kernel_workers()
+        for member in orders:
+            member.hear()
+        cpu = self.cpu() - before
+        workers = sum(
+            seconds - workers_before.get(thread, 0) for thread, seconds in kernel_workers().items()
+        )
+        found = [member.hear() for member in orders]
+        for member, one in zip(orders, found, strict=True):
+            if one["fails"]:
+                print(f"{one['fails']} calls failed: see {member.log}", flush=True)
+        return {
+            "calls": sum(one["n"] for one in found),
+            "fails": sum(one["fails"] for one in found),
+            "seconds": statistics.mean(one["secs"] for one in found),
+            "cpu": cpu,
+            "workers": workers,
+            # Of several members, the slowest counts.
+            **{key: max(one.get(key, 0) for one in found) for key in ("p50", "p99")},
+        }
+
+
+def turns_of(order: str) -> int:
+    """How many turns a round has. For one writer, the speed of a shared machine drifts within
+    seconds by more than contenders differ."""
+    return 10 if order.startswith("write 1 ") else 1
+
+
+def take_turns(
+    contenders: Mapping[str, Turn], rounds: int, seconds: float, turns: int = 1
+) -> dict[str, list[Figures]]:
+    """The figures of each round, in which each contender is measured for so many seconds."""
+    results: dict[str, list[Figures]] = {name: [] for name in contenders}
+    order = list(contenders)
+    for _ in range(rounds):
+        found = [{name: contenders[name](seconds / turns) for name in order} for _ in range(turns)]
+        # A turn can leave work for the disk, so no contender always follows the same one.
+        order.reverse()
+        for name in contenders:
+            results[name].append(add_up([one[name] for one in found]))
+    return results
+
+
+def add_up(turns: list[Figures]) -> Figures:
+    """Calls a second, microseconds of CPU time a call, and latencies in milliseconds."""
+    total = {key: sum(turn[key] for turn in turns) for key in turns[0]}
+    calls = max(total["calls"], 1)
+    return {
+        "rate": calls / total["seconds"],
+        "fails": total["fails"],
+        **{key: total[key] * 1e6 / calls for key in ("cpu", "workers")},
+        **{key: statistics.median(turn[key] for turn in turns) / 1000 for key in ("p50", "p99")},
+    }
+
+
+def medians(rounds: list[Figures]) -> Figures:
+    """The median of each figure, and all failed calls."""
+    middle = {key: statistics.median(one[key] for one in rounds) for key in rounds[0]}
+    return {**middle, "fails": sum(one["fails"] for one in rounds)}

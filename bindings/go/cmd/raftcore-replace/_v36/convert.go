@@ -1,0 +1,231 @@
+package raft
+
+// Conversions between the values of 3.6 (outer) and the pointers of 3.7 (inner). Payloads are
+// shared, not copied.
+
+import (
+	inner "go.etcd.io/raft/v3/internal/v37"
+	ipb "go.etcd.io/raft/v3/internal/v37/raftpb"
+	itracker "go.etcd.io/raft/v3/internal/v37/tracker"
+	"go.etcd.io/raft/v3/quorum"
+	pb "go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
+)
+
+// each converts a list. An empty one becomes nil.
+func each[From, To any](list []From, convert func(From) To) []To {
+	if len(list) == 0 {
+		return nil
+	}
+	converted := make([]To, len(list))
+	for i := range list {
+		converted[i] = convert(list[i])
+	}
+	return converted
+}
+
+func innerConfig(c *Config) *inner.Config {
+	return &inner.Config{
+		ID: c.ID, ElectionTick: c.ElectionTick, HeartbeatTick: c.HeartbeatTick,
+		Storage: innerStorage(c.Storage), Applied: c.Applied,
+		AsyncStorageWrites: c.AsyncStorageWrites, MaxSizePerMsg: c.MaxSizePerMsg,
+		MaxCommittedSizePerReady:  c.MaxCommittedSizePerReady,
+		MaxUncommittedEntriesSize: c.MaxUncommittedEntriesSize,
+		MaxInflightMsgs:           c.MaxInflightMsgs, MaxInflightBytes: c.MaxInflightBytes,
+		CheckQuorum: c.CheckQuorum, PreVote: c.PreVote,
+		ReadOnlyOption: inner.ReadOnlyOption(c.ReadOnlyOption), Logger: c.Logger,
+		DisableProposalForwarding:   c.DisableProposalForwarding,
+		DisableConfChangeValidation: c.DisableConfChangeValidation,
+		StepDownOnRemoval:           c.StepDownOnRemoval,
+	}
+}
+
+// keepDefaults copies the defaults that the inner package has set. Upstream sets them in the
+// caller's Config too.
+func keepDefaults(c *Config, set *inner.Config) {
+	c.MaxUncommittedEntriesSize = set.MaxUncommittedEntriesSize
+	c.MaxCommittedSizePerReady = set.MaxCommittedSizePerReady
+	c.MaxInflightBytes, c.Logger = set.MaxInflightBytes, set.Logger
+}
+
+func innerPeer(p Peer) inner.Peer { return inner.Peer(p) }
+
+func innerEntry(e pb.Entry) *ipb.Entry {
+	// One allocation has the entry and what it points to.
+	slot := &struct {
+		entry       ipb.Entry
+		term, index uint64
+		kind        ipb.EntryType
+	}{term: e.Term, index: e.Index, kind: ipb.EntryType(e.Type)}
+	slot.entry.Term, slot.entry.Index, slot.entry.Type = &slot.term, &slot.index, &slot.kind
+	slot.entry.Data = e.Data
+	return &slot.entry
+}
+
+func outerEntry(e *ipb.Entry) pb.Entry {
+	return pb.Entry{
+		Term: e.GetTerm(), Index: e.GetIndex(), Type: pb.EntryType(e.GetType()), Data: e.GetData(),
+	}
+}
+
+func innerHardState(h pb.HardState) *ipb.HardState {
+	return &ipb.HardState{Term: &h.Term, Vote: &h.Vote, Commit: &h.Commit}
+}
+
+func outerHardState(h *ipb.HardState) pb.HardState {
+	return pb.HardState{Term: h.GetTerm(), Vote: h.GetVote(), Commit: h.GetCommit()}
+}
+
+func innerConfState(cs *pb.ConfState) *ipb.ConfState {
+	if cs == nil {
+		return nil
+	}
+	return &ipb.ConfState{
+		Voters: cs.Voters, Learners: cs.Learners, VotersOutgoing: cs.VotersOutgoing,
+		LearnersNext: cs.LearnersNext, AutoLeave: new(cs.AutoLeave),
+	}
+}
+
+// outerConfState returns an empty membership for nil, as a stopped Node of 3.6 does.
+func outerConfState(cs *ipb.ConfState) *pb.ConfState {
+	return &pb.ConfState{
+		Voters: cs.GetVoters(), Learners: cs.GetLearners(), VotersOutgoing: cs.GetVotersOutgoing(),
+		LearnersNext: cs.GetLearnersNext(), AutoLeave: cs.GetAutoLeave(),
+	}
+}
+
+func innerSnapshot(s pb.Snapshot) *ipb.Snapshot {
+	meta := &s.Metadata
+	return &ipb.Snapshot{Data: s.Data, Metadata: &ipb.SnapshotMetadata{
+		ConfState: innerConfState(&meta.ConfState), Index: &meta.Index, Term: &meta.Term,
+	}}
+}
+
+func outerSnapshot(s *ipb.Snapshot) pb.Snapshot {
+	meta := s.GetMetadata()
+	return pb.Snapshot{Data: s.GetData(), Metadata: pb.SnapshotMetadata{
+		ConfState: *outerConfState(meta.GetConfState()), Index: meta.GetIndex(),
+		Term: meta.GetTerm(),
+	}}
+}
+
+// innerMessage leaves out Responses: a node does not read them.
+func innerMessage(m pb.Message) *ipb.Message {
+	converted := &ipb.Message{
+		Type: ipb.MessageType(m.Type).Enum(), To: &m.To, From: &m.From, Term: &m.Term,
+		LogTerm: &m.LogTerm, Index: &m.Index, Entries: each(m.Entries, innerEntry),
+		Commit: &m.Commit, Vote: &m.Vote, Reject: &m.Reject, RejectHint: &m.RejectHint,
+		Context: m.Context,
+	}
+	// Members of version 3.5 send an empty snapshot with every message.
+	if m.Snapshot != nil && (m.Type == pb.MsgSnap || !IsEmptySnap(*m.Snapshot)) {
+		converted.Snapshot = innerSnapshot(*m.Snapshot)
+	}
+	return converted
+}
+
+func outerMessage(m *ipb.Message) pb.Message {
+	converted := pb.Message{
+		Type: pb.MessageType(m.GetType()), To: m.GetTo(), From: m.GetFrom(), Term: m.GetTerm(),
+		LogTerm: m.GetLogTerm(), Index: m.GetIndex(), Entries: each(m.Entries, outerEntry),
+		Commit: m.GetCommit(), Vote: m.GetVote(), Reject: m.GetReject(),
+		RejectHint: m.GetRejectHint(), Context: m.Context,
+		Responses: each(m.Responses, outerMessage),
+	}
+	if m.Snapshot != nil {
+		converted.Snapshot = new(outerSnapshot(m.Snapshot))
+	}
+	return converted
+}
+
+// innerProposal returns the proposal of a membership change, with the bytes of version 3.6.
+func innerProposal(cc pb.ConfChangeI) (*ipb.Message, error) {
+	kind, data, err := pb.MarshalConfChange(cc)
+	entries := []pb.Entry{{Type: kind, Data: data}}
+	return innerMessage(pb.Message{Type: pb.MsgProp, Entries: entries}), err
+}
+
+func innerConfChange(cc pb.ConfChangeI) *ipb.ConfChangeV2 {
+	change := cc.AsV2()
+	return &ipb.ConfChangeV2{
+		Transition: ipb.ConfChangeTransition(change.Transition).Enum(), Context: change.Context,
+		Changes: each(change.Changes, func(c pb.ConfChangeSingle) *ipb.ConfChangeSingle {
+			return &ipb.ConfChangeSingle{Type: ipb.ConfChangeType(c.Type).Enum(), NodeId: &c.NodeID}
+		}),
+	}
+}
+
+func outerSoftState(s inner.SoftState) SoftState {
+	return SoftState{Lead: s.Lead, RaftState: StateType(s.RaftState)}
+}
+
+func outerReadState(s inner.ReadState) ReadState { return ReadState(s) }
+
+func outerReady(rd inner.Ready) Ready {
+	converted := Ready{
+		HardState:        outerHardState(rd.HardState),
+		ReadStates:       each(rd.ReadStates, outerReadState),
+		Entries:          each(rd.Entries, outerEntry),
+		Snapshot:         outerSnapshot(rd.Snapshot),
+		CommittedEntries: each(rd.CommittedEntries, outerEntry),
+		Messages:         each(rd.Messages, outerMessage),
+		MustSync:         rd.MustSync,
+	}
+	if rd.SoftState != nil {
+		converted.SoftState = new(outerSoftState(*rd.SoftState))
+	}
+	return converted
+}
+
+func outerBasicStatus(s inner.BasicStatus) BasicStatus {
+	return BasicStatus{
+		ID: s.ID, HardState: outerHardState(s.HardState), SoftState: outerSoftState(s.SoftState),
+		Applied: s.Applied, LeadTransferee: s.LeadTransferee,
+	}
+}
+
+// limits are the arguments of tracker.NewInflights.
+type limits struct {
+	messages int
+	bytes    uint64
+}
+
+func (l limits) outerStatus(s inner.Status) Status {
+	voters := s.Config.Voters
+	status := Status{BasicStatus: outerBasicStatus(s.BasicStatus), Config: tracker.Config{
+		Voters: quorum.JointConfig{
+			quorum.MajorityConfig(voters[0]), quorum.MajorityConfig(voters[1]),
+		},
+		AutoLeave: s.Config.AutoLeave, Learners: s.Config.Learners,
+		LearnersNext: s.Config.LearnersNext,
+	}}
+	if s.Progress != nil {
+		status.Progress = make(map[uint64]tracker.Progress, len(s.Progress))
+	}
+	for id, p := range s.Progress {
+		status.Progress[id] = l.outerProgress(p)
+	}
+	return status
+}
+
+func (l limits) outerProgress(p itracker.Progress) tracker.Progress {
+	progress := tracker.Progress{
+		Match: p.Match, Next: p.Next, State: tracker.StateType(p.State),
+		PendingSnapshot: p.PendingSnapshot, RecentActive: p.RecentActive,
+		MsgAppFlowPaused: p.MsgAppFlowPaused, IsLearner: p.IsLearner,
+	}
+	if p.Inflights == nil {
+		return progress
+	}
+	// Inflights shows only its count and whether it is full. The last message makes it full.
+	progress.Inflights = tracker.NewInflights(l.messages, l.bytes)
+	count := uint64(p.Inflights.Count())
+	for i := range count {
+		var size uint64
+		if i == count-1 && p.Inflights.Full() {
+			size = l.bytes
+		}
+		progress.Inflights.Add(p.Match+i+1, size)
+	}
+	return progress
+}

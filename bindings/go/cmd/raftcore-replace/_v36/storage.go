@@ -1,0 +1,94 @@
+package raft
+
+import (
+	"sync"
+
+	inner "go.etcd.io/raft/v3/internal/v37"
+	ipb "go.etcd.io/raft/v3/internal/v37/raftpb"
+	pb "go.etcd.io/raft/v3/raftpb"
+)
+
+// MemoryStorage is a Storage in memory. Only the application uses the embedded mutex.
+type MemoryStorage struct {
+	sync.Mutex
+	inner inner.MemoryStorage
+}
+
+func NewMemoryStorage() *MemoryStorage { return new(MemoryStorage) }
+
+func (ms *MemoryStorage) Compact(index uint64) error    { return ms.inner.Compact(index) }
+func (ms *MemoryStorage) FirstIndex() (uint64, error)   { return ms.inner.FirstIndex() }
+func (ms *MemoryStorage) LastIndex() (uint64, error)    { return ms.inner.LastIndex() }
+func (ms *MemoryStorage) Term(i uint64) (uint64, error) { return ms.inner.Term(i) }
+
+func (ms *MemoryStorage) InitialState() (pb.HardState, pb.ConfState, error) {
+	hard, conf, err := ms.inner.InitialState()
+	return outerHardState(hard), *outerConfState(conf), err
+}
+
+func (ms *MemoryStorage) SetHardState(h pb.HardState) error {
+	return ms.inner.SetHardState(innerHardState(h))
+}
+
+func (ms *MemoryStorage) Entries(lo, hi, maxSize uint64) ([]pb.Entry, error) {
+	found, err := ms.inner.Entries(lo, hi, maxSize)
+	entries := each(found, outerEntry)
+	// An entry of 3.6 has more bytes than the library counts, so fewer may fit.
+	var size uint64
+	for i := range entries {
+		if size += uint64(entries[i].Size()); size > maxSize && i > 0 {
+			return entries[:i:i], err
+		}
+	}
+	return entries, err
+}
+
+func (ms *MemoryStorage) Append(entries []pb.Entry) error {
+	return ms.inner.Append(each(entries, innerEntry))
+}
+
+func (ms *MemoryStorage) Snapshot() (pb.Snapshot, error) {
+	snap, err := ms.inner.Snapshot()
+	return outerSnapshot(snap), err
+}
+
+func (ms *MemoryStorage) ApplySnapshot(snap pb.Snapshot) error {
+	if IsEmptySnap(snap) { // Only 3.7 takes a membership in this way.
+		return ErrSnapOutOfDate
+	}
+	return ms.inner.ApplySnapshot(innerSnapshot(snap))
+}
+
+func (ms *MemoryStorage) CreateSnapshot(i uint64, cs *pb.ConfState,
+	data []byte) (pb.Snapshot, error) {
+	snap, err := ms.inner.CreateSnapshot(i, innerConfState(cs), data)
+	return outerSnapshot(snap), err
+}
+
+func innerStorage(storage Storage) inner.Storage {
+	switch s := storage.(type) {
+	case nil:
+		return nil
+	case *MemoryStorage:
+		return &s.inner
+	}
+	return ownStorage{storage}
+}
+
+// ownStorage lets the inner package read a storage of the application.
+type ownStorage struct{ Storage }
+
+func (s ownStorage) InitialState() (*ipb.HardState, *ipb.ConfState, error) {
+	hard, conf, err := s.Storage.InitialState()
+	return innerHardState(hard), innerConfState(&conf), err
+}
+
+func (s ownStorage) Entries(lo, hi, maxSize uint64) ([]*ipb.Entry, error) {
+	entries, err := s.Storage.Entries(lo, hi, maxSize)
+	return each(entries, innerEntry), err
+}
+
+func (s ownStorage) Snapshot() (*ipb.Snapshot, error) {
+	snap, err := s.Storage.Snapshot()
+	return innerSnapshot(snap), err
+}

@@ -1,0 +1,184 @@
+package main
+
+// The folder of the replacement. The command changes only the files that its record lists.
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// The go command refuses a package with cgo flags whose folder has one of these in its path.
+const refusedByCgo = "\"#&'()*;<>?[\\]`{|}"
+
+func (p *project) chooseFolder(asked string, last *record) string {
+	switch {
+	case asked != "":
+		return asked
+	case last != nil:
+		return last.folder
+	}
+	return filepath.Join(p.root, defaultFolder)
+}
+
+// checkFolder refuses a folder that is neither empty nor this project's replacement.
+func (p *project) checkFolder(folder string, last *record) error {
+	refuse := func(reason string) error {
+		return fmt.Errorf("%s %s: name another folder with -o", folder, reason)
+	}
+	if at := strings.IndexAny(filepath.ToSlash(folder), refusedByCgo); at >= 0 {
+		return refuse(fmt.Sprintf("has the character %c, which cgo refuses", folder[at]))
+	}
+	if isWithin(folder, filepath.Join(p.root, "vendor")) {
+		return refuse("is in the vendor folder, which Go overwrites")
+	}
+	if last != nil && isWithin(filepath.Dir(folder), last.folder) {
+		return refuse("is inside the replacement")
+	}
+	if isReplacement(folder) {
+		r, err := readRecord(folder)
+		if err == nil && !p.owns(r) {
+			return refuse("is the replacement of " + r.Project)
+		}
+		return err
+	}
+	entries, err := os.ReadDir(folder)
+	if len(entries) > 0 {
+		return refuse("has other files")
+	}
+	return unlessAbsent(err)
+}
+
+// install writes the record and the files into the folder, and calls use. If that fails, the folder
+// gets its old contents back.
+func (r *record) install(files tree, use func() error) error {
+	old, err := installed(r.folder)
+	if err != nil {
+		return err
+	}
+	r.Files = slices.Sorted(maps.Keys(files))
+	for _, name := range r.Files {
+		file := filepath.Join(r.folder, name)
+		if _, isOurs := old[name]; !isOurs && exists(file) {
+			return fmt.Errorf("%s was not written by this command: move it away", file)
+		}
+	}
+	stale := slices.DeleteFunc(slices.Collect(maps.Keys(old)), func(name string) bool {
+		return name == recordName || slices.Contains(r.Files, name)
+	})
+	// In this order the record lists every file that is ours, even if the command is killed.
+	steps := []func() error{
+		func() error { return removeFiles(r.folder, stale) },
+		r.write,
+		func() error { return files.write(r.folder) },
+		use,
+	}
+	for _, step := range steps {
+		if err := step(); err != nil {
+			return errors.Join(err, r.uninstall(), old.write(r.folder))
+		}
+	}
+	return nil
+}
+
+// installed returns the record in a folder and the files that it lists.
+func installed(folder string) (tree, error) {
+	files := tree{}
+	if !isReplacement(folder) {
+		return files, nil
+	}
+	r, err := readRecord(folder)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range append(r.Files, recordName) {
+		data, err := os.ReadFile(filepath.Join(folder, name))
+		if err == nil {
+			files[name] = data
+		} else if unlessAbsent(err) != nil {
+			return nil, err
+		}
+	}
+	return files, nil
+}
+
+// uninstall removes the record and its files, and the folder if it is empty then.
+func (r *record) uninstall() error {
+	err := removeFiles(r.folder, append(slices.Clone(r.Files), recordName))
+	removeIfEmpty(r.folder)
+	return err
+}
+
+// removeFiles removes files below a folder, and the subfolders that are empty then.
+func removeFiles(folder string, names []string) error {
+	for _, name := range names {
+		if err := unlessAbsent(os.Remove(filepath.Join(folder, name))); err != nil {
+			return err
+		}
+		for parent := path.Dir(name); parent != "."; parent = path.Dir(parent) {
+			removeIfEmpty(filepath.Join(folder, parent))
+		}
+	}
+	return nil
+}
+
+func removeIfEmpty(folder string) {
+	// Remove fails for a folder with files, but not for a symbolic link to one.
+	if info, err := os.Lstat(folder); err == nil && info.IsDir() {
+		_ = os.Remove(folder)
+	}
+}
+
+func (t tree) write(folder string) error {
+	for name, data := range t {
+		file := filepath.Join(folder, name)
+		if err := os.MkdirAll(filepath.Dir(file), 0o777); err != nil {
+			return err
+		}
+		if err := os.WriteFile(file, data, 0o666); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func unlessAbsent(err error) error {
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+func exists(file string) bool {
+	_, err := os.Stat(file)
+	return err == nil
+}
+
+func isSameFile(a, b string) bool {
+	first, firstErr := os.Stat(a)
+	second, secondErr := os.Stat(b)
+	return firstErr == nil && secondErr == nil && os.SameFile(first, second)
+}
+
+// isWithin reports whether a path is a folder or below it. Neither needs to exist.
+func isWithin(file, folder string) bool {
+	relative, err := filepath.Rel(physical(folder), physical(file))
+	return err == nil && filepath.IsLocal(relative)
+}
+
+// physical returns an absolute path without the symbolic links in the part that exists.
+func physical(file string) string {
+	if resolved, err := filepath.EvalSymlinks(file); err == nil {
+		return resolved
+	}
+	if parent := filepath.Dir(file); parent != file {
+		return filepath.Join(physical(parent), filepath.Base(file))
+	}
+	return file
+}

@@ -1,0 +1,104 @@
+package host_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log"
+	"os"
+	"time"
+
+	"github.com/raftcore/raftcore/bindings/go/host"
+)
+
+// ANCHOR: machine
+
+type acquire struct {
+	Holder string
+	For    time.Duration
+}
+
+// lease has one holder at a time. It answers a command with a fencing token.
+type lease struct {
+	Holder string
+	Until  time.Time
+}
+
+func (l *lease) Apply(command acquire, at host.At) (uint64, error) {
+	if l.Holder != command.Holder && at.Time.Before(l.Until) {
+		return 0, host.Rejection("held by " + l.Holder)
+	}
+	*l = lease{command.Holder, at.Time.Add(command.For)}
+	return at.Index, nil
+}
+
+func (l *lease) Save(w io.Writer) error    { return json.NewEncoder(w).Encode(l) }
+func (l *lease) Restore(r io.Reader) error { return json.NewDecoder(r).Decode(l) }
+
+func (l *lease) NextDeadline() time.Time  { return l.Until }
+func (l *lease) OnDeadline(host.At) error { *l = lease{}; return nil }
+
+// ANCHOR_END: machine
+
+func useLease(ctx context.Context, folder string) error {
+	// ANCHOR: calls
+	h, err := host.Open(folder, host.Options{ID: 1, Members: map[uint64]string{1: "127.0.0.1:0"}})
+	if err != nil {
+		return err
+	}
+	defer h.Close()
+	group, err := host.OpenTyped(h, 1, &lease{})
+	if err != nil {
+		return err
+	}
+	token, err := group.Propose(ctx, acquire{"ada", 20 * time.Millisecond})
+	if err != nil {
+		return err
+	}
+	if _, err := group.WaitForNewer(ctx, token); err != nil { // The lease expires.
+		return err
+	}
+	holder, err := host.ReadTyped(ctx, group, func(l *lease) (string, error) {
+		return l.Holder, nil
+	})
+	// ANCHOR_END: calls
+	fmt.Printf("token %d, then the holder is %q\n", token, holder)
+	return err
+}
+
+func ExampleOpenTyped() {
+	folder, err := os.MkdirTemp("", "lease-")
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer os.RemoveAll(folder)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	if err := useLease(ctx, folder); err != nil {
+		fmt.Println(err)
+	}
+	// Output: token 1, then the holder is ""
+}
+
+func ExampleGroup_Lead() {
+	ctx := context.Background()
+	options := host.Options{ID: 1, Members: map[uint64]string{1: "127.0.0.1:7101"}}
+	_, group, err := host.Start("data", options, host.Untyped(&lease{}))
+	if err != nil {
+		log.Fatal(err)
+	}
+	// ANCHOR: lead
+	err = group.Lead(ctx, func(ctx context.Context, term uint64) {
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(time.Minute):
+				log.Print("sending the reminders, with the fencing token ", term)
+			}
+		}
+	})
+	// ANCHOR_END: lead
+	log.Print(err)
+}

@@ -1,0 +1,289 @@
+package host
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+// journal gathers text from any goroutine.
+type journal struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (j *journal) Write(data []byte) (int, error) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.text.Write(data)
+}
+
+func (j *journal) has(text string) bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return strings.Contains(j.text.String(), text)
+}
+
+// fillUntil proposes commands to a host that makes snapshots, until its log has all these texts.
+func fillUntil(t *testing.T, path string, machine StateMachine, texts ...string) (*Host, *Group) {
+	t.Helper()
+	log, options := &journal{}, alone()
+	// A snapshot that failed is tried again after Timeout.
+	options.SnapshotEntries, options.Timeout = 5, time.Second
+	options.Logger = slog.New(slog.NewTextHandler(log, nil))
+	h, group := open(t, path, options, machine)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	for _, text := range texts {
+		for !log.has(text) {
+			if _, err := group.Propose(ctx, []byte("12345678")); err != nil {
+				t.Fatalf("no %q in the log: %v", text, err)
+			}
+		}
+	}
+	return h, group
+}
+
+// arrays hands slices of its own arrays to the host. The same object holds a Go pointer.
+type arrays struct {
+	pointer *int
+	value   [8]byte
+	// Larger than any buffer between the state machine and the library.
+	table [1 << 17]byte
+}
+
+func (a *arrays) Apply(command []byte, _ At) ([]byte, error) {
+	copy(a.value[:], command)
+	copy(a.table[:], command)
+	return a.value[:], nil
+}
+func (a *arrays) Query([]byte) []byte       { return a.value[:] }
+func (a *arrays) Save(w io.Writer) error    { _, err := w.Write(a.table[:]); return err }
+func (a *arrays) Restore(r io.Reader) error { _, err := io.ReadFull(r, a.table[:]); return err }
+
+func TestSlicesOfArraysInTheStateMachine(t *testing.T) {
+	path := t.TempDir()
+	h, group := fillUntil(t, path, &arrays{pointer: new(int)}, "made, ")
+	read(t, group, "12345678")
+	_ = h.Close()
+	restored := &arrays{pointer: new(int)}
+	h, _ = open(t, path, alone(), restored)
+	if err := h.Close(); err != nil || !bytes.HasPrefix(restored.table[:], []byte("12345678")) {
+		t.Errorf("%q, %v", restored.table[:8], err)
+	}
+}
+
+// broken fails in the method that it names, with an error or a panic.
+type broken struct {
+	list
+	method string
+	panics bool
+}
+
+func (b *broken) pass(method string) error {
+	if method != b.method {
+		return nil
+	}
+	if b.panics {
+		panic(method + " is out of order")
+	}
+	return errors.New(method + " is out of order")
+}
+
+func (b *broken) Query(query []byte) []byte { _ = b.pass("Query"); return b.list.Query(query) }
+func (b *broken) Save(w io.Writer) error    { return errors.Join(b.pass("Save"), b.list.Save(w)) }
+func (b *broken) Restore(io.Reader) error   { return b.pass("Restore") }
+func (b *broken) Freeze() func(io.Writer) error {
+	if _ = b.pass("Freeze"); b.method != "picture" {
+		return nil
+	}
+	return func(io.Writer) error { return b.pass("picture") }
+}
+
+// brokenDurable is the same with a durable state.
+type brokenDurable struct{ broken }
+
+func (b *brokenDurable) Persist([]byte) error       { return b.pass("Persist") }
+func (b *brokenDurable) Persisted() ([]byte, error) { return nil, b.pass("Persisted") }
+
+func TestAPanicInAReadReachesTheCaller(t *testing.T) {
+	_, group := open(t, t.TempDir(), alone(), &broken{method: "Query", panics: true})
+	_, err := group.Read(context.Background(), nil)
+	var rejection Rejection
+	if !errors.As(err, &rejection) || !strings.Contains(err.Error(), "Query is out of order") {
+		t.Errorf("%v", err)
+	}
+	propose(t, group, "the member goes on", "0")
+}
+
+func TestTheTextOfAFailedSnapshotIsLogged(t *testing.T) {
+	for _, panics := range []bool{false, true} {
+		for _, method := range []string{"Save", "picture"} {
+			fillUntil(t, t.TempDir(), &broken{method: method, panics: panics}, "is out of order")
+		}
+	}
+	fillUntil(t, t.TempDir(), &broken{method: "Freeze", panics: true}, "is out of order", "made, ")
+}
+
+func TestTheTextOfAFailedStartIsReturned(t *testing.T) {
+	path := t.TempDir()
+	h, _ := fillUntil(t, path, &list{}, "made, ")
+	_ = h.Close()
+	for _, panics := range []bool{false, true} {
+		for _, method := range []string{"Restore", "Persist", "Persisted"} {
+			machine := &brokenDurable{broken{method: method, panics: panics}}
+			_, _, err := Start(path, alone(), machine)
+			if err == nil || !strings.Contains(err.Error(), method+" is out of order") {
+				t.Fatalf("%s: %v", method, err)
+			}
+		}
+	}
+}
+
+func TestAPanicInOnEventIsLogged(t *testing.T) {
+	log, options := &journal{}, alone()
+	options.Logger = slog.New(slog.NewTextHandler(log, nil))
+	options.OnEvent = func(Event) { panic("on purpose") }
+	h, group := open(t, t.TempDir(), options, &list{})
+	propose(t, group, "a", "0")
+	if err := h.Close(); err != nil || !log.has("on purpose") {
+		t.Errorf("%v, %s", err, &log.text)
+	}
+}
+
+func TestCloseSaysThatAMethodHangs(t *testing.T) {
+	t.Parallel()
+	path, inside, mayReturn := t.TempDir(), make(chan struct{}), make(chan struct{})
+	h, group := open(t, path, alone(), &list{inside: func() { close(inside); <-mayReturn }})
+	answered := make(chan struct{})
+	go func() {
+		_, _ = group.Propose(context.Background(), []byte("inside"))
+		close(answered)
+	}()
+	<-inside
+	err := h.Close()
+	if !errors.Is(err, ErrCannotContinue) || !strings.Contains(err.Error(), "hangs") {
+		t.Errorf("%v", err)
+	}
+	close(mayReturn)
+	<-answered
+	// The host finishes closing by itself.
+	for end := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+		again, err := Open(path, alone())
+		if err == nil {
+			_ = again.Close()
+			return
+		}
+		if time.Now().After(end) {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestCloseEndsCallsThatWaitAndCallbacksThatCall(t *testing.T) {
+	options := alone()
+	options.Members[2] = "127.0.0.1:1"
+	groups, told := make(chan *Group, 1), make(chan struct{})
+	var first sync.Once
+	options.OnEvent = func(Event) {
+		first.Do(func() {
+			group := <-groups
+			close(told)
+			// Until Close has begun, these calls are refused because they would wait.
+			for err := ErrMisuse; errors.Is(err, ErrMisuse); time.Sleep(time.Millisecond) {
+				_, err = group.Read(context.Background(), nil)
+			}
+		})
+	}
+	h, group := open(t, t.TempDir(), options, &list{})
+	groups <- group
+	<-told
+	removed := make(chan error)
+	go func() { removed <- group.RemoveMember(context.Background(), 2) }()
+	time.Sleep(100 * time.Millisecond)
+	if err := h.Close(); err != nil {
+		t.Error(err)
+	}
+	if err := <-removed; err == nil || !strings.Contains(err.Error(), "closed") {
+		t.Errorf("%v", err)
+	}
+}
+
+func TestAClosedSessionRefusesCalls(t *testing.T) {
+	_, group := open(t, t.TempDir(), alone(), &list{})
+	session, err := group.Session(context.Background())
+	if err != nil {
+		t.Fatal(err)
+	}
+	session.Close()
+	session.Close()
+	if _, _, err := session.Propose(context.Background(), nil); !errors.Is(err, ErrMisuse) {
+		t.Errorf("%v", err)
+	}
+}
+
+func TestACloseDuringAnotherWaitsForItAndSucceeds(t *testing.T) {
+	t.Parallel()
+	inside, mayReturn := make(chan struct{}), make(chan struct{})
+	h, group := open(t, t.TempDir(), alone(), &list{inside: func() { close(inside); <-mayReturn }})
+	group.ProposeAsync(context.Background(), []byte("inside"))
+	<-inside
+	first := make(chan error, 1)
+	go func() { first <- h.Close() }()
+	for _, err := h.Address(); err == nil; _, err = h.Address() {
+		time.Sleep(time.Millisecond)
+	}
+	time.AfterFunc(time.Second, func() { close(mayReturn) })
+	if err := errors.Join(h.Close(), <-first); err != nil {
+		t.Error(err)
+	}
+}
+
+// logged returns the options of a host that writes its log to a journal.
+func logged() (Options, *journal) {
+	log, options := &journal{}, alone()
+	options.Logger = slog.New(slog.NewTextHandler(log, nil))
+	return options, log
+}
+
+func TestAReadWithoutAQuerierIsABarrierAndWarnsOfAQuery(t *testing.T) {
+	options, log := logged()
+	_, group := open(t, t.TempDir(), options, struct{ StateMachine }{&list{}})
+	for _, query := range []string{"", "count"} {
+		answer, err := group.Read(context.Background(), []byte(query))
+		if err != nil || len(answer) > 0 || log.has("no host.Querier") != (query != "") {
+			t.Errorf("%q: %q, %v", query, answer, err)
+		}
+	}
+}
+
+func TestDurationsWithoutAUnitAreLoggedAndANilStateMachineIsRefused(t *testing.T) {
+	options, log := logged()
+	options.Timeout, options.ElectionTimeout = -time.Second, 500
+	if _, _, err := Start(t.TempDir(), options, nil); !errors.Is(err, ErrMisuse) {
+		t.Errorf("%v", err)
+	}
+	if !log.has("Options.Timeout is -1s") || !log.has("Options.ElectionTimeout is 500ns") {
+		t.Error(&log.text)
+	}
+}
+
+type failing struct{ list }
+
+func (*failing) Apply([]byte, At) ([]byte, error) { return nil, errors.New("out of order") }
+
+func TestAnErrorOfApplyIsReportedWithItsTextOnly(t *testing.T) {
+	options, log := logged()
+	h, group := open(t, t.TempDir(), options, &failing{})
+	_, err := group.Propose(context.Background(), nil)
+	_ = h.Close()
+	if err == nil || !log.has("the state machine failed: out of order") {
+		t.Errorf("%v, %s", err, &log.text)
+	}
+}

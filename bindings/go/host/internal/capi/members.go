@@ -1,0 +1,88 @@
+package capi
+
+/*
+#include <stdlib.h>
+#include "shim.h"
+*/
+import "C"
+
+import (
+	"context"
+	"unsafe"
+)
+
+// AddMember adds a host.
+func (g *Group) AddMember(ctx context.Context, host uint64, address string) *Call {
+	name := C.CString(address)
+	defer C.free(unsafe.Pointer(name))
+	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
+		return C.raftcore_group_add_member_async(g.pointer, C.uint64_t(host), name,
+			milliseconds(ctx), onNumber, unsafe.Pointer(slot), &slot.error)
+	})
+}
+
+// AddLearner adds a host that never votes.
+func (g *Group) AddLearner(ctx context.Context, host uint64, address string) *Call {
+	name := C.CString(address)
+	defer C.free(unsafe.Pointer(name))
+	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
+		return C.raftcore_group_add_learner_async(g.pointer, C.uint64_t(host), name,
+			milliseconds(ctx), onNumber, unsafe.Pointer(slot), &slot.error)
+	})
+}
+
+// ReplaceMember replaces a member by another host.
+func (g *Group) ReplaceMember(ctx context.Context, oldHost, newHost uint64, address string) *Call {
+	name := C.CString(address)
+	defer C.free(unsafe.Pointer(name))
+	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
+		return C.raftcore_group_replace_member_async(g.pointer, C.uint64_t(oldHost),
+			C.uint64_t(newHost), name, milliseconds(ctx), onAnswer, unsafe.Pointer(slot),
+			&slot.error)
+	})
+}
+
+// RemoveMember removes a host.
+func (g *Group) RemoveMember(ctx context.Context, host uint64) *Call {
+	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
+		return C.raftcore_group_remove_member_async(g.pointer, C.uint64_t(host),
+			milliseconds(ctx), onAnswer, unsafe.Pointer(slot), &slot.error)
+	})
+}
+
+// WaitUntilVoter waits until a host votes.
+func (g *Group) WaitUntilVoter(ctx context.Context, host uint64) *Call {
+	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
+		return C.raftcore_group_wait_until_voter_async(g.pointer, C.uint64_t(host),
+			milliseconds(ctx), onAnswer, unsafe.Pointer(slot), &slot.error)
+	})
+}
+
+// Recovered has the fields of raftcore_recovered.
+type Recovered struct{ Group, Folder, Last uint64 }
+
+// RecoverLostQuorum lets groups go on with the survivors in these folders.
+func RecoverLostQuorum(folders []string) ([]Recovered, error) {
+	var memory arena
+	defer memory.free()
+	list := array[*C.char](&memory, len(folders))
+	paths := unsafe.SliceData(list)
+	for i, folder := range folders {
+		list[i] = memory.text(folder)
+	}
+	var out *C.raftcore_recoveries
+	err := do(func(e *C.raftcore_error) C.int32_t {
+		return C.raftcore_host_recover_lost_quorum(paths, C.size_t(len(folders)), &out, e)
+	})
+	if err != nil {
+		return nil, err
+	}
+	defer C.raftcore_recoveries_destroy(out)
+	var recovered []Recovered
+	for i := range int(out.count) {
+		one := (*C.raftcore_recovered)(unsafe.Add(unsafe.Pointer(out.items), i*int(out.stride)))
+		recovered = append(recovered,
+			Recovered{uint64(one.group), uint64(one.folder), uint64(one.last)})
+	}
+	return recovered, nil
+}

@@ -1,0 +1,74 @@
+package capi
+
+/*
+#cgo nocallback rh_session_propose
+#cgo nocallback rh_session_repeat
+#cgo noescape rh_session_propose
+#cgo noescape rh_session_repeat
+#include "shim.h"
+*/
+import "C"
+
+import "context"
+
+// Session is a raftcore_session, which lives as long as its host at most.
+type Session struct {
+	host *Host
+	// Nil when it is closed: the library refuses that. The host's lock guards it.
+	pointer *C.raftcore_session
+}
+
+// adopt makes a new session the answer of its call, or frees it if nobody can use it.
+func (h *Host) adopt(call *Call, pointer *C.raftcore_session) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.isClosed || call.isAbandoned {
+		C.raftcore_session_destroy(pointer)
+		call.answer.Err = ErrClosed
+		return
+	}
+	call.answer.Session = &Session{host: h, pointer: pointer}
+	h.sessions[call.answer.Session] = struct{}{}
+}
+
+// AbandonSession frees the session that a call of OpenSession has opened or will open.
+func (g *Group) AbandonSession(call *Call) {
+	g.host.mu.Lock()
+	defer g.host.mu.Unlock()
+	call.isAbandoned = true
+	if call.answer.Session != nil {
+		call.answer.Session.free()
+	}
+}
+
+// Propose replicates a command, and returns its number in the session.
+func (s *Session) Propose(ctx context.Context, command []byte) (uint64, *Call) {
+	var number C.uint64_t
+	call := s.host.start(ctx, nil, func(slot *C.rh_slot) C.int32_t {
+		return C.rh_session_propose(s.pointer, bytes(command), C.size_t(len(command)), &number,
+			slot)
+	})
+	return uint64(number), call
+}
+
+// Repeat sends a command again.
+func (s *Session) Repeat(ctx context.Context, number uint64, command []byte) *Call {
+	return s.host.start(ctx, nil, func(slot *C.rh_slot) C.int32_t {
+		return C.rh_session_repeat(s.pointer, C.uint64_t(number), bytes(command),
+			C.size_t(len(command)), slot)
+	})
+}
+
+// Close frees the session.
+func (s *Session) Close() {
+	s.host.mu.Lock()
+	defer s.host.mu.Unlock()
+	s.free()
+}
+
+// free needs the host's lock.
+func (s *Session) free() {
+	C.raftcore_session_destroy(s.pointer)
+	s.pointer = nil
+	delete(s.host.sessions, s)
+}

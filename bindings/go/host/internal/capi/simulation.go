@@ -1,0 +1,191 @@
+package capi
+
+/*
+#include "simulation.h"
+*/
+import "C"
+
+import (
+	"fmt"
+	"runtime/cgo"
+	"runtime/debug"
+	"time"
+)
+
+// SimulationOptions has the fields of raftcore_simulation_options.
+type SimulationOptions struct {
+	Seed                     uint64
+	Members                  uint32
+	HasDigest, IgnoreResults bool
+	Make                     func(member uint64) Tested
+}
+
+// Tested is a state machine in a simulation.
+type Tested struct {
+	Machine
+	Digest func() []byte
+}
+
+// Simulation is a raftcore_simulation. One goroutine at a time may use it.
+type Simulation struct {
+	// Host has no raftcore_host. It delivers the answers of all members, and owns their handles.
+	Host    *Host
+	pointer *C.raftcore_simulation
+	handle  cgo.Handle
+	make    func(member uint64) Tested
+	// table has the table that make has returned last.
+	table arena
+	// panicked describes the first panic of make.
+	panicked string
+}
+
+// Simulate creates a simulation.
+func Simulate(o SimulationOptions) (*Simulation, error) {
+	s := &Simulation{make: o.Make}
+	s.handle = cgo.NewHandle(s)
+	var pointer *C.raftcore_simulation
+	err := do(func(e *C.raftcore_error) C.int32_t {
+		return C.rh_simulation_create(C.uint64_t(s.handle), C.uint64_t(o.Seed),
+			C.uint32_t(o.Members), flag(o.HasDigest), flag(o.IgnoreResults), &pointer, e)
+	})
+	if err != nil {
+		s.free()
+		return nil, s.explain(err)
+	}
+	s.pointer, s.Host = pointer, newHost()
+	s.Host.end = func() error { s.free(); return nil }
+	go s.Host.deliver()
+	return s, nil
+}
+
+func (s *Simulation) free() {
+	C.raftcore_simulation_destroy(s.pointer)
+	s.pointer = nil
+	s.table.free()
+	s.handle.Delete()
+}
+
+// explain replaces an error by the panic that has caused it.
+func (s *Simulation) explain(err error) error {
+	if err != nil && s.panicked != "" {
+		return &Error{Status: StatusCannotContinue, Text: s.panicked}
+	}
+	return err
+}
+
+func (s *Simulation) call(act func(e *C.raftcore_error) C.int32_t) error {
+	if s.pointer == nil {
+		return ErrClosed
+	}
+	return s.explain(do(act))
+}
+
+//export raftcoreHostMakeMachine
+func raftcoreHostMakeMachine(simulation, member C.uint64_t) *C.raftcore_state_machine {
+	s := cgo.Handle(simulation).Value().(*Simulation)
+	defer func() {
+		if p := recover(); p != nil && s.panicked == "" {
+			s.panicked = fmt.Sprintf("making a state machine panicked: %v\n%s", p, debug.Stack())
+		}
+	}()
+	s.table.free()
+	s.table = nil
+	return s.table.machine(s.make(uint64(member)))
+}
+
+//export raftcoreHostDigest
+func raftcoreHostDigest(machine C.uint64_t, to *C.raftcore_output) C.int32_t {
+	return run(func() error {
+		_, err := output{to}.Write(replicaOf(machine).Machine.(Tested).Digest())
+		return err
+	})
+}
+
+// Group makes a handle of the group on a member.
+func (s *Simulation) Group(member uint64) (*Group, error) {
+	var pointer *C.raftcore_group
+	err := s.call(func(e *C.raftcore_error) C.int32_t {
+		return C.raftcore_simulation_group(s.pointer, C.uint64_t(member), &pointer, e)
+	})
+	if err != nil {
+		return nil, err
+	}
+	group := &Group{host: s.Host, pointer: pointer}
+	s.Host.mu.Lock()
+	defer s.Host.mu.Unlock()
+	s.Host.groups[group] = struct{}{}
+	return group, nil
+}
+
+// Leader returns the member that leads, or zero.
+func (s *Simulation) Leader() (uint64, error) {
+	var leader C.uint64_t
+	err := s.call(func(e *C.raftcore_error) C.int32_t {
+		return C.raftcore_simulation_leader(s.pointer, &leader, e)
+	})
+	return uint64(leader), err
+}
+
+// Advance lets virtual time pass.
+func (s *Simulation) Advance(by time.Duration) error {
+	if by < 0 {
+		return &Error{Status: StatusMisuse, Text: "time cannot go back"}
+	}
+	return s.call(func(e *C.raftcore_error) C.int32_t {
+		return C.raftcore_simulation_advance(s.pointer, C.uint64_t(roundedUp(by)), e)
+	})
+}
+
+// Cut cuts a member off.
+func (s *Simulation) Cut(member uint64) error {
+	return s.call(func(e *C.raftcore_error) C.int32_t {
+		return C.raftcore_simulation_cut(s.pointer, C.uint64_t(member), e)
+	})
+}
+
+// Heal ends all cuts.
+func (s *Simulation) Heal() error {
+	return s.call(func(e *C.raftcore_error) C.int32_t {
+		return C.raftcore_simulation_heal(s.pointer, e)
+	})
+}
+
+// Crash cuts the power of a member.
+func (s *Simulation) Crash(member uint64) error {
+	return s.call(func(e *C.raftcore_error) C.int32_t {
+		return C.raftcore_simulation_crash(s.pointer, C.uint64_t(member), e)
+	})
+}
+
+// Restart starts a member again.
+func (s *Simulation) Restart(member uint64) error {
+	return s.call(func(e *C.raftcore_error) C.int32_t {
+		return C.raftcore_simulation_restart(s.pointer, C.uint64_t(member), e)
+	})
+}
+
+// Step lets the seed inject a fault. It returns a member that runs, and a random number.
+func (s *Simulation) Step() (uint64, uint64, error) {
+	var member, number C.uint64_t
+	err := s.call(func(e *C.raftcore_error) C.int32_t {
+		return C.raftcore_simulation_step(s.pointer, &member, &number, e)
+	})
+	return uint64(member), uint64(number), err
+}
+
+// Check makes the last comparison.
+func (s *Simulation) Check() error {
+	return s.call(func(e *C.raftcore_error) C.int32_t {
+		return C.raftcore_simulation_check(s.pointer, e)
+	})
+}
+
+// Report returns what Step or Check has found in the members. The text is empty if that is nothing.
+func (s *Simulation) Report() (uint64, string) {
+	var index C.uint64_t
+	var report C.raftcore_buffer
+	if s.panicked == "" {
+		C.raftcore_simulation_report(s.pointer, &index, &report, nil)
+	}
+	return uint64(index), text(&report)
+}

@@ -1,0 +1,86 @@
+package capi
+
+/*
+#include "shim.h"
+*/
+import "C"
+
+import (
+	"time"
+	"unsafe"
+)
+
+// Member has the fields of raftcore_member. Lag is -1 and LastContact negative when not known.
+type Member struct {
+	Host, Number uint64
+	Address      string
+	IsVoter      bool
+	Lag          int64
+	LastContact  time.Duration
+	IsLost       bool
+	Metadata     string
+	NeverVotes   bool
+}
+
+// Status has the fields of raftcore_group_state.
+type Status struct {
+	Group, Host, Number, Leader, Term, Commit, Applied, Last, Commands uint64
+
+	Members  []Member
+	WaitsFor []uint64
+	Stopped  string
+
+	IsReady, IsResting bool
+}
+
+// Status returns the state of the group.
+func (g *Group) Status() (s Status, err error) {
+	err = g.call(func(e *C.raftcore_error) C.int32_t {
+		var state *C.raftcore_group_state
+		status := C.raftcore_group_status(g.pointer, &state, e)
+		if status != C.RAFTCORE_OK {
+			return status
+		}
+		defer C.raftcore_group_state_destroy(state)
+		s = Status{
+			Group: uint64(state.group), Host: uint64(state.host), Number: uint64(state.number),
+			Leader: uint64(state.leader), Term: uint64(state.term), Commit: uint64(state.commit),
+			Applied: uint64(state.applied), Last: uint64(state.last),
+			Commands: uint64(state.commands), WaitsFor: ids(state.waits_for),
+			Stopped: C.GoString(state.stopped),
+			IsReady: state.is_ready != 0, IsResting: state.is_resting != 0,
+		}
+		for i := range int(state.members.count) {
+			m := (*C.raftcore_member)(unsafe.Add(unsafe.Pointer(state.members.items),
+				i*int(state.members.stride)))
+			s.Members = append(s.Members, Member{
+				Host: uint64(m.host), Number: uint64(m.number), Address: C.GoString(m.address),
+				IsVoter: m.is_voter != 0, IsLost: m.is_lost != 0, Lag: int64(m.lag),
+				LastContact: time.Duration(m.last_contact_ms) * time.Millisecond,
+				Metadata:    string(unsafe.Slice((*byte)(m.metadata.data), m.metadata.len)),
+				NeverVotes:  m.never_votes != 0,
+			})
+		}
+		return status
+	})
+	return s, err
+}
+
+// StatusJSON returns the state of the group as a JSON object.
+func (g *Group) StatusJSON() (status string, err error) {
+	err = g.call(func(e *C.raftcore_error) C.int32_t {
+		var buffer C.raftcore_buffer
+		defer func() { status = text(&buffer) }()
+		return C.raftcore_group_status_json(g.pointer, &buffer, e)
+	})
+	return status, err
+}
+
+// Index returns the index of the last command that was applied here.
+func (g *Group) Index() (uint64, error) {
+	var index C.uint64_t
+	err := g.call(func(e *C.raftcore_error) C.int32_t {
+		return C.raftcore_group_index(g.pointer, &index, e)
+	})
+	return uint64(index), err
+}

@@ -1,0 +1,75 @@
+package host
+
+import "context"
+
+// AddMember adds a host, and returns its member number. It receives the state and votes as soon as
+// it has caught up; until then it is in nobody's way. Its program must be running, or be started.
+//
+// For a host that is a member, the call corrects the address. If that host runs on an empty folder
+// because its disk was lost, the group replaces the member, under a new number.
+func (g *Group) AddMember(ctx context.Context, host uint64, address string) (uint64, error) {
+	return wait(ctx, g.host, func() *Pending[uint64] {
+		return g.AddMemberAsync(ctx, host, address)
+	})
+}
+
+// AddMemberAsync is [Group.AddMember] without waiting.
+func (g *Group) AddMemberAsync(ctx context.Context, host uint64, address string) *Pending[uint64] {
+	return withNumber(g.group.AddMember(ctx, host, address))
+}
+
+// AddLearner is [Group.AddMember] for a member that receives every command and never votes, such as
+// a replica for reads. AddMember makes it a voter later.
+func (g *Group) AddLearner(ctx context.Context, host uint64, address string) (uint64, error) {
+	return wait(ctx, g.host, func() *Pending[uint64] {
+		return g.AddLearnerAsync(ctx, host, address)
+	})
+}
+
+// AddLearnerAsync is [Group.AddLearner] without waiting.
+func (g *Group) AddLearnerAsync(ctx context.Context, host uint64, address string) *Pending[uint64] {
+	return withNumber(g.group.AddLearner(ctx, host, address))
+}
+
+// RemoveMember removes a host, also one that is gone for good. Afterwards it may be switched off.
+// The error is a [Rejection] if it is no member, or if the live voters would be no majority.
+func (g *Group) RemoveMember(ctx context.Context, host uint64) error {
+	_, err := wait(ctx, g.host, func() *Pending[struct{}] { return g.RemoveMemberAsync(ctx, host) })
+	return err
+}
+
+// RemoveMemberAsync is [Group.RemoveMember] without waiting.
+func (g *Group) RemoveMemberAsync(ctx context.Context, host uint64) *Pending[struct{}] {
+	return withoutData(g.group.RemoveMember(ctx, host))
+}
+
+// WaitUntilVoter waits until a host that was added votes. After [ErrOutcomeUnknown] the call can be
+// repeated.
+func (g *Group) WaitUntilVoter(ctx context.Context, host uint64) error {
+	_, err := wait(ctx, g.host, func() *Pending[struct{}] {
+		return g.WaitUntilVoterAsync(ctx, host)
+	})
+	return err
+}
+
+// WaitUntilVoterAsync is [Group.WaitUntilVoter] without waiting.
+func (g *Group) WaitUntilVoterAsync(ctx context.Context, host uint64) *Pending[struct{}] {
+	return withoutData(g.group.WaitUntilVoter(ctx, host))
+}
+
+// ReplaceMember adds newHost, waits until it votes, and removes oldHost. If newHost takes over the
+// address of oldHost, the removal comes first. Both may be the same host, after its disk was lost.
+// The deadline covers all steps, so give a large state the time to travel. After
+// [ErrOutcomeUnknown] the call can be repeated; it continues where it was.
+func (g *Group) ReplaceMember(ctx context.Context, oldHost, newHost uint64, address string) error {
+	_, err := wait(ctx, g.host, func() *Pending[struct{}] {
+		return g.ReplaceMemberAsync(ctx, oldHost, newHost, address)
+	})
+	return err
+}
+
+// ReplaceMemberAsync is [Group.ReplaceMember] without waiting.
+func (g *Group) ReplaceMemberAsync(ctx context.Context, oldHost, newHost uint64,
+	address string) *Pending[struct{}] {
+	return withoutData(g.group.ReplaceMember(ctx, oldHost, newHost, address))
+}

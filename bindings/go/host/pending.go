@@ -1,0 +1,91 @@
+package host
+
+import (
+	"context"
+
+	"github.com/raftcore/raftcore/bindings/go/host/internal/capi"
+)
+
+// Pending is a call that has begun. It needs no goroutine, and need not be waited for. Any number
+// of goroutines may use it.
+//
+// The deadline of the context that began the call is its time limit; without one, that is
+// [Options.Timeout]. Cancelling that context afterwards does not end the call.
+type Pending[T any] capi.Call
+
+// newPending gives a call the function that makes its result after success.
+func newPending[T any](call *capi.Call, convert func(*capi.Answer) (T, error)) *Pending[T] {
+	call.SetConverter(convert)
+	return (*Pending[T])(call)
+}
+
+// refused returns a call that fails with [ErrMisuse] and has not begun.
+func refused[T any](text string) *Pending[T] {
+	return (*Pending[T])(capi.FailedCall(&capi.Error{Status: capi.StatusMisuse, Text: text}))
+}
+
+func (p *Pending[T]) call() *capi.Call { return (*capi.Call)(p) }
+
+// Done returns a channel that is closed when Wait will return at once.
+func (p *Pending[T]) Done() <-chan struct{} { return p.call().Done() }
+
+// Wait returns what the waiting form of the call returns. If ctx ends first, the error wraps that
+// of ctx; the call goes on, and Wait can be called again. Inside a state machine or
+// [Options.OnEvent] it fails with [ErrMisuse] unless the answer is there.
+func (p *Pending[T]) Wait(ctx context.Context) (result T, err error) {
+	if p.call().IsDone() {
+		return p.result(ctx, true)
+	}
+	if err := capi.CheckMayWait(); err != nil {
+		return result, translate(err)
+	}
+	select {
+	case <-p.Done():
+	case <-ctx.Done():
+	}
+	return p.result(ctx, p.call().IsDone())
+}
+
+// result returns the answer, or says that ctx has ended before it came.
+func (p *Pending[T]) result(ctx context.Context, isDone bool) (result T, err error) {
+	call := p.call()
+	switch {
+	case !isDone && call.IsReadOnly():
+		return result, ended(ErrNotAccepted, ctx.Err())
+	case !isDone:
+		return result, ended(ErrOutcomeUnknown, ctx.Err())
+	case call.Answer().Err != nil:
+		return result, translate(call.Answer().Err)
+	}
+	return call.Converter().(func(*capi.Answer) (T, error))(call.Answer())
+}
+
+// wait is the waiting form of every call. Where it could not wait, it does not begin the call.
+// After success, the Pending that start has returned must not be used.
+func wait[T any](ctx context.Context, h *capi.Host, start func() *Pending[T]) (T, error) {
+	if err := h.CheckMayWait(); err != nil {
+		var none T
+		return none, translate(err)
+	}
+	pending := start()
+	result, err := pending.result(ctx, pending.call().WaitAsOwner(ctx.Done()))
+	if err == nil {
+		pending.call().Recycle()
+	}
+	return result, err
+}
+
+// withData is a call that returns what the state machine answered.
+func withData(call *capi.Call) *Pending[[]byte] {
+	return newPending(call, func(answer *capi.Answer) ([]byte, error) { return answer.Data, nil })
+}
+
+// withNumber is a call that returns an index, a term or a member number.
+func withNumber(call *capi.Call) *Pending[uint64] {
+	return newPending(call, func(answer *capi.Answer) (uint64, error) { return answer.Number, nil })
+}
+
+// withoutData is a call that returns only an error.
+func withoutData(call *capi.Call) *Pending[struct{}] {
+	return newPending(call, func(*capi.Answer) (struct{}, error) { return struct{}{}, nil })
+}

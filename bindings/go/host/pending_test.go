@@ -1,0 +1,189 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+)
+
+// held opens a group whose state machine stays in a command until the returned function is called.
+func held(t *testing.T, machine StateMachine, l *list) (*Group, func()) {
+	t.Helper()
+	inside, mayReturn := make(chan struct{}), make(chan struct{})
+	l.inside = func() { close(inside); <-mayReturn }
+	_, group := open(t, t.TempDir(), alone(), machine)
+	group.ProposeAsync(t.Context(), []byte("inside"))
+	<-inside
+	return group, func() { close(mayReturn) }
+}
+
+func TestPendingCallsNeedNoGoroutinesAndKeepTheirOrder(t *testing.T) {
+	machine := &list{}
+	group, release := held(t, machine, machine)
+	before, command := runtime.NumGoroutine(), []byte("x")
+	var calls []*Pending[[]byte]
+	for range 1000 {
+		calls = append(calls, group.ProposeAsync(t.Context(), command))
+	}
+	command[0] = 'y'
+	if grown := runtime.NumGoroutine() - before; grown > 100 {
+		t.Errorf("%d more goroutines", grown)
+	}
+	release()
+	for i, call := range calls {
+		<-call.Done()
+		if answer, err := call.Wait(t.Context()); err != nil || string(answer) != fmt.Sprint(i+1) {
+			t.Fatalf("call %d: %q, %v", i, answer, err)
+		}
+	}
+	read(t, group, "inside"+strings.Repeat(" x", 1000))
+}
+
+func TestAWaitThatEndsCanBeRepeated(t *testing.T) {
+	machine := &list{}
+	group, release := held(t, machine, machine)
+	ctx, cancel := context.WithCancel(t.Context())
+	call := group.ProposeAsync(ctx, []byte("a"))
+	cancel()
+	_, err := call.Wait(ctx)
+	if !errors.Is(err, ErrOutcomeUnknown) || !errors.Is(err, context.Canceled) {
+		t.Errorf("a wait that ends: %v", err)
+	}
+	if _, err := group.ProposeAsync(ctx, nil).Wait(t.Context()); !errors.Is(err, ErrNotAccepted) {
+		t.Errorf("a call with an ended context: %v", err)
+	}
+	release()
+	for _, ctx := range []context.Context{t.Context(), ctx} {
+		if answer, err := call.Wait(ctx); err != nil || string(answer) != "1" {
+			t.Errorf("%q, %v", answer, err)
+		}
+	}
+}
+
+func TestAStateMachineMayBeginACallButNotWaitForIt(t *testing.T) {
+	var group *Group
+	var call *Pending[[]byte]
+	var waited error
+	_, group = open(t, t.TempDir(), alone(), &list{inside: func() {
+		call = group.ProposeAsync(context.Background(), []byte("next"))
+		_, waited = call.Wait(context.Background())
+	}})
+	propose(t, group, "inside", "0")
+	answer, err := call.Wait(t.Context())
+	if !errors.Is(waited, ErrMisuse) || err != nil || string(answer) != "1" {
+		t.Errorf("inside: %v; outside: %q, %v", waited, answer, err)
+	}
+}
+
+func TestCloseAnswersPendingCalls(t *testing.T) {
+	options := alone()
+	options.FirstStart = FirstStartJoin
+	h, group := open(t, t.TempDir(), options, &list{})
+	call := group.SessionAsync(t.Context())
+	if err := h.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := call.Wait(t.Context()); err == nil || !strings.Contains(err.Error(), "closed") {
+		t.Errorf("%v", err)
+	}
+}
+
+// batches is a list that notes its largest batch, and fails at the end of one with "rollback".
+type batches struct {
+	list
+	largest int
+}
+
+func (b *batches) ApplyMany(commands []Command, results []Result) error {
+	b.largest = max(b.largest, len(commands))
+	for i, command := range commands {
+		results[i].Answer, results[i].Err = b.list.Apply(command.Data, command.At)
+		if string(command.Data) == "rollback" {
+			return errors.New("the transaction failed")
+		}
+	}
+	return nil
+}
+
+func TestABatcherGetsCommandsTogether(t *testing.T) {
+	machine := &batches{}
+	group, release := held(t, machine, &machine.list)
+	rejected := group.ProposeAsync(t.Context(), []byte("reject"))
+	accepted := group.ProposeAsync(t.Context(), []byte("a"))
+	release()
+	_, rejection := rejected.Wait(t.Context())
+	answer, err := accepted.Wait(t.Context())
+	if _, ok := errors.AsType[Rejection](rejection); !ok || err != nil || string(answer) != "1" {
+		t.Errorf("%v; %q, %v", rejection, answer, err)
+	}
+	if machine.largest != 2 {
+		t.Errorf("the largest batch had %d commands", machine.largest)
+	}
+}
+
+func TestNoResultOfAFailedBatchCounts(t *testing.T) {
+	machine := &batches{}
+	group, release := held(t, machine, &machine.list)
+	first := group.ProposeAsync(t.Context(), []byte("a"))
+	group.ProposeAsync(t.Context(), []byte("rollback"))
+	release()
+	_, err := first.Wait(t.Context())
+	if !errors.Is(err, ErrOutcomeUnknown) || !strings.Contains(err.Error(), "transaction failed") {
+		t.Errorf("%v", err)
+	}
+}
+
+// reusing is a list that answers with the command, always in the same memory.
+type reusing struct {
+	list
+	answer []byte
+}
+
+func (r *reusing) Apply(command []byte, at At) ([]byte, error) {
+	_, err := r.list.Apply(command, at)
+	r.answer = append(r.answer[:0], command...)
+	return r.answer, err
+}
+
+func TestApplyMayReuseTheMemoryOfItsAnswer(t *testing.T) {
+	machine := &reusing{}
+	group, release := held(t, machine, &machine.list)
+	calls := map[string]*Pending[[]byte]{}
+	for _, command := range []string{"a", "b", "c"} {
+		calls[command] = group.ProposeAsync(t.Context(), []byte(command))
+	}
+	release()
+	for command, call := range calls {
+		if answer, err := call.Wait(t.Context()); err != nil || string(answer) != command {
+			t.Errorf("%s: %q, %v", command, answer, err)
+		}
+	}
+}
+
+// A call that its context has ended must not pass its answer to a later call.
+func TestAnswersStayWithTheirCallsWhileContextsEnd(t *testing.T) {
+	_, group := open(t, t.TempDir(), alone(), &list{})
+	var done sync.WaitGroup
+	for caller := range 8 {
+		done.Go(func() {
+			for i := range 200 {
+				query := fmt.Sprint(caller, "/", i)
+				ctx, cancel := context.WithCancel(t.Context())
+				if i%2 == 0 {
+					go cancel()
+				}
+				answer, err := group.Read(ctx, []byte(query))
+				cancel()
+				isCancelled := i%2 == 0 && errors.Is(err, context.Canceled)
+				if !isCancelled && (err != nil || string(answer) != query) {
+					t.Errorf("%s: %q, %v", query, answer, err)
+				}
+			}
+		})
+	}
+	done.Wait()
+}

@@ -1,0 +1,66 @@
+package host
+
+import (
+	"context"
+
+	"github.com/raftcore/raftcore/bindings/go/host/internal/capi"
+)
+
+// Session applies a command once, however often it is sent. The group forgets a session that was
+// not used for about a million entries; its commands then fail with [ErrMisuse], and are not
+// applied: stop repeating them.
+type Session struct {
+	host    *capi.Host
+	session *capi.Session
+}
+
+// Session opens a session. The deadline of its context is the time that each call of the session
+// has at most.
+func (g *Group) Session(ctx context.Context) (*Session, error) {
+	var pending *Pending[*Session]
+	session, err := wait(ctx, g.host, func() *Pending[*Session] {
+		pending = g.SessionAsync(ctx)
+		return pending
+	})
+	if err != nil && pending != nil {
+		g.group.AbandonSession(pending.call())
+	}
+	return session, err
+}
+
+// SessionAsync is [Group.Session] without waiting.
+func (g *Group) SessionAsync(ctx context.Context) *Pending[*Session] {
+	return newPending(g.group.OpenSession(ctx), func(answer *capi.Answer) (*Session, error) {
+		return &Session{g.host, answer.Session}, nil
+	})
+}
+
+// Propose is as [Group.Propose]. It also returns the number of the command, for Repeat.
+func (s *Session) Propose(ctx context.Context, command []byte) (uint64, []byte, error) {
+	var number uint64
+	data, err := wait(ctx, s.host, func() (pending *Pending[[]byte]) {
+		number, pending = s.ProposeAsync(ctx, command)
+		return pending
+	})
+	return number, data, err
+}
+
+// ProposeAsync is [Session.Propose] without waiting.
+func (s *Session) ProposeAsync(ctx context.Context, command []byte) (uint64, *Pending[[]byte]) {
+	number, call := s.session.Propose(ctx, command)
+	return number, withData(call)
+}
+
+// Repeat sends a command again whose outcome was unknown. It must be the same command. After
+// 100,000 new commands of the session it is too late: the outcome stays unknown.
+func (s *Session) Repeat(ctx context.Context, number uint64, command []byte) ([]byte, error) {
+	return wait(ctx, s.host, func() *Pending[[]byte] { return s.RepeatAsync(ctx, number, command) })
+}
+
+// RepeatAsync is [Session.Repeat] without waiting.
+func (s *Session) RepeatAsync(ctx context.Context, number uint64, command []byte) *Pending[[]byte] {
+	return withData(s.session.Repeat(ctx, number, command))
+}
+
+// Close frees the session. It is also freed with its host.
+func (s *Session) Close() { s.session.Close() }

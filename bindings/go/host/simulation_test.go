@@ -1,0 +1,205 @@
+package host
+
+import (
+	"encoding/gob"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"math/rand/v2"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// pool has workers that wait for a job. All leave 30 seconds after the last one has come.
+type pool struct {
+	mistake string
+	Waiting map[int]bool
+	Expiry  int64
+}
+
+func newPool(uint64) *pool { return &pool{Waiting: map[int]bool{}} }
+
+// Apply gives a job to a worker for the command 0. Any other number is a worker that waits.
+func (p *pool) Apply(worker int, at At) (int, error) {
+	if p.mistake == "clock" {
+		at.Time = at.Time.Add(time.Duration(time.Now().Nanosecond()))
+	}
+	if worker != 0 {
+		p.Waiting[worker], p.Expiry = true, at.Time.Add(30*time.Second).UnixNano()
+		return len(p.Waiting), nil
+	}
+	waiting := slices.Collect(maps.Keys(p.Waiting))
+	if len(waiting) == 0 {
+		return 0, Rejection("nobody waits")
+	}
+	if p.mistake != "order" {
+		slices.Sort(waiting)
+	}
+	delete(p.Waiting, waiting[0])
+	return waiting[0], nil
+}
+
+func (p *pool) NextDeadline() time.Time {
+	if p.Expiry == 0 {
+		return time.Time{}
+	}
+	return time.Unix(0, p.Expiry)
+}
+
+func (p *pool) OnDeadline(At) error { clear(p.Waiting); p.Expiry = 0; return nil }
+
+// Save writes different bytes for equal states, because gob does not sort maps.
+func (p *pool) Save(w io.Writer) error { return gob.NewEncoder(w).Encode(p) }
+
+func (p *pool) Restore(r io.Reader) error {
+	saved := newPool(0)
+	err := gob.NewDecoder(r).Decode(saved)
+	p.Waiting = saved.Waiting
+	if p.mistake != "restore" {
+		p.Expiry = saved.Expiry
+	}
+	return err
+}
+
+// describePool relies on fmt, which sorts maps.
+func describePool(p *pool) []byte { return fmt.Append(nil, p.Waiting, p.Expiry) }
+
+type poolGroup = *TypedGroup[*pool, int, int]
+
+func simulatePool(t TB, seed uint64, mistake string) *Simulation[poolGroup] {
+	options := SimulationOptions[*pool]{Seed: seed, Digest: describePool}
+	mistaken := func(uint64) *pool { return &pool{mistake, map[int]bool{}, 0} }
+	return SimulateTyped(t, options, mistaken)
+}
+
+func runPool(t *testing.T, simulation *Simulation[poolGroup]) error {
+	return simulation.Run(100, func(group poolGroup, random *rand.Rand) {
+		_, _ = group.Propose(t.Context(), max(0, random.IntN(100)-25))
+	})
+}
+
+func TestSimulationAcceptsACorrectStateMachine(t *testing.T) {
+	// ANCHOR: run
+	for seed := range uint64(3) {
+		options := SimulationOptions[*pool]{Seed: seed, Digest: describePool}
+		simulation := SimulateTyped(t, options, newPool)
+		err := simulation.Run(100, func(group poolGroup, random *rand.Rand) {
+			_, _ = group.Propose(t.Context(), random.IntN(4))
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	// ANCHOR_END: run
+}
+
+func TestSimulationFindsMistakes(t *testing.T) {
+	for mistake, report := range map[string]string{
+		"clock":   "state on member",
+		"order":   "command: 0\n  result on member",
+		"restore": "differs after it has restored the snapshot",
+	} {
+		err := runPool(t, simulatePool(t, 1, mistake))
+		failure, ok := errors.AsType[*SimulationFailure](err)
+		if !ok || failure.Index == 0 || !strings.Contains(failure.Text, report) {
+			t.Errorf("%s: %v; wanted %q", mistake, err, report)
+		}
+	}
+}
+
+func TestSimulationWithoutDigestComparesWhatIsSaved(t *testing.T) {
+	err := runPool(t, SimulateTyped(t, SimulationOptions[*pool]{}, newPool))
+	if err == nil || !strings.Contains(err.Error(), "give the simulation a digest") {
+		t.Fatal(err)
+	}
+}
+
+func TestSimulationRepeatsTheRunOfASeed(t *testing.T) {
+	trace := func(seed uint64) (lines []string) {
+		err := simulatePool(t, seed, "").Run(40, func(group poolGroup, random *rand.Rand) {
+			result, err := group.Propose(t.Context(), random.IntN(4))
+			status, _ := group.Status()
+			lines = append(lines, fmt.Sprint(result, err, status))
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return lines
+	}
+	if first := trace(5); !slices.Equal(first, trace(5)) || slices.Equal(first, trace(6)) {
+		t.Fatal(first)
+	}
+}
+
+func TestSimulationFiresATimerAfterFaultsByHand(t *testing.T) {
+	simulation := simulatePool(t, 1, "")
+	wantWaiting := func(member uint64, wanted int) {
+		t.Helper()
+		size := func(p *pool) (int, error) { return len(p.Waiting), nil }
+		if got, err := ReadTyped(t.Context(), simulation.Group(member), size); got != wanted ||
+			err != nil {
+			t.Fatalf("%d, %v; wanted %d", got, err, wanted)
+		}
+	}
+	old := simulation.Leader()
+	if _, err := simulation.Group(old).Propose(t.Context(), 7); err != nil {
+		t.Fatal(err)
+	}
+	simulation.Cut(old)
+	simulation.Advance(20 * time.Second)
+	wantWaiting(simulation.Leader(), 1)
+	simulation.Heal()
+	simulation.Crash(old)
+	if _, err := simulation.Group(old).Propose(t.Context(), 8); !errors.Is(err, ErrCannotContinue) {
+		t.Fatal(err)
+	}
+	simulation.Advance(11 * time.Second)
+	simulation.Restart(old)
+	wantWaiting(old, 0)
+}
+
+// fatalOf runs a test of its own with its cleanups, and returns the text that has ended it.
+func fatalOf(test func(TB)) string {
+	inner := &innerTest{}
+	await := func(act func()) {
+		done := make(chan struct{})
+		go func() { defer close(done); act() }()
+		<-done
+	}
+	await(func() { test(inner) })
+	for _, cleanup := range inner.cleanups {
+		await(cleanup)
+	}
+	return inner.fatal
+}
+
+type innerTest struct {
+	fatal    string
+	cleanups []func()
+}
+
+func (*innerTest) Helper()              {}
+func (i *innerTest) Fatal(args ...any)  { i.fatal = fmt.Sprint(args...); runtime.Goexit() }
+func (i *innerTest) Cleanup(act func()) { i.cleanups = append(i.cleanups, act) }
+
+func TestSimulationEndsTheTest(t *testing.T) {
+	for wanted, test := range map[string]func(TB){
+		"there is no member 4": func(inner TB) { simulatePool(inner, 1, "").Group(4) },
+		"time cannot go back":  func(inner TB) { simulatePool(inner, 1, "").Advance(-1) },
+		"panicked: no database": func(inner TB) {
+			broken := func(uint64) StateMachine { panic("no database") }
+			Simulate(inner, SimulationOptions[StateMachine]{}, broken)
+		},
+		"restored the snapshot of command 1": func(inner TB) {
+			_, _ = simulatePool(inner, 1, "restore").Group(1).Propose(t.Context(), 1)
+		},
+	} {
+		if got := fatalOf(test); !strings.Contains(got, wanted) {
+			t.Errorf("%q; wanted %q", got, wanted)
+		}
+	}
+}

@@ -1,0 +1,169 @@
+/* kv.h: declarations that the modules of the service share.
+ *
+ * examples/core/SERVICES.md lists the modules. kv-go and kv-python have all but bytes.c.
+ *
+ * Everything runs on one thread, in one libevent loop. Only the disk blocks it. */
+#ifndef KV_H
+#define KV_H
+
+#include <event2/buffer.h>
+#include <event2/event.h>
+#include <event2/http.h>
+#include <stdint.h>
+
+#include "bytes.h"
+#include "codec.h"
+#include "membership.h"
+#include "store.h"
+
+#define KV_VERSION "0.1.0"
+
+enum {
+	EXIT_STOPPED = 0, /* as asked, or removed from the cluster */
+	EXIT_BROKEN = 1,  /* it cannot go on */
+	EXIT_USAGE = 2,
+	EXIT_REFUSED = 3, /* it may not use this data directory */
+};
+
+#define ELECTION_TICKS 10
+#define HEARTBEAT_TICKS 1
+#define SECRET_MAX 256
+
+struct options {
+	uint64_t id;
+	struct members cluster; /* as --cluster gives it */
+	const char *listen;
+	const char *listen_peers; /* or NULL: at this node's own URL */
+	const char *data;
+	const char *cluster_id;
+	const char *secret_file;
+	char *secret; /* what stands in it; NULL without */
+	bool join;
+	bool force_new_cluster;
+	bool verbose;
+	uint64_t tick_ms;
+	uint64_t timeout_ms;
+	uint64_t snapshot_entries;
+	uint64_t catch_up_entries;
+	uint64_t max_key;
+	uint64_t max_value;
+	uint64_t max_pending;
+	uint64_t max_gap;
+	uint64_t max_peer_body;
+	uint64_t peer_queue;
+};
+
+struct node;
+struct peers;
+struct requests;
+struct relays;
+
+struct kv {
+	struct options options;
+	char *own_url;
+	struct event_base *base;
+	struct store *store;
+	struct node *node;
+	struct peers *peers;
+	struct requests *requests;
+	struct relays *relays;
+	struct evhttp *client_http;
+	struct evhttp *peer_http;
+	uint64_t started_ms;
+	bool stopping;
+	int exit_code;
+};
+
+/* ---- options.c, main.c */
+
+/* False: the process must end with this exit code. The reason has been printed. */
+bool options_parse(struct options *o, int argc, char **argv, int *exit_code);
+
+void options_free(struct options *o);
+void kv_log(const struct kv *kv, const char *format, ...) __attribute__((format(printf, 2, 3)));
+uint64_t now_ms(void); /* monotonic */
+uint64_t unix_ms(void);
+struct timeval timeval_of_ms(uint64_t ms);
+uint64_t random_u64(void);
+void kv_stop(struct kv *kv,
+	int exit_code); /* answers pending requests, sends the responses, ends the loop */
+
+/* ---- clients.c, requests.c, status.c */
+
+void clients_on_request(struct evhttp_request *http, void *kv);
+
+/* Sends the headers and the body that were added to the request. */
+void reply(struct evhttp_request *http, int code);
+/* Answers with a one-line text. The connection stays open. */
+void reply_text(struct evhttp_request *http, int code, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
+/* 503 with Retry-After and, if it is known, the leader. `outcome` is for requests that change
+ * something; otherwise it is NULL. */
+void reply_not_now(const struct kv *kv, struct evhttp_request *http, const char *outcome,
+	const char *why);
+
+struct requests *requests_new(struct kv *kv);
+void requests_free(struct requests *r); /* all requests must have been answered */
+bool requests_full(const struct requests *r);
+void requests_count(const struct requests *r, size_t *writes, size_t *reads);
+uint64_t requests_next_serial(struct requests *r);
+/* Keeps an HTTP request until the log entry with this serial is applied here. `entry` is given if
+ * it may be proposed again, because a request id prevents that it is applied twice; otherwise it is
+ * empty. */
+void requests_await_write(struct requests *r, struct evhttp_request *http, uint64_t serial,
+	struct view entry);
+/* Keeps an HTTP request until the read index is confirmed and applied. */
+void requests_await_read(struct requests *r, struct evhttp_request *http, struct view key);
+void requests_write_applied(struct requests *r, uint64_t serial, uint64_t index);
+void requests_read_confirmed(struct requests *r, struct view context, uint64_t index);
+/* Proposals that were forwarded to the previous leader may be lost. Proposes those again that have
+ * a request id. */
+void requests_new_leader(struct requests *r);
+/* An entry of this term is applied. All surviving proposals of earlier terms stand before it in the
+ * log, so the others are lost: their requests are answered. */
+void requests_term_applied(struct requests *r, uint64_t term);
+void requests_applied(struct requests *r,
+	uint64_t index); /* everything up to index is applied and durable */
+void requests_tick(struct requests *r);
+void requests_answer_all(struct requests *r, const char *why); /* the process stops */
+
+/* The answer to a read, linearizable or not. */
+void reply_value(struct kv *kv, struct evhttp_request *http, struct view key);
+void status_reply(struct kv *kv, struct evhttp_request *http);
+
+/* ---- page.c */
+
+void page_reply(struct evhttp_request *http);
+struct relays *relays_new(void);
+void relays_free(struct relays *r); /* after the HTTP server whose requests wait for them */
+/* The status of the member with this id; NULL is this node. */
+void status_reply_of(struct kv *kv, struct evhttp_request *http, const char *of);
+
+/* ---- peers.c, incoming.c */
+
+struct peers *peers_new(struct kv *kv);
+void peers_free(struct peers *p);
+/* Connects to new members, and disconnects from removed ones. */
+void peers_follow(struct peers *p, const struct members *members);
+/* A sender that is not a member yet, as far as this node knows. */
+void peers_learn(struct peers *p, uint64_t id, const char *url);
+void peers_send(struct peers *p, uint64_t to, bool is_snapshot,
+	struct view message);          /* queues a copy */
+void peers_flush(struct peers *p); /* sends what is queued */
+void peers_tick(struct peers *p);
+/* Adds the headers that identify sender and receiver. */
+void peers_add_headers(const struct kv *kv, struct evhttp_request *request, uint64_t to,
+	const char *url);
+uint64_t peers_snapshots_sent(const struct peers *p);
+/* Stops this node if the response says that it was removed. */
+void peers_check_removed(struct kv *kv, struct evhttp_request *answer, const char *url);
+/* Sends all further messages for this peer as the response to its request. False: there is no such
+ * peer. */
+bool peers_stream(struct peers *p, uint64_t to, struct evhttp_request *http);
+
+void incoming_on_request(struct evhttp_request *http, void *kv);
+/* Handles complete frames from a stream. False: they are malformed, or the sender is not a
+ * member. */
+bool incoming_on_frames(struct kv *kv, uint64_t from, struct view frames);
+
+#endif

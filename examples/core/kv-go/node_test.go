@@ -1,0 +1,203 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"log"
+	"math"
+	"path/filepath"
+	"syscall"
+	"testing"
+	"time"
+
+	"go.etcd.io/raft/v3/raftpb"
+)
+
+func quiet(t *testing.T) {
+	before := log.Writer()
+	log.SetOutput(io.Discard)
+	t.Cleanup(func() { log.SetOutput(before) })
+}
+
+// stateOf is a state with so many keys.
+func stateOf(keys int) *state {
+	s := newState()
+	s.members[1] = member{url: "http://127.0.0.1:1"}
+	for i := range keys {
+		s.put(fmt.Sprint("key ", i), bytes.Repeat([]byte{'x'}, 100))
+	}
+	return s
+}
+
+// alone starts a cluster of one whose store begins with a state.
+func alone(t *testing.T, s *state, arguments ...string) *node {
+	t.Helper()
+	quiet(t)
+	folder := filepath.Join(t.TempDir(), "data")
+	o, err := parseOptions(append(arguments, "--id", "1", "--listen", "http://127.0.0.1:1",
+		"--cluster", "1=http://127.0.0.1:1", "--data", folder, "--tick-ms", "10"))
+	must(t, err)
+	store, _, err := openStore(o)
+	must(t, err)
+	snapshot := snapshotAt(1, 1, s.freeze().dump())
+	must(t, store.writeSnapshot(snapshot))
+	must(t, store.recordSnapshot(snapshot.Metadata))
+	must(t, store.wal.Save(&raftpb.HardState{Term: ref(uint64(1)), Commit: ref(uint64(1))}, nil))
+	must(t, store.close())
+	n, err := startNode(o)
+	must(t, err)
+	ctx, cancel := context.WithCancel(t.Context())
+	done := make(chan error)
+	go func() { done <- n.run(ctx) }()
+	t.Cleanup(func() {
+		cancel()
+		must(t, <-done)
+	})
+	for leads := false; !leads; time.Sleep(time.Millisecond) {
+		n.now(func() { leads = n.leader == 1 && n.appliedTerm == n.term })
+	}
+	return n
+}
+
+// put writes a key and waits until that is applied.
+func (n *node) put(t *testing.T, key string, value []byte) {
+	t.Helper()
+	a := n.ask(func(q *request) *refusal {
+		w := &write{operation: opPut, origin: 1, serial: n.requests.nextSerial(), key: key}
+		w.value = value
+		refused := n.propose(w.encode())
+		n.requests.awaitWrite(q, w.serial, nil)
+		return refused
+	})
+	if a.refused != nil {
+		t.Fatal(a.refused.why)
+	}
+}
+
+// A node answers while it writes a snapshot, however many keys it has.
+func TestWritesDoNotWaitForASnapshot(t *testing.T) {
+	n := alone(t, stateOf(200_000), "--snapshot-entries", "1")
+	look := func() (made uint64, isWriting bool) {
+		n.now(func() { made, isWriting = n.snapshotsMade, n.isWritingSnapshot })
+		return made, isWriting
+	}
+	for isWriting := false; !isWriting; _, isWriting = look() {
+		n.put(t, "large", make([]byte, 1<<20))
+	}
+	begun := time.Now()
+	var longest time.Duration
+	writes := 0
+	for made := uint64(0); made == 0; made, _ = look() {
+		before := time.Now()
+		n.put(t, "small", []byte("x"))
+		longest = max(longest, time.Since(before))
+		writes++
+	}
+	took := time.Since(begun)
+	t.Logf("%d writes in the %v of a snapshot, the longest took %v", writes, took, longest)
+	if longest > took/2 {
+		t.Errorf("a write took %v while a snapshot took %v", longest, took)
+	}
+}
+
+func cpuTime(t *testing.T) time.Duration {
+	t.Helper()
+	var usage syscall.Rusage
+	must(t, syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+}
+
+// Ten times the work takes ten times the CPU time, and up to three times as much where it no longer
+// fits into the caches. What grows with the square of the work takes a hundred times as much.
+func TestCostGrowsWithTheWork(t *testing.T) {
+	quiet(t)
+	for _, operation := range []struct {
+		name    string
+		size    int
+		most    float64
+		prepare func(size int) func()
+	}{
+		{"write a snapshot", 10_000, 40, func(size int) func() {
+			s := stateOf(size)
+			return func() { s.freeze().dump() }
+		}},
+		{"restore a snapshot", 10_000, 40, func(size int) func() {
+			data := stateOf(size).freeze().dump()
+			return func() { must(t, newState().restore(1, data)) }
+		}},
+		{"go on after a snapshot", 10_000, 3, func(size int) func() {
+			s := stateOf(size)
+			return func() {
+				for range 1000 { // while it is written 20 keys change
+					s.freeze()
+					for i := range 20 {
+						s.put(fmt.Sprint("key ", i), nil)
+					}
+					s.thaw()
+				}
+			}
+		}},
+		{"start from a log", 2000, 40, func(size int) func() {
+			folder := written(t, ready(1, 1, make([]string, size)...))
+			return func() {
+				s, found, err := open(t, folder)
+				must(t, err)
+				if len(found.entries) != size {
+					t.Fatalf("%d entries, not %d", len(found.entries), size)
+				}
+				must(t, s.close())
+			}
+		}},
+		{"answer writes and reads", 2000, 40, func(size int) func() {
+			n := alone(t, newState(), "--max-pending", "1000000")
+			return func() {
+				waits := make(chan answer, size)
+				for i := range size {
+					go func() {
+						waits <- n.ask(func(q *request) *refusal {
+							if i%2 == 0 {
+								n.requests.awaitRead(q, "key")
+								return nil
+							}
+							w := &write{operation: opPut, origin: 1, key: "key"}
+							w.serial = n.requests.nextSerial()
+							n.requests.awaitWrite(q, w.serial, nil)
+							return n.propose(w.encode())
+						})
+					}()
+				}
+				for range size {
+					if a := <-waits; a.refused != nil {
+						t.Error(a.refused.why)
+					}
+				}
+			}
+		}},
+	} {
+		t.Run(operation.name, func(t *testing.T) {
+			cost := func(size int) time.Duration {
+				least := time.Duration(math.MaxInt64)
+				for range 3 {
+					act := operation.prepare(size)
+					before := cpuTime(t)
+					act()
+					least = min(least, cpuTime(t)-before)
+				}
+				return least
+			}
+			// A busy machine can spoil one measurement. A quadratic cost shows in all of them.
+			var ratio float64
+			for range 4 {
+				once, tenfold := cost(operation.size), cost(10*operation.size)
+				ratio = float64(tenfold) / float64(once)
+				t.Logf("%d: %v, tenfold: %v, ratio %.1f", operation.size, once, tenfold, ratio)
+				if ratio <= operation.most {
+					return
+				}
+			}
+			t.Errorf("ten times the work costs %.1f times as much", ratio)
+		})
+	}
+}

@@ -1,0 +1,114 @@
+"""A lock service with leases. Start `locks.py ID HTTP_PORT ADDRESS...` once for each address."""
+
+import argparse
+import asyncio
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Annotated
+
+import uvicorn
+from fastapi import FastAPI, Header, Query, Request
+from fastapi.responses import JSONResponse, PlainTextResponse, Response
+
+import raftcore
+from raftcore import aio
+from raftcore.codecs import MsgspecCodec
+
+RequestId = Annotated[str, Header(alias="Idempotency-Key")]
+Seconds = Annotated[float, Query(gt=0, le=3600)]
+Index = Annotated[int | None, Query(ge=0, lt=2**64)]
+
+
+@dataclass(frozen=True)
+class Hold:
+    name: str
+    owner: str
+    seconds: float | None  # None releases the lock.
+
+
+@dataclass(frozen=True)
+class Lease:
+    owner: str
+    token: int  # It grows with each new holder, so that a resource can refuse an earlier one.
+    expires: float
+
+
+class Locks(raftcore.StateMachine, codec=MsgspecCodec(Hold, Lease)):
+    def __init__(self) -> None:
+        self.leases: dict[str, Lease] = {}
+
+    def apply(self, command: Hold, at: raftcore.At) -> Lease | None:
+        held = self.leases.get(command.name)
+        if held and held.owner != command.owner:
+            raise raftcore.Rejected(f"{held.owner} holds the lock")
+        if command.seconds is None:
+            return self.leases.pop(command.name, None)
+        token = held.token if held else at.index
+        self.leases[command.name] = Lease(command.owner, token, at.time + command.seconds)
+        return self.leases[command.name]
+
+    def next_deadline(self) -> float | None:
+        return min((lease.expires for lease in self.leases.values()), default=None)
+
+    def on_deadline(self, at: raftcore.At) -> None:
+        self.leases = {name: it for name, it in self.leases.items() if it.expires > at.time}
+
+    def save(self) -> dict[str, Lease]:
+        return self.leases
+
+    def restore(self, snapshot: dict[str, Lease]) -> None:
+        self.leases = snapshot
+
+
+def service(host: aio.Host, group: aio.Group[Locks]) -> FastAPI:
+    app = FastAPI()
+
+    @app.put("/locks/{name}")
+    async def acquire(name: str, owner: str, seconds: Seconds, request: RequestId) -> Lease | None:
+        """Take or renew a lock. After status 503, repeat the request on any member."""
+        return await group.propose_once(request, Hold(name, owner, seconds))
+
+    @app.delete("/locks/{name}")
+    async def release(name: str, owner: str, request: RequestId) -> Lease | None:
+        return await group.propose_once(request, Hold(name, owner, None))
+
+    @app.get("/locks/{name}")
+    async def watch(name: str, after: Index = None) -> dict[str, int | Lease | None]:
+        """Show a lock. With the index of an earlier answer, first wait for a command after it."""
+        if after is not None:
+            with suppress(raftcore.NotAccepted):
+                await group.wait_for_newer(after, timeout=30)
+        index = await group.barrier()
+        lease = await group.local(index).read(lambda locks: locks.leases.get(name))
+        return {"index": index, "lease": lease}
+
+    @app.get("/readyz")
+    async def ready() -> Response:
+        status = group.status()
+        return Response(status.to_json(), 200 if status.is_ready else 503, None, "application/json")
+
+    @app.get("/metrics")
+    async def metrics() -> Response:
+        return PlainTextResponse(host.metrics())
+
+    @app.exception_handler(raftcore.RaftError)
+    async def failed(request: Request, error: raftcore.RaftError) -> Response:
+        code = {raftcore.Rejected: 409, raftcore.UsageError: 422}.get(type(error), 503)
+        return JSONResponse({"detail": str(error)}, code)
+
+    return app
+
+
+async def main(id: int, port: int, addresses: list[str]) -> None:
+    async with aio.Host(f"locks-{id}", id=id, members=dict(enumerate(addresses, 1))) as host:
+        app = service(host, await host.group(Locks()))
+        await uvicorn.Server(uvicorn.Config(app, port=port, timeout_graceful_shutdown=1)).serve()
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("id", type=int)
+    parser.add_argument("port", type=int)
+    parser.add_argument("addresses", nargs="+")
+    with suppress(KeyboardInterrupt):
+        asyncio.run(main(**vars(parser.parse_args())))

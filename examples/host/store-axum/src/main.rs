@@ -1,0 +1,152 @@
+//! A replicated key-value store with an HTTP interface.
+//!
+//! `store-axum 1`, `store-axum 2` and `store-axum 3` in one folder form the group. Member N serves
+//! HTTP on port 8100 + N, and every member answers every request:
+//!
+//! | request | answer |
+//! |---|---|
+//! | `PUT /keys/KEY` | the index of the change; the header `Time-To-Live` gives the key a life in seconds |
+//! | `DELETE /keys/KEY` | the index of the change |
+//! | `GET /keys/KEY` | the value; with the header `Min-Index` from this member alone, at least that new |
+//! | `GET /readyz`, `GET /metrics` | whether this member is ready; metrics for Prometheus |
+//!
+//! A change with the header `Idempotency-Key` is applied once, however often it is sent.
+
+mod store;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Router;
+use axum::extract::{Path, State};
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::{IntoResponse, Response};
+use axum::routing::get;
+use raftcore_host::typed::{self, Group};
+use raftcore_host::{ErrorKind, Host, Options};
+use tokio::net::TcpListener;
+
+use crate::store::{Command, NoSuchKey, Store};
+
+#[tokio::main(flavor = "current_thread")]
+async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    let id = std::env::args().nth(1).and_then(|id| id.parse().ok());
+    let id: u64 = id.filter(|id| (1..=3).contains(id)).ok_or("usage: store-axum 1|2|3")?;
+    let members = (1..=3).map(|id| (id, format!("127.0.0.1:{}", 7100 + id)));
+
+    // ANCHOR: open
+    let host = Host::open_async(format!("store-{id}"), &Options::new(id, members)).await?;
+    let store = host.typed_group_async(1, Store::default()).await?;
+    // ANCHOR_END: open
+
+    let host = Arc::new(host);
+    let observed = Arc::clone(&host);
+    let routes = Router::new()
+        .route("/keys/{key}", get(read).put(put).delete(delete))
+        .route("/readyz", get(ready))
+        .route("/metrics", get(async move || observed.metrics().to_string()))
+        .with_state(store);
+    let listener = TcpListener::bind(format!("127.0.0.1:{}", 8100 + id)).await?;
+    let interrupted = async { tokio::signal::ctrl_c().await.expect("a handler for Ctrl-C") };
+    axum::serve(listener, routes).with_graceful_shutdown(interrupted).await?;
+    Ok(host.close_async().await?)
+}
+
+// ANCHOR: read
+async fn read(
+    State(store): State<Group<Store>>,
+    Path(key): Path<String>,
+    headers: HeaderMap,
+) -> Result<String, Failure> {
+    let store = match number(&headers, "min-index")? {
+        Some(index) => store.local(index),
+        None => store,
+    };
+    let value = store.read_async(move |store| store.get(&key)).await?;
+    Ok(value.ok_or(NoSuchKey)?)
+}
+// ANCHOR_END: read
+
+async fn put(
+    State(store): State<Group<Store>>,
+    Path(key): Path<String>,
+    headers: HeaderMap,
+    value: String,
+) -> Result<String, Failure> {
+    let time_to_live = number(&headers, "time-to-live")?.map(Duration::from_secs);
+    change(&store, &headers, Command::Put { key, value, time_to_live }).await
+}
+
+async fn delete(
+    State(store): State<Group<Store>>,
+    Path(key): Path<String>,
+    headers: HeaderMap,
+) -> Result<String, Failure> {
+    change(&store, &headers, Command::Delete { key }).await
+}
+
+// ANCHOR: change
+async fn change(
+    store: &Group<Store>,
+    headers: &HeaderMap,
+    command: Command,
+) -> Result<String, Failure> {
+    let index = match headers.get("idempotency-key") {
+        Some(id) => store.propose_once_async(id.as_bytes(), &command).await?,
+        None => store.propose_async(&command).await?,
+    };
+    Ok(index.to_string())
+}
+// ANCHOR_END: change
+
+async fn ready(State(store): State<Group<Store>>) -> (StatusCode, String) {
+    let status = store.status();
+    let code = if status.is_ready { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
+    (code, status.to_json())
+}
+
+/// The value of a header that holds a number.
+fn number(headers: &HeaderMap, name: &str) -> Result<Option<u64>, Failure> {
+    let Some(value) = headers.get(name) else { return Ok(None) };
+    let number = value.to_str().ok().and_then(|text| text.parse().ok());
+    number.map(Some).ok_or_else(|| Failure(StatusCode::BAD_REQUEST, format!("{name} is no number")))
+}
+
+/// An error as the client sees it.
+struct Failure(StatusCode, String);
+
+impl IntoResponse for Failure {
+    fn into_response(self) -> Response {
+        (self.0, self.1).into_response()
+    }
+}
+
+impl From<NoSuchKey> for Failure {
+    fn from(_: NoSuchKey) -> Self {
+        Self(StatusCode::NOT_FOUND, "no such key".to_owned())
+    }
+}
+
+impl From<raftcore_host::Error> for Failure {
+    fn from(error: raftcore_host::Error) -> Self {
+        Self(status_code(error.kind), error.to_string())
+    }
+}
+
+impl From<typed::Error<NoSuchKey>> for Failure {
+    fn from(error: typed::Error<NoSuchKey>) -> Self {
+        match error {
+            typed::Error::Rejected(rejection) => rejection.into(),
+            error => Self(status_code(error.kind()), error.to_string()),
+        }
+    }
+}
+
+const fn status_code(kind: ErrorKind) -> StatusCode {
+    match kind {
+        ErrorKind::Misuse => StatusCode::BAD_REQUEST,
+        // The client may repeat the change only with the same `Idempotency-Key`.
+        ErrorKind::OutcomeUnknown => StatusCode::GATEWAY_TIMEOUT,
+        _ => StatusCode::SERVICE_UNAVAILABLE,
+    }
+}

@@ -1,0 +1,150 @@
+/// Work that only the leader does. Part of raftcore_host.hpp.
+#ifndef RAFTCORE_LEADER_TASK_HPP
+#define RAFTCORE_LEADER_TASK_HPP
+
+#include <raftcore/calls.hpp>
+
+#include <condition_variable>
+#include <mutex>
+#include <thread>
+
+namespace raftcore {
+
+/// Tells the leader's work to return.
+class stop_signal {
+public:
+    bool stop_requested() const
+    {
+        const std::lock_guard lock(mutex_);
+        return is_set_;
+    }
+    /// Sleeps until the signal comes.
+    void wait() const
+    {
+        std::unique_lock lock(mutex_);
+        changed_.wait(lock, [this] { return is_set_; });
+    }
+    /// Sleeps until the signal comes or `time` is over. Returns whether the signal has come.
+    bool wait_for(std::chrono::milliseconds time) const
+    {
+        std::unique_lock lock(mutex_);
+        return changed_.wait_for(lock, time, [this] { return is_set_; });
+    }
+    /// Gives the signal. The leader's work gets a const object, so it cannot call this.
+    void request_stop()
+    {
+        const std::lock_guard lock(mutex_);
+        is_set_ = true;
+        changed_.notify_all();
+    }
+
+private:
+    mutable std::mutex mutex_;
+    mutable std::condition_variable changed_;
+    bool is_set_ = false;
+};
+
+/// The leader's work. It is called once in each term that this member leads, and never twice at the
+/// same time. It may make calls that wait. An exception that leaves it is written to standard
+/// error.
+///
+/// A member learns late that it leads no more, so two members can work at once for a moment. Pass
+/// the term to other systems as a fencing token.
+using leader_function = std::function<void(uint64_t term, const stop_signal &stop)>;
+
+namespace detail {
+/// Watches the leadership of a group, and starts and stops the work.
+class leader_watch : public std::enable_shared_from_this<leader_watch> {
+public:
+    /// Returns after cancel, or when the group has ended. The work has returned then.
+    void run(raftcore_group *group, const leader_function &work)
+    {
+        while (const uint64_t term = next_term(group, 0)) {
+            stop_signal stop;
+            std::thread worker([&] { notify("the leader's work", [&] { work(term, stop); }); });
+            next_term(group, term);
+            stop.request_stop();
+            worker.join();
+        }
+    }
+    void cancel()
+    {
+        const std::lock_guard lock(mutex_);
+        is_cancelled_ = true;
+        changed_.notify_all();
+    }
+
+private:
+    /// Waits for a term other than `known`. Returns 0 after cancel, and when the group has ended.
+    /// A host that does not answer counts as not leading.
+    uint64_t next_term(raftcore_group *group, uint64_t known)
+    {
+        std::unique_lock lock(mutex_);
+        while (!is_cancelled_) {
+            answer_.reset();
+            // The answer can come during the call, or after this thread has ended.
+            lock.unlock();
+            start<raftcore_group_watch_leadership_async, uint64_t, uint64_t>(
+                [self = shared_from_this()](const result<uint64_t> &got) { self->receive(got); },
+                group, known, uint32_t());
+            lock.lock();
+            changed_.wait(lock, [this] { return is_cancelled_ || answer_.has_value(); });
+            if (is_cancelled_) break;
+            if (answer_->ok()) return **answer_;
+            const status why = answer_->error().status();
+            const bool is_overdue = why == RAFTCORE_ERR_OUTCOME_UNKNOWN;
+            if (is_overdue ? known != 0 : why != RAFTCORE_ERR_NOT_ACCEPTED) break;
+            // A busy host refuses at once, so pause before the next attempt.
+            changed_.wait_for(lock, timeout(10), [this] { return is_cancelled_; });
+        }
+        return 0;
+    }
+    void receive(const result<uint64_t> &got)
+    {
+        const std::lock_guard lock(mutex_);
+        answer_ = got;
+        changed_.notify_all();
+    }
+
+    std::mutex mutex_;
+    std::condition_variable changed_;
+    std::optional<result<uint64_t>> answer_;
+    bool is_cancelled_ = false;
+};
+} // namespace detail
+
+/// What group::lead returns. Its destructor signals the work to stop and waits until it has
+/// returned, so the work itself must not destroy it.
+class leader_task {
+public:
+    leader_task(leader_task &&) noexcept = default;
+    leader_task &operator=(leader_task other) noexcept
+    {
+        watch_.swap(other.watch_);
+        thread_.swap(other.thread_);
+        return *this;
+    }
+    ~leader_task()
+    {
+        if (!thread_.joinable()) return;
+        watch_->cancel();
+        thread_.join();
+    }
+
+private:
+    friend class group;
+    leader_task(detail::group_handle handle, leader_function function)
+        : watch_(std::make_shared<detail::leader_watch>()),
+          thread_([watch = watch_, own = std::move(handle), work = std::move(function)] {
+              watch->run(own.get(), work);
+          })
+    {
+    }
+
+    std::shared_ptr<detail::leader_watch> watch_;
+    std::thread thread_;
+};
+
+} // namespace raftcore
+
+#endif

@@ -1,0 +1,88 @@
+"""Work that only the leader does, in a thread."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable
+from concurrent.futures import Future
+from queue import SimpleQueue
+from typing import Any, Self
+
+from ._errors import NotAccepted, OutcomeUnknown, RaftError
+from ._host_native import Group, _Mailbox
+from ._state_machine import check_not_async, log_failure
+
+# How long one call of `watch_leadership` lasts, and the pause before it is repeated.
+WATCH_SECONDS = 60
+PAUSE_SECONDS = 0.05
+FAILED = "the leader's work failed, and starts again when this member leads in another term"
+
+
+class LeaderWork:
+    """What `Group.lead` returns. Use it in a `with` statement, or call `close`.
+
+    One run of the work ends before the next begins. An exception of the work is logged. When the
+    group is closed or has stopped, the work is told to stop and does not start again.
+    """
+
+    def __init__(self, group: Group[Any], work: Callable[[int, threading.Event], object]) -> None:
+        check_not_async("argument 'work'", work, "use `def`, or the host of raftcore.aio")
+        self._work = work
+        self._is_closed = threading.Event()
+        # What the watching thread has to do. It waits here, so that `close` can wake it.
+        self._tasks: SimpleQueue[Callable[[], None]] = SimpleQueue()
+        mailbox = _Mailbox(self._tasks.put)
+        self._group = group._with_futures(mailbox, Future)
+        self._worker: threading.Thread | None = None
+        self._watcher = threading.Thread(target=self._watch, name="raftcore-lead", daemon=True)
+        self._watcher.start()
+
+    def _watch(self) -> None:
+        while term := self._next_term(0):
+            stop = threading.Event()
+            self._worker = threading.Thread(target=self._run, args=(term, stop), daemon=True)
+            self._worker.start()
+            try:
+                self._next_term(term)
+            finally:
+                stop.set()
+                self._worker.join()
+
+    def _next_term(self, known: int) -> int | None:
+        """Wait until the term differs from `known`. Return None if the watch has to end."""
+        while not self._is_closed.is_set():
+            answer: Future[int] = self._group.watch_leadership(known, timeout=WATCH_SECONDS)
+            while not answer.done():
+                self._tasks.get()()
+                if self._is_closed.is_set():
+                    return None
+            try:
+                return answer.result()
+            except NotAccepted:
+                self._is_closed.wait(PAUSE_SECONDS)
+            except OutcomeUnknown:
+                # A host that does not answer counts as not leading.
+                if known:
+                    return 0
+            except RaftError:
+                self._is_closed.set()
+        return None
+
+    def _run(self, term: int, stop: threading.Event) -> None:
+        try:
+            self._work(term, stop)
+        except Exception as error:
+            log_failure(error, f"group {self._group.id}: {FAILED}")
+
+    def close(self) -> None:
+        """Tell the work to stop, and wait until it has returned, unless the work calls this."""
+        self._is_closed.set()
+        self._tasks.put(lambda: None)
+        if threading.current_thread() is not self._worker:
+            self._watcher.join()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()

@@ -1,0 +1,119 @@
+"""Applies the commands of a simulation again in two new processes, and compares them.
+
+The members of a simulation share a hash seed and a wall clock. These processes differ in both, so
+they show a set that exists only during `apply`, and a clock that is read in whole seconds.
+"""
+
+from __future__ import annotations
+
+import ast
+import contextlib
+import functools
+import importlib
+import os
+import subprocess
+import sys
+import time
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+from .._errors import Rejected
+from .._host_native import At, _decode
+from .._state_machine import StateMachine
+from ._states import describe, describe_state
+
+History = list[tuple[int, float, bytes | None]]
+"""The index, the time and the bytes of each command. A deadline has no bytes."""
+
+_IN_REPLAY = "RAFTCORE_IN_REPLAY"
+_CLOCK_SHIFT_SECONDS = 1_000_000_007
+_TIMEOUT_SECONDS = 600
+
+
+class NotReplayed(Exception):
+    """A process has failed. The text is what it wrote to standard error."""
+
+
+def first_difference(
+    machine: object, digest: object, history: History, seed: int
+) -> tuple[int, str] | None:
+    """Return the index and a report, if another process can make the state machine and differs."""
+    name = _name(machine)
+    if not history or name is None or _IN_REPLAY in os.environ:
+        return None
+    # With a digest that cannot be imported, only the results are compared.
+    task = (name, digest and _name(digest), digest is None, history)
+    with ThreadPoolExecutor(2) as pool:
+        first, second = pool.map(functools.partial(_run, task, seed), (0, 1))
+    for (index, command, *ours), (_, _, *theirs) in zip(first, second, strict=True):
+        lines = [
+            f"\n  {what} in one: {one[:200]}\n  {what} in the other: {other[:200]}"
+            for what, one, other in zip(("result", "state"), ours, theirs, strict=True)
+            if one != other
+        ]
+        if lines:
+            return index, (
+                f"two processes differ after command {index}\n  command: {command[:200]}"
+                f"{''.join(lines)}\n  They have different hash seeds and clocks: `apply` must not "
+                "depend on the order of a set, on `hash`, or on the time."
+            )
+    return None
+
+
+def _name(value: Any) -> tuple[str, str] | None:
+    """Return the module and the name under which another process can import a value."""
+    name = (getattr(value, "__module__", "__main__"), getattr(value, "__qualname__", "<"))
+    return None if name[0] == "__main__" or "<" in name[1] else name
+
+
+def _run(task: tuple[Any, ...], seed: int, number: int) -> list[tuple[Any, ...]]:
+    start = f"import sys; sys.path[:] = {sys.path!r}; from {__name__} import main; main()"
+    hash_seed = str((2 * seed + number) % 2**32)
+    environment = {**os.environ, _IN_REPLAY: "1", "PYTHONHASHSEED": hash_seed}
+    done = subprocess.run(
+        [sys.executable, "-c", start],
+        input=ascii((*task, number * _CLOCK_SHIFT_SECONDS)).encode(),
+        env=environment,
+        capture_output=True,
+        timeout=_TIMEOUT_SECONDS,
+        check=False,
+    )
+    if done.returncode != 0:
+        raise NotReplayed(done.stderr.decode(errors="replace"))
+    rows: list[tuple[Any, ...]] = ast.literal_eval(done.stdout.splitlines()[-1].decode())
+    return rows
+
+
+def _load(name: tuple[str, str]) -> Any:
+    return functools.reduce(getattr, name[1].split("."), importlib.import_module(name[0]))
+
+
+def _apply(machine: StateMachine, data: bytes | None, at: At) -> tuple[str, str]:
+    """Return the command and its result as texts."""
+    if data is None:
+        machine._raftcore_on_deadline(at)
+        return "on_deadline", ""
+    command = _decode(data, codec=machine._raftcore_codec)
+    shown = describe(command)
+    try:
+        return shown, describe(machine.apply(command, at))
+    except Rejected as rejection:
+        return shown, f"rejected: {describe(rejection.reason)}"
+
+
+def main() -> None:
+    """Read a task from standard input, and print what each command leaves."""
+    name, digest_name, is_saved_compared, history, shift = ast.literal_eval(sys.stdin.read())
+    # The program's modules are imported afterwards, so `from time import time` gets this too.
+    seconds, nanoseconds = time.time, time.time_ns
+    time.time, time.time_ns = lambda: seconds() + shift, lambda: nanoseconds() + shift * 10**9
+    rows: list[tuple[int, str, str, str]] = []
+    with contextlib.redirect_stdout(sys.stderr):
+        machine = _load(name)()
+        digest: Callable[[Any], object] | None = digest_name and _load(digest_name)
+        for index, when, data in history:
+            command, result = _apply(machine, data, At(index, when))
+            state = describe_state(machine, digest) if digest or is_saved_compared else ""
+            rows.append((index, command, result, state))
+    print("\n" + ascii(rows))

@@ -1,0 +1,211 @@
+"""A state machine on simulated hosts, in virtual time."""
+
+from __future__ import annotations
+
+import atexit
+import contextlib
+import random
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar
+
+from .._errors import NotAccepted, OutcomeUnknown, Rejected, StoppedError
+from .._host_native import _Simulation
+from .._replicated import ReplicatedObject
+from .._state_machine import StateMachine, check
+from ._replay import NotReplayed, first_difference
+from ._states import describe, describe_state, reorder_sets
+
+if TYPE_CHECKING:
+    from .._host_native import Group
+
+_Machine = TypeVar("_Machine", bound=StateMachine)
+
+# The threads of these simulations must not outlive the interpreter.
+_open: set[_Simulation] = set()
+
+
+@atexit.register
+def _close_all() -> None:
+    while _open:
+        _open.pop().close()
+
+
+class SimulationFailure(AssertionError):
+    """What a Simulation has found.
+
+    `index` is the `at.index` of the first command after which the members differ. It is None for
+    other failures, such as a member that has stopped.
+    """
+
+    def __init__(self, seed: int, index: int | None, reason: str) -> None:
+        super().__init__(seed, index, reason)
+        self.seed: int = seed
+        self.index: int | None = index
+        self.reason: str = reason
+
+    def __str__(self) -> str:
+        return f"seed {self.seed}: {self.reason}"
+
+
+class _Observer:
+    """One life of a member. The native part calls it around each command."""
+
+    def __init__(self, simulation: Simulation[Any], member: int, machine: StateMachine) -> None:
+        self.machine = machine
+        self._member = member
+        self._digest = simulation._digest
+        self._history = simulation._history
+
+    def prepare(self, command: bytes | None, index: int, time: float) -> None:
+        self._history.setdefault(index, (index, time, command))
+        if self._member > 1:
+            reorder_sets(self.machine, self._member)
+
+    def show(self, value: object) -> str:
+        return describe(value)
+
+    def digest(self) -> str:
+        return describe_state(self.machine, self._digest)
+
+
+class Simulation(Generic[_Machine]):
+    """A group whose members are simulated hosts: the real engine, without ports, files or sleeps.
+
+    `machine` makes a state machine at each start of a member, as a new process would. With
+    `pass_member` it gets the member's id, 1 to `members`, for example to find its database.
+
+    After each command and each `restore`, the result, the state and the next deadline are compared
+    with those of the member that applied the command first. The state is what `save` returns, or
+    what `digest` returns for the state machine. The order of sets does not count there, and each
+    member's sets have their own order.
+
+    If `machine` is a class or function that another process can import, `check` also applies all
+    commands in two processes with different hash seeds and clocks. `replay=False` turns that off.
+
+    Time passes only in these methods and in calls on the groups, so the same seed with the same
+    calls gives the same run. Use it in a `with` statement, or call `close`.
+    """
+
+    def __init__(
+        self,
+        machine: Callable[..., _Machine],
+        *,
+        seed: int = 0,
+        members: int = 3,
+        digest: Callable[[_Machine], object] | None = None,
+        pass_member: bool = False,
+        replay: bool = True,
+    ) -> None:
+        self.seed: int = seed
+        self._make = machine
+        self._digest = digest
+        self._pass_member = pass_member
+        self._replay = replay and not pass_member
+        self._machines: dict[int, _Machine] = {}
+        self._history: dict[int, tuple[int, float, bytes | None]] = {}
+        self._start_error: BaseException | None = None
+        self._needs_check = True
+        try:
+            self._native = _Simulation(self._start, seed, members)
+        except StoppedError as error:
+            raise (self._start_error or error) from None
+        _open.add(self._native)
+
+    def _start(self, member: int) -> _Observer:
+        # The last state machine may hold a database.
+        self._machines.pop(member, None)
+        try:
+            machine = self._make(member) if self._pass_member else self._make()
+            check(machine)
+        except BaseException as error:
+            self._start_error = error
+            raise
+        self._machines[member] = machine
+        return _Observer(self, member, machine)
+
+    def group(self, member: int) -> Group[_Machine]:
+        """Return the group on a member. It raises StoppedError after a crash or restart."""
+        self._needs_check = True
+        group: Group[_Machine] = self._native.group(member, self)
+        if isinstance(machine := self._machines.get(member), ReplicatedObject):
+            machine._group = group
+        return group
+
+    def machine(self, member: int) -> _Machine:
+        """Return the present state machine of a member, to call its `replicated` methods."""
+        self.group(member)
+        return self._machines[member]
+
+    def leader(self) -> int | None:
+        """Return the member that leads in the latest term."""
+        return self._native.leader()
+
+    def advance(self, seconds: float) -> None:
+        """Let virtual time pass, a week at most."""
+        self._native.advance(seconds)
+
+    def cut(self, member: int) -> None:
+        """Cut a member off from all others, until `heal`."""
+        self._native.cut(member)
+
+    def heal(self) -> None:
+        """End all cuts."""
+        self._native.heal()
+
+    def crash(self, member: int) -> None:
+        """Cut the power of a member: its disk loses what was not synced."""
+        self._native.crash(member)
+
+    def restart(self, member: int) -> None:
+        """Start a member again with a new state machine. A member that runs is crashed first."""
+        self._native.restart(member)
+
+    def run(self, steps: int, client: Callable[[Group[_Machine], random.Random], object]) -> None:
+        """Let the seed cut, heal, crash, snapshot and restart members, and then `check`.
+
+        After each of the steps, `client` gets the group on a member and a random generator, and
+        makes a call or a few. NotAccepted, OutcomeUnknown and Rejected from it are ignored.
+        """
+        for _ in range(steps):
+            self._needs_check = False
+            member, number = self._native.step()
+            try:
+                with contextlib.suppress(NotAccepted, OutcomeUnknown, Rejected):
+                    client(self.group(member), random.Random(number))
+            except Exception:
+                # Members that differ or have stopped are the likely cause.
+                self._needs_check = False
+                self._native.step()
+                raise
+        self.check()
+
+    def check(self) -> None:
+        """Heal and restart everything, let all catch up, and restart each member from a snapshot.
+
+        Raises SimulationFailure for the first difference or stop in the whole simulation.
+        """
+        self._needs_check = False
+        self._native.check()
+        if not self._replay:
+            return
+        history = sorted(self._history.values())
+        try:
+            found = first_difference(self._make, self._digest, history, self.seed)
+        except NotReplayed as error:
+            reason = f"another process cannot apply the commands; see `replay=False`:\n{error}"
+            raise SimulationFailure(self.seed, None, reason) from None
+        if found:
+            raise SimulationFailure(self.seed, *found)
+
+    def close(self) -> None:
+        """End the simulation. It does not check."""
+        self._needs_check = False
+        self._native.close()
+        _open.discard(self._native)
+        self._machines.clear()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *raised: object) -> None:
+        self.close()

@@ -1,0 +1,81 @@
+"""Looks into the states of state machines: a text to compare, and another order for their sets."""
+
+from __future__ import annotations
+
+import hashlib
+import io
+from collections import deque
+from collections.abc import Callable
+from typing import Any
+
+from .._parts import _attributes, parts
+from .._state_machine import StateMachine
+
+_SIMPLE = frozenset({type(None), bool, int, float, str, bytes})
+_COLLECTIONS: tuple[type[Any], ...] = (list, tuple, deque)
+
+
+def describe(value: Any, outer: tuple[int, ...] = ()) -> str:
+    """Return a text that is equal for equal values, whatever the order of their sets is."""
+    kind = value.__class__
+    if kind in _SIMPLE:
+        return repr(value)
+    if id(value) in outer:
+        return "..."
+    outer = (*outer, id(value))
+    if issubclass(kind, set | frozenset):
+        return "{" + ", ".join(sorted(describe(item, outer) for item in value)) + "}"
+    if issubclass(kind, dict):
+        pairs = (f"{describe(key, outer)}: {describe(it, outer)}" for key, it in value.items())
+        return "{" + ", ".join(pairs) + "}"
+    if issubclass(kind, _COLLECTIONS):
+        items = ", ".join(describe(item, outer) for item in value)
+        return f"({items})" if issubclass(kind, tuple) else f"[{items}]"
+    fields = _attributes(value)
+    if fields is None and kind.__repr__ is object.__repr__:
+        # That repr has the address of the object.
+        fields = getattr(value, "__dict__", {})
+    if fields is None:
+        return repr(value)
+    shown = ", ".join(f"{name}={describe(item, outer)}" for name, item in fields.items())
+    return f"{kind.__qualname__}({shown})"
+
+
+def describe_state(machine: StateMachine, digest: Callable[[Any], object] | None) -> str:
+    """Describe the digest of a state, or else what the state machine saves."""
+    if digest is not None:
+        return describe(digest(machine))
+    if type(machine).save_to is StateMachine.save_to:
+        return describe(machine.save())
+    file = io.BytesIO()
+    machine.save_to(file)
+    data = file.getvalue()
+    return repr(data) if len(data) <= 1000 else f"SHA-256 {hashlib.sha256(data).hexdigest()}"
+
+
+def reorder_sets(machine: StateMachine, member: int) -> None:
+    """Give the sets in a state an order of this member's own, as another process would.
+
+    The order of a set follows from the size of its table, and from the order of insertion.
+    """
+    fillers = [(0.5772156649, number) for number in range(20 * member)]
+    package = type(machine).__module__.partition(".")[0]
+    seen: dict[int, object] = {}
+    pending: list[Any] = [machine]
+    while pending:
+        value = pending.pop()
+        kind = value.__class__
+        if kind in _SIMPLE or id(value) in seen:
+            continue
+        seen[id(value)] = value
+        if kind is set:
+            items = list(value)
+            value.clear()
+            value.update(fillers, reversed(items))
+            # Unlike difference_update, discard leaves the table as large as it is.
+            for filler in fillers:
+                value.discard(filler)
+        pending += value if kind is deque else (item for _, _, item in parts(value))
+        # Objects of libraries, such as loggers, lead to sets that other threads use.
+        if kind.__module__.partition(".")[0] == package:
+            pending += getattr(value, "__dict__", {}).values()

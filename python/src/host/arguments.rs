@@ -1,0 +1,118 @@
+//! Arguments of the host's calls. An error names the argument and what it must be.
+
+use std::fmt::{self, Display};
+use std::time::Duration;
+
+use pyo3::exceptions::{PyOverflowError, PyTypeError, PyValueError};
+use pyo3::prelude::*;
+use pyo3::types::{PyBytes, PyString};
+
+/// What an error is about. A `str` is the name of an argument.
+#[derive(Clone, Copy)]
+pub(super) struct Subject<'a> {
+    /// The part of the argument, such as "each key".
+    part: Option<&'a str>,
+    argument: &'a str,
+}
+
+impl<'a> Subject<'a> {
+    pub(super) const fn part(part: &'a str, argument: &'a str) -> Self {
+        Self { part: Some(part), argument }
+    }
+}
+
+impl<'a> From<&'a str> for Subject<'a> {
+    fn from(argument: &'a str) -> Self {
+        Self { part: None, argument }
+    }
+}
+
+impl Display for Subject<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(part) = self.part {
+            write!(f, "{part} of ")?;
+        }
+        write!(f, "argument '{}'", self.argument)
+    }
+}
+
+/// Converts an argument. `expected` completes the sentence "it must be".
+pub(super) fn argument<'a, 'py, T: FromPyObjectOwned<'py>>(
+    name: impl Into<Subject<'a>>,
+    expected: &str,
+    value: &Bound<'py, PyAny>,
+) -> PyResult<T> {
+    let name = name.into();
+    value.extract::<T>().map_err(Into::into).map_err(|error: PyErr| {
+        if error.is_instance_of::<PyOverflowError>(value.py()) {
+            PyOverflowError::new_err(format!("{name} must be {expected}, and {value} is not"))
+        } else if error.is_instance_of::<PyTypeError>(value.py()) {
+            wrong_type(name, expected, value)
+        } else {
+            error
+        }
+    })
+}
+
+pub(super) fn wrong_type<'a>(
+    name: impl Into<Subject<'a>>,
+    expected: &str,
+    value: &Bound<'_, PyAny>,
+) -> PyErr {
+    let name = name.into();
+    value.get_type().name().map_or_else(
+        |error| error,
+        |kind| PyTypeError::new_err(format!("{name} must be {expected}, not {kind}")),
+    )
+}
+
+pub(super) fn number<'a, 'py, T: FromPyObjectOwned<'py>>(
+    name: impl Into<Subject<'a>>,
+    value: &Bound<'py, PyAny>,
+) -> PyResult<T> {
+    argument(name, &format!("an int from 0 to 2**{} - 1", 8 * size_of::<T>()), value)
+}
+
+pub(super) fn address<'a>(
+    name: impl Into<Subject<'a>>,
+    value: &Bound<'_, PyAny>,
+) -> PyResult<String> {
+    argument(name, "a str such as \"127.0.0.1:7001\"", value)
+}
+
+pub(super) fn seconds(name: &str, value: &Bound<'_, PyAny>) -> PyResult<Duration> {
+    let name = Subject::from(name);
+    let seconds = argument(name, "a number of seconds", value)?;
+    Duration::try_from_secs_f64(seconds).map_err(|_| {
+        let text = format!("{name} must be finite and not negative, and {value} seconds is not");
+        PyValueError::new_err(text)
+    })
+}
+
+/// Text stands for its UTF-8.
+pub(super) fn bytes_or_text(name: &str, value: &Bound<'_, PyAny>) -> PyResult<Vec<u8>> {
+    if let Ok(text) = value.cast::<PyString>() {
+        return Ok(text.to_str()?.into());
+    }
+    let bytes = value.cast::<PyBytes>().map_err(|_| wrong_type(name, "bytes or a str", value))?;
+    Ok(bytes.as_bytes().into())
+}
+
+/// A UUID stands for its text, which is how it arrives in a header.
+pub(super) fn request_id(value: &Bound<'_, PyAny>) -> PyResult<Vec<u8>> {
+    let name = "request_id";
+    if value.is_instance_of::<PyString>() || value.is_instance_of::<PyBytes>() {
+        return bytes_or_text(name, value);
+    }
+    if !value.is_instance(&value.py().import("uuid")?.getattr("UUID")?)? {
+        return Err(wrong_type(name, "bytes, a str or a UUID", value));
+    }
+    Ok(value.str()?.to_str()?.into())
+}
+
+pub(super) fn callable(name: &str, value: &Bound<'_, PyAny>) -> PyResult<Py<PyAny>> {
+    if !value.is_callable() {
+        return Err(wrong_type(name, "callable", value));
+    }
+    Ok(value.clone().unbind())
+}

@@ -1,0 +1,123 @@
+//! Answers on their way into an event loop.
+
+use std::sync::{Mutex, OnceLock};
+#[cfg(unix)]
+use std::{
+    io::{Read, Write},
+    os::{fd::AsRawFd, unix::net::UnixStream},
+};
+
+use pyo3::exceptions::{PyRuntimeError, PyStopIteration};
+use pyo3::prelude::*;
+
+use super::calls::{Outcome, enter, lock};
+
+/// The answers for one event loop.
+///
+/// The host's thread does not wait for the interpreter: it writes a byte into a pair of sockets
+/// that the loop watches. A loop that cannot watch sockets is woken by a function.
+#[pyclass(frozen, module = "raftcore._raftcore")]
+pub(crate) struct _Mailbox {
+    answers: Mutex<Vec<(Py<PyAny>, Outcome)>>,
+    /// `None` if there was a function from the start.
+    #[cfg(unix)]
+    sockets: Option<(UnixStream, UnixStream)>,
+    wake: OnceLock<Py<PyAny>>,
+}
+
+impl _Mailbox {
+    /// Puts in an answer for this future.
+    pub(super) fn put(mailbox: &Py<Self>, future: Py<PyAny>, outcome: Outcome) {
+        let this = mailbox.get();
+        let mut answers = lock(&this.answers);
+        answers.push((future, outcome));
+        let is_first = answers.len() == 1;
+        drop(answers);
+        if !is_first {
+            return;
+        }
+        if let Some(wake) = this.wake.get() {
+            let _inside = enter();
+            // A loop that is closed needs no answers.
+            let _ = Python::try_attach(|py| wake.call1(py, (mailbox.getattr(py, "deliver")?,)));
+            return;
+        }
+        // If the socket is full, the loop is awake.
+        #[cfg(unix)]
+        let _ = this.sockets.as_ref().map(|sockets| (&sockets.0).write(&[0]));
+    }
+}
+
+#[pymethods]
+impl _Mailbox {
+    /// `wake` has the effect of `wake_by`.
+    #[new]
+    #[pyo3(signature = (wake=None))]
+    fn new(wake: Option<Py<PyAny>>) -> PyResult<Self> {
+        #[cfg(unix)]
+        let sockets = wake.is_none().then(UnixStream::pair).transpose()?;
+        #[cfg(unix)]
+        for socket in sockets.iter().flat_map(|(writer, reader)| [writer, reader]) {
+            socket.set_nonblocking(true)?;
+        }
+        Ok(Self {
+            answers: Mutex::default(),
+            #[cfg(unix)]
+            sockets,
+            wake: wake.map(OnceLock::from).unwrap_or_default(),
+        })
+    }
+
+    /// What the loop is to watch.
+    fn fileno(&self) -> PyResult<i32> {
+        #[cfg(unix)]
+        if let Some((_, reader)) = &self.sockets {
+            return Ok(reader.as_raw_fd());
+        }
+        Err(pyo3::exceptions::PyNotImplementedError::new_err("there is no socket to watch"))
+    }
+
+    /// Passes `deliver` to this function from now on, instead of writing to the socket. The
+    /// function must not refer to the mailbox: the garbage collector cannot see that cycle.
+    fn wake_by(&self, function: Py<PyAny>) {
+        // It is set once.
+        let _ = self.wake.set(function);
+    }
+
+    /// Gives the futures their results. One that fails does not keep the others from theirs.
+    fn deliver(&self, py: Python<'_>) -> PyResult<()> {
+        #[cfg(unix)]
+        let _ = self.sockets.as_ref().map(|sockets| (&sockets.1).read(&mut [0; 64]));
+        // The host's thread can put in more meanwhile.
+        let answers = std::mem::take(&mut *lock(&self.answers));
+        let mut delivered = Ok(());
+        for (future, outcome) in answers {
+            delivered = delivered.and(complete(future.bind(py), outcome));
+        }
+        delivered
+    }
+}
+
+fn complete(future: &Bound<'_, PyAny>, outcome: Outcome) -> PyResult<()> {
+    let py = future.py();
+    let set = match outcome(py) {
+        Ok(result) => future.call_method1("set_result", (result,)),
+        Err(error) => future.call_method1("set_exception", (awaitable(py, error),)),
+    };
+    match set {
+        // A future that was cancelled takes no result.
+        Err(error) if !future.call_method0("done")?.is_truthy()? => Err(error),
+        _ => Ok(()),
+    }
+}
+
+/// An exception that `await` can raise. StopIteration would end the coroutine instead, so it
+/// becomes a RuntimeError, as it does when it leaves a coroutine.
+fn awaitable(py: Python<'_>, error: PyErr) -> PyErr {
+    if !error.is_instance_of::<PyStopIteration>(py) {
+        return error;
+    }
+    let wrapped = PyRuntimeError::new_err("the function of a read raised StopIteration");
+    wrapped.set_cause(py, Some(error));
+    wrapped
+}

@@ -1,0 +1,121 @@
+//! Groups that are being opened. The answer is kept, so that a caller who was interrupted or
+//! cancelled can wait for it again.
+
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex};
+
+use pyo3::IntoPyObjectExt;
+use pyo3::prelude::*;
+use raftcore_host::{Callback, Error, ErrorKind, Host, NewGroup};
+
+use super::calls::{Caller, Returned, lock};
+use super::group::Group;
+use super::machine::Machine;
+use super::mailbox::_Mailbox;
+use super::shared::Shared;
+use super::{arguments, options};
+
+type Opened = Vec<raftcore_host::Group>;
+
+/// The id of a group, its state machine, and its first members if it has its own.
+pub(super) type Wanted<'py> = (Bound<'py, PyAny>, Bound<'py, PyAny>, Option<Bound<'py, PyAny>>);
+
+#[derive(Default)]
+struct State {
+    /// What the first caller has to start.
+    unstarted: Option<(Arc<Host>, Vec<NewGroup>)>,
+    answer: Option<Result<Opened, Error>>,
+    waiting: Vec<Callback<Opened>>,
+}
+
+/// One call that opens groups. It begins when somebody first waits for it.
+#[pyclass(frozen, module = "raftcore._raftcore")]
+pub(crate) struct _Opening {
+    state: Arc<Mutex<State>>,
+    /// For each group, in the order of the answer.
+    shared: Arc<[Arc<Shared>]>,
+}
+
+impl _Opening {
+    pub(super) fn new(host: Arc<Host>, wanted: &[Wanted<'_>]) -> PyResult<Self> {
+        let shared: Arc<[Arc<Shared>]> = wanted.iter().map(|_| Arc::default()).collect();
+        let mut groups = Vec::with_capacity(wanted.len());
+        for ((id, machine, members), shared) in wanted.iter().zip(shared.iter()) {
+            let id = arguments::number("id", id)?;
+            let mut machine = Box::new(Machine::new(machine, Arc::clone(shared))?);
+            machine.group = Some(id);
+            let group = NewGroup::new(id, machine);
+            groups.push(match members {
+                Some(members) => group.with_members(options::members(members)?),
+                None => group,
+            });
+        }
+        let state = State { unstarted: Some((host, groups)), ..State::default() };
+        Ok(Self { state: Arc::new(Mutex::new(state)), shared })
+    }
+
+    fn subscribe(&self, callback: Callback<Opened>) {
+        let mut state = lock(&self.state);
+        if let Some(answer) = state.answer.clone() {
+            drop(state);
+            return callback(answer);
+        }
+        state.waiting.push(callback);
+        let Some((host, groups)) = state.unstarted.take() else { return };
+        drop(state);
+        let state = Arc::clone(&self.state);
+        let publish = move |answer: Result<Opened, Error>| {
+            let mut state = lock(&state);
+            state.answer = Some(answer.clone());
+            let waiting = std::mem::take(&mut state.waiting);
+            drop(state);
+            for callback in waiting {
+                callback(answer.clone());
+            }
+        };
+        host.groups_with(groups, Box::new(publish));
+    }
+}
+
+#[pymethods]
+impl _Opening {
+    /// Returns the groups, or with a mailbox and `create_future` a future of them. The groups keep
+    /// `owner`, so that a host is not forgotten while it is used.
+    #[pyo3(signature = (owner, futures=None))]
+    fn wait(
+        &self,
+        owner: &Bound<'_, PyAny>,
+        futures: Option<(Bound<'_, _Mailbox>, Py<PyAny>)>,
+    ) -> Returned {
+        let (py, owner) = (owner.py(), owner.clone().unbind());
+        let mut caller = Caller::new(Arc::default(), owner.clone_ref(py));
+        if let Some((mailbox, create_future)) = futures {
+            caller = caller.with_futures(&mailbox, create_future);
+        }
+        let shared = Arc::clone(&self.shared);
+        let finish = move |py: Python<'_>, opened: PyResult<Opened>| {
+            let cause = || shared.iter().find_map(|shared| shared.cause(py));
+            let opened = opened.inspect_err(|error| error.set_cause(py, cause()))?;
+            let handle = |(group, shared): (_, &Arc<Shared>)| {
+                Group::new(group, Caller::new(Arc::clone(shared), owner.clone_ref(py)))
+            };
+            opened.into_iter().zip(shared.iter()).map(handle).collect::<Vec<_>>().into_py_any(py)
+        };
+        caller.call(py, |callback| self.subscribe(callback), finish)
+    }
+
+    /// For each group, whether the call has failed without using its state machine.
+    #[getter]
+    fn unused(&self) -> Vec<bool> {
+        let state = lock(&self.state);
+        let is_refused = state.unstarted.is_some()
+            || matches!(&state.answer, Some(Err(error)) if error.kind == ErrorKind::Misuse);
+        self.shared.iter().map(|it| is_refused && !it.is_used.load(Ordering::Acquire)).collect()
+    }
+
+    /// Whether the groups have opened.
+    #[getter]
+    fn has_succeeded(&self) -> bool {
+        matches!(lock(&self.state).answer, Some(Ok(_)))
+    }
+}

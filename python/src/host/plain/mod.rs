@@ -1,0 +1,227 @@
+//! Plain values as bytes: commands, results and snapshots of the host. Decoding never runs code
+//! that the sender chooses.
+//!
+//! `bytes` stay as they are, so that state machines in other languages read them. Every other value
+//! is [`MARK`] and then its MessagePack form, with extension types for what only Python has.
+//!
+//! The codec of a state machine turns other values into plain ones, which are written as [`TYPED`].
+//!
+//! Hosts of format version 1 read everything that is written here, except [`REFERENCE`] and
+//! [`TYPED`].
+
+mod read;
+mod write;
+
+use std::cell::Cell;
+use std::sync::OnceLock;
+
+use pyo3::exceptions::PyTypeError;
+use pyo3::prelude::*;
+use pyo3::types::{PyBytes, PyString};
+
+use self::read::{Forms, Reader, Value};
+use self::write::{Sharing, Writer};
+
+/// What an encoded value begins with. MessagePack never uses its first byte.
+const MARK: &[u8] = b"\xc1py1";
+/// What stands for a value that is not plain, followed by the reason.
+const UNPLAIN: &[u8] = b"\xc1py1\xc1";
+/// The limit for nesting, so that no value exhausts the stack.
+const MAX_DEPTH: u32 = 100;
+
+/// Extension types that contain their items, one after the other.
+const TUPLE: i8 = 1;
+const SET: i8 = 2;
+const FROZEN_SET: i8 = 3;
+/// An integer beyond 64 bits: two's complement, least significant byte first.
+const BIG_INT: i8 = 4;
+/// A list, dict or set that has begun earlier. It contains the number of that container as an
+/// integer: they are counted from zero in the order in which they begin. Only snapshots have it.
+const REFERENCE: i8 = 5;
+/// A value of the program's own type. It contains the plain value that the codec made of it, and
+/// counts as one container for [`REFERENCE`].
+const TYPED: i8 = 84;
+/// MessagePack's own type for a point in time. It is read and never written.
+const TIMESTAMP: i8 = -1;
+
+/// The first format version of the host in which every member reads all [`Forms`].
+const ALL_FORMS_SINCE: u32 = 2;
+
+thread_local! {
+    /// The format version of the group whose state machine this thread runs. It belongs to the
+    /// thread because a program may save a copy of its state machine, or wrap the file. Outside of
+    /// a host the newest form is written.
+    static FORMAT_VERSION: Cell<u32> = const { Cell::new(u32::MAX) };
+}
+
+/// Runs a method of a state machine whose group has this format version.
+pub(super) fn with_format_version<T>(version: u32, act: impl FnOnce() -> T) -> T {
+    let before = FORMAT_VERSION.replace(version);
+    let result = act();
+    FORMAT_VERSION.set(before);
+    result
+}
+
+/// The bytes of a `bytes` object that needs no encoding.
+fn raw<'a>(value: &'a Bound<'_, PyAny>) -> Option<&'a [u8]> {
+    let bytes = value.cast_exact::<PyBytes>().ok()?.as_bytes();
+    (!bytes.starts_with(MARK)).then_some(bytes)
+}
+
+/// A `raftcore.Codec`, if the state machine has one.
+type Codec<'py> = Option<Bound<'py, PyAny>>;
+
+/// Encodes and decodes the commands and results of one state machine.
+#[derive(Default)]
+pub(crate) struct Values {
+    codec: OnceLock<Py<PyAny>>,
+}
+
+impl Values {
+    /// Uses the codec of this state machine from now on.
+    pub(crate) fn use_codec_of(&self, machine: &Bound<'_, PyAny>) -> PyResult<()> {
+        if let Some(codec) = machine.getattr("_raftcore_codec")?.extract()? {
+            self.codec.get_or_init(|| codec);
+        }
+        Ok(())
+    }
+
+    fn codec<'py>(&self, py: Python<'py>) -> Codec<'py> {
+        self.codec.get().map(|codec| codec.bind(py).clone())
+    }
+
+    /// Encodes a result. A container that occurs twice is written twice.
+    ///
+    /// # Errors
+    /// `TypeError` with the path to what is neither plain nor known to the codec, `ValueError` for
+    /// what is too deep or too long.
+    pub(crate) fn encode(&self, value: &Bound<'_, PyAny>) -> PyResult<Vec<u8>> {
+        self.encode_as(Sharing::Ignore, value)
+    }
+
+    /// As [`encode`](Self::encode). The order of a set does not change the bytes, so that a request
+    /// can be repeated by another process.
+    pub(crate) fn encode_command(&self, value: &Bound<'_, PyAny>) -> PyResult<Vec<u8>> {
+        self.encode_as(Sharing::IgnoreAndSortSets, value)
+    }
+
+    fn encode_as(&self, sharing: Sharing, value: &Bound<'_, PyAny>) -> PyResult<Vec<u8>> {
+        match raw(value) {
+            Some(raw) => Ok(raw.to_vec()),
+            None => Writer::new(sharing, self.codec(value.py())).marked(value),
+        }
+    }
+
+    /// Encodes the result of a command that is applied already: what cannot be encoded is an
+    /// exception for the caller, and not a failure of the state machine.
+    pub(crate) fn encode_or_explain(&self, value: &Bound<'_, PyAny>) -> Vec<u8> {
+        self.encode(value).unwrap_or_else(explain)
+    }
+
+    /// Encodes the reason of a rejection. Text stays as it is, as in other languages, so `bytes`
+    /// that look like text are marked.
+    pub(crate) fn encode_rejection(&self, reason: &Bound<'_, PyAny>) -> Vec<u8> {
+        let text = reason.cast_exact::<PyString>().ok().and_then(|text| text.to_str().ok());
+        match (text, raw(reason)) {
+            (Some(text), _) => text.as_bytes().to_vec(),
+            (_, Some(bytes)) if std::str::from_utf8(bytes).is_err() => bytes.to_vec(),
+            _ => Writer::new(Sharing::Ignore, self.codec(reason.py()))
+                .marked(reason)
+                .unwrap_or_else(explain),
+        }
+    }
+
+    /// Decodes what [`encode`](Self::encode) made. Bytes without the mark, such as those of a state
+    /// machine in another language, are returned as they are.
+    pub(crate) fn decode<'py>(&self, py: Python<'py>, data: &[u8]) -> Value<'py> {
+        Reader::new(py, Forms::MessagePack, self.codec(py)).whole(data)
+    }
+
+    /// Decodes what [`encode_or_explain`](Self::encode_or_explain) made.
+    ///
+    /// # Errors
+    /// `TypeError` for what could not be encoded.
+    pub(crate) fn decode_result<'py>(&self, py: Python<'py>, data: &[u8]) -> Value<'py> {
+        self.decode_answer(py, data, "applied")
+    }
+
+    /// Decodes what [`encode_rejection`](Self::encode_rejection) made, or the rejection of a state
+    /// machine in another language.
+    pub(crate) fn decode_rejection<'py>(&self, py: Python<'py>, data: &[u8]) -> Value<'py> {
+        match std::str::from_utf8(data) {
+            Ok(text) => Ok(PyString::new(py, text).into_any()),
+            Err(_) => self.decode_answer(py, data, "rejected"),
+        }
+    }
+
+    /// `outcome` is what has happened to the command.
+    fn decode_answer<'py>(&self, py: Python<'py>, data: &[u8], outcome: &str) -> Value<'py> {
+        if let Some(reason) = data.strip_prefix(UNPLAIN) {
+            let reason = String::from_utf8_lossy(reason);
+            return Err(PyTypeError::new_err(format!("the command was {outcome}, but {reason}")));
+        }
+        self.decode(py, data)
+    }
+
+    /// Decodes a command.
+    ///
+    /// # Errors
+    /// `DecodeError` for what every member refuses. Any other error may be this member's alone.
+    pub(crate) fn decode_command<'py>(
+        &self,
+        py: Python<'py>,
+        data: &[u8],
+        format_version: u32,
+    ) -> Value<'py> {
+        Reader::new(py, command_forms(format_version), self.codec(py)).whole(data)
+    }
+}
+
+fn explain(error: PyErr) -> Vec<u8> {
+    [UNPLAIN, error.to_string().as_bytes()].concat()
+}
+
+/// A member must refuse exactly the commands that the others refuse, and that it refused itself
+/// before an upgrade, so the format version decides.
+const fn command_forms(format_version: u32) -> Forms {
+    if format_version >= ALL_FORMS_SINCE { Forms::MessagePack } else { Forms::Version1 }
+}
+
+/// A value as bytes: `bytes` as they are, other plain values in MessagePack.
+#[pyfunction]
+pub(crate) fn _encode<'py>(value: &Bound<'py, PyAny>) -> PyResult<Bound<'py, PyBytes>> {
+    Ok(PyBytes::new(value.py(), &Values::default().encode(value)?))
+}
+
+/// A state as bytes, with its shared containers if the format version allows that or there is a
+/// codec. Also returns the first container that had to be written twice, or None.
+#[pyfunction]
+#[pyo3(signature = (state, format_version=None, codec=None))]
+pub(crate) fn _encode_state<'py>(
+    state: &Bound<'py, PyAny>,
+    format_version: Option<u32>,
+    codec: Option<Bound<'py, PyAny>>,
+) -> PyResult<(Bound<'py, PyAny>, Option<Bound<'py, PyAny>>)> {
+    if raw(state).is_some() {
+        return Ok((state.clone(), None));
+    }
+    let version = format_version.unwrap_or_else(|| FORMAT_VERSION.get());
+    let has_references = version >= ALL_FORMS_SINCE || codec.is_some();
+    let sharing = if has_references { Sharing::Keep } else { Sharing::Notice };
+    let mut writer = Writer::new(sharing, codec);
+    let bytes = writer.marked(state)?;
+    Ok((PyBytes::new(state.py(), &bytes).into_any(), writer.first_copied))
+}
+
+/// The value that `_encode` or `_encode_state` was given. With a format version it is read as a
+/// command of such a group.
+#[pyfunction]
+#[pyo3(signature = (data, format_version=None, codec=None))]
+pub(crate) fn _decode<'py>(
+    py: Python<'py>,
+    data: &[u8],
+    format_version: Option<u32>,
+    codec: Option<Bound<'py, PyAny>>,
+) -> Value<'py> {
+    Reader::new(py, format_version.map_or(Forms::Snapshot, command_forms), codec).whole(data)
+}

@@ -1,0 +1,243 @@
+//! From MessagePack to plain values. The bytes may come from anywhere: no length is trusted.
+
+use pyo3::IntoPyObjectExt;
+use pyo3::exceptions::PyTypeError;
+use pyo3::prelude::*;
+use pyo3::types::{IntoPyDict, PyBytes, PyDict, PyFrozenSet, PyInt, PyList, PySet, PyTuple};
+use rmp::Marker;
+use rmp::decode;
+
+use super::{BIG_INT, Codec, FROZEN_SET, MARK, MAX_DEPTH, REFERENCE, SET, TIMESTAMP, TUPLE, TYPED};
+use crate::errors::malformed;
+
+pub(super) type Value<'py> = PyResult<Bound<'py, PyAny>>;
+
+/// Where a value stands.
+#[derive(Clone, Copy)]
+struct Place {
+    depth: u32,
+    /// Whether it is part of a key of a dict or of a member of a set, and so must have a hash.
+    is_key: bool,
+}
+
+impl Place {
+    const fn item(self) -> Self {
+        Self { depth: self.depth + 1, is_key: self.is_key }
+    }
+
+    const fn key(self) -> Self {
+        Self { depth: self.depth + 1, is_key: true }
+    }
+}
+
+/// What a reader accepts.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Forms {
+    /// Exactly what hosts of format version 1 accept: no extension type of fixed length, no
+    /// timestamp, and no array as a key.
+    Version1,
+    /// All MessagePack that has a plain value.
+    MessagePack,
+    /// References as well.
+    Snapshot,
+}
+
+pub(super) struct Reader<'py> {
+    py: Python<'py>,
+    forms: Forms,
+    codec: Codec<'py>,
+    /// In a snapshot: the lists, dicts, sets and typed values that have begun.
+    containers: Vec<Bound<'py, PyAny>>,
+}
+
+impl<'py> Reader<'py> {
+    pub(super) const fn new(py: Python<'py>, forms: Forms, codec: Codec<'py>) -> Self {
+        Self { py, forms, codec, containers: Vec::new() }
+    }
+
+    /// The one value after the mark, or the bytes themselves if they have no mark.
+    pub(super) fn whole(mut self, data: &[u8]) -> Value<'py> {
+        let Some(mut from) = data.strip_prefix(MARK) else {
+            return Ok(PyBytes::new(self.py, data).into_any());
+        };
+        let value = self.value(&mut from, Place { depth: 0, is_key: false })?;
+        if from.is_empty() { Ok(value) } else { Err(malformed("bytes after the end of a value")) }
+    }
+
+    fn value(&mut self, from: &mut &[u8], place: Place) -> Value<'py> {
+        if place.depth > MAX_DEPTH {
+            return Err(malformed(format!("a value is nested more than {MAX_DEPTH} deep")));
+        }
+        let py = self.py;
+        // The functions of `rmp` read the marker themselves, so they fail only at the end.
+        match Marker::from_u8(*from.first().ok_or_else(|| cut_off(()))?) {
+            Marker::Null => {
+                decode::read_nil(from).map(|()| py.None().into_bound(py)).map_err(cut_off)
+            }
+            Marker::False | Marker::True => {
+                decode::read_bool(from).map_err(cut_off)?.into_bound_py_any(py)
+            }
+            Marker::FixPos(_) | Marker::U8 | Marker::U16 | Marker::U32 | Marker::U64 => {
+                decode::read_int::<u64, _>(from).map_err(cut_off)?.into_bound_py_any(py)
+            }
+            Marker::FixNeg(_) | Marker::I8 | Marker::I16 | Marker::I32 | Marker::I64 => {
+                decode::read_int::<i64, _>(from).map_err(cut_off)?.into_bound_py_any(py)
+            }
+            Marker::F32 => decode::read_f32(from).map_err(cut_off)?.into_bound_py_any(py),
+            Marker::F64 => decode::read_f64(from).map_err(cut_off)?.into_bound_py_any(py),
+            Marker::FixStr(_) | Marker::Str8 | Marker::Str16 | Marker::Str32 => {
+                let len = decode::read_str_len(from).map_err(cut_off)?;
+                std::str::from_utf8(take(from, len)?).map_err(malformed)?.into_bound_py_any(py)
+            }
+            Marker::Bin8 | Marker::Bin16 | Marker::Bin32 => {
+                let len = decode::read_bin_len(from).map_err(cut_off)?;
+                Ok(PyBytes::new(py, take(from, len)?).into_any())
+            }
+            Marker::FixArray(_) | Marker::Array16 | Marker::Array32 => self.array(from, place),
+            Marker::FixMap(_) | Marker::Map16 | Marker::Map32 => self.map(from, place),
+            Marker::Ext8 | Marker::Ext16 | Marker::Ext32 => self.extension(from, place),
+            Marker::FixExt1
+            | Marker::FixExt2
+            | Marker::FixExt4
+            | Marker::FixExt8
+            | Marker::FixExt16 => {
+                self.check_newer_forms()?;
+                self.extension(from, place)
+            }
+            Marker::Reserved => Err(malformed("a value of unknown type 0xc1")),
+        }
+    }
+
+    fn check_newer_forms(&self) -> PyResult<()> {
+        if self.forms == Forms::Version1 {
+            return Err(malformed("a form that hosts of format version 1 do not read"));
+        }
+        Ok(())
+    }
+
+    /// Notes a container before its items are read: they may refer to it.
+    fn begin(&mut self, container: &Bound<'py, PyAny>) {
+        if self.forms == Forms::Snapshot {
+            self.containers.push(container.clone());
+        }
+    }
+
+    /// A list. Other libraries also use arrays as keys, which become tuples.
+    fn array(&mut self, from: &mut &[u8], place: Place) -> Value<'py> {
+        let list = PyList::empty(self.py);
+        self.begin(&list);
+        for _ in 0..decode::read_array_len(from).map_err(cut_off)? {
+            list.append(self.value(from, place.item())?)?;
+        }
+        if place.is_key {
+            self.check_newer_forms()?;
+            return Ok(list.to_tuple().into_any());
+        }
+        Ok(list.into_any())
+    }
+
+    fn map(&mut self, from: &mut &[u8], place: Place) -> Value<'py> {
+        let dict = PyDict::new(self.py);
+        self.begin(&dict);
+        for _ in 0..decode::read_map_len(from).map_err(cut_off)? {
+            let key = self.value(from, place.key())?;
+            dict.set_item(key, self.value(from, place.item())?).map_err(malformed)?;
+        }
+        Ok(dict.into_any())
+    }
+
+    fn extension(&mut self, from: &mut &[u8], place: Place) -> Value<'py> {
+        let py = self.py;
+        let head = decode::read_ext_meta(from).map_err(cut_off)?;
+        let contents = take(from, head.size)?;
+        match head.typeid {
+            TUPLE => Ok(PyTuple::new(py, self.items(contents, place.item())?)?.into_any()),
+            SET => {
+                let set = PySet::empty(py)?;
+                self.begin(&set);
+                for item in self.items(contents, place.key())? {
+                    set.add(item).map_err(malformed)?;
+                }
+                Ok(set.into_any())
+            }
+            FROZEN_SET => {
+                let items = self.items(contents, place.key())?;
+                Ok(PyFrozenSet::new(py, items).map_err(malformed)?.into_any())
+            }
+            BIG_INT => {
+                let signed = [("signed", true)].into_py_dict(py)?;
+                let arguments = (PyBytes::new(py, contents), "little");
+                py.get_type::<PyInt>().call_method("from_bytes", arguments, Some(&signed))
+            }
+            TYPED => self.typed(contents, place).map_err(|cause| {
+                let error = PyTypeError::new_err(format!(
+                    "this program cannot decode a typed value, and needs the classes and the \
+                     codec of the program that wrote it: {cause}"
+                ));
+                error.set_cause(py, Some(cause));
+                error
+            }),
+            REFERENCE => self.referred(contents),
+            TIMESTAMP => {
+                self.check_newer_forms()?;
+                seconds_since_1970(contents)?.into_bound_py_any(py)
+            }
+            kind => Err(malformed(format!("a value of unknown extension type {kind}"))),
+        }
+    }
+
+    /// Another program may be able to decode what this one cannot, so the caller must not report
+    /// an error as malformed input.
+    fn typed(&mut self, mut contents: &[u8], place: Place) -> Value<'py> {
+        let no_codec = || PyTypeError::new_err("the state machine has no codec");
+        let codec = self.codec.as_ref().ok_or_else(no_codec)?;
+        let inner = Place { is_key: false, ..place.item() };
+        let plain = Self::new(self.py, Forms::MessagePack, None).value(&mut contents, inner)?;
+        if !contents.is_empty() {
+            return Err(malformed("bytes after the end of a value"));
+        }
+        let value = codec.call_method1("decode", (plain,))?;
+        if place.is_key {
+            value.hash()?;
+        }
+        self.begin(&value);
+        Ok(value)
+    }
+
+    fn items(&mut self, mut from: &[u8], place: Place) -> PyResult<Vec<Bound<'py, PyAny>>> {
+        let mut items = Vec::new();
+        while !from.is_empty() {
+            items.push(self.value(&mut from, place)?);
+        }
+        Ok(items)
+    }
+
+    fn referred(&self, mut contents: &[u8]) -> Value<'py> {
+        let number = decode::read_int::<usize, _>(&mut contents).ok();
+        let container =
+            number.filter(|_| contents.is_empty()).and_then(|at| self.containers.get(at));
+        container
+            .cloned()
+            .ok_or_else(|| malformed("a reference to no earlier container of a snapshot"))
+    }
+}
+
+fn cut_off<E>(_: E) -> PyErr {
+    malformed("the end of a value is missing")
+}
+
+fn take<'a>(from: &mut &'a [u8], len: u32) -> PyResult<&'a [u8]> {
+    from.split_off(..len as usize).ok_or_else(|| cut_off(()))
+}
+
+/// A timestamp in one of its three forms, in the unit of `At.time`.
+fn seconds_since_1970(contents: &[u8]) -> PyResult<f64> {
+    let bits = contents.iter().fold(0_u128, |bits, byte| bits << 8 | u128::from(*byte));
+    let (seconds, nanoseconds) = match contents.len() {
+        4 => (bits as i64, 0),
+        8 => (bits as i64 & ((1 << 34) - 1), bits >> 34),
+        12 => (bits as i64, bits >> 64),
+        len => return Err(malformed(format!("a timestamp of {len} bytes"))),
+    };
+    Ok(seconds as f64 + nanoseconds as f64 / 1e9)
+}

@@ -1,0 +1,235 @@
+//! From plain values to MessagePack.
+
+use std::collections::HashMap;
+use std::collections::hash_map::Entry;
+use std::io;
+
+use pyo3::exceptions::{PyTypeError, PyValueError};
+use pyo3::prelude::*;
+use pyo3::types::{
+    IntoPyDict, PyBool, PyBytes, PyDict, PyFloat, PyFrozenSet, PyInt, PyList, PySet, PyString,
+    PyTuple,
+};
+use rmp::Marker;
+use rmp::encode::{self, ValueWriteError};
+
+use super::{BIG_INT, Codec, FROZEN_SET, MARK, MAX_DEPTH, REFERENCE, SET, TUPLE, TYPED};
+
+/// What becomes of a list, dict, set or typed value that occurs again. Tuples and frozensets cannot
+/// change, so copies of them behave as the original does.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Sharing {
+    /// It is written again.
+    Ignore,
+    /// It is written again, and the items of a set are written in the order of their bytes.
+    IgnoreAndSortSets,
+    /// It is written again, and the first one is noted.
+    Notice,
+    /// A reference is written. That also covers a container that contains itself.
+    Keep,
+}
+
+pub(super) struct Writer<'py> {
+    sharing: Sharing,
+    codec: Codec<'py>,
+    /// After an error: the steps to the value that caused it, the last one first.
+    path: Vec<String>,
+    /// The numbers of the containers that have begun, by their address.
+    numbers: HashMap<usize, u64>,
+    /// With [`Sharing::Notice`]: the first container that was written twice.
+    pub(super) first_copied: Option<Bound<'py, PyAny>>,
+}
+
+impl<'py> Writer<'py> {
+    pub(super) fn new(sharing: Sharing, codec: Codec<'py>) -> Self {
+        Self { sharing, codec, path: Vec::new(), numbers: HashMap::new(), first_copied: None }
+    }
+
+    /// The mark and the value.
+    pub(super) fn marked(&mut self, value: &Bound<'py, PyAny>) -> PyResult<Vec<u8>> {
+        let mut out = MARK.to_vec();
+        self.value(value, &mut out, 0).map_err(|error| self.with_path(value.py(), error))?;
+        Ok(out)
+    }
+
+    fn with_path(&self, py: Python<'_>, error: PyErr) -> PyErr {
+        if self.path.is_empty() || self.path.len() > MAX_DEPTH as usize {
+            return error;
+        }
+        let path: String = self.path.iter().rev().map(String::as_str).collect();
+        if !error.is_instance_of::<PyTypeError>(py) {
+            // Other classes, such as UnicodeEncodeError, cannot be made from a message.
+            let _ = error.add_note(py, format!("in value{path}"));
+            return error;
+        }
+        let located = PyTypeError::new_err(format!("value{path}: {}", error.value(py)));
+        located.set_cause(py, error.cause(py));
+        located
+    }
+
+    /// Writes an item of a container. `step` names it, for an error.
+    fn item(
+        &mut self,
+        item: &Bound<'py, PyAny>,
+        out: &mut Vec<u8>,
+        depth: u32,
+        step: impl FnOnce() -> String,
+    ) -> PyResult<()> {
+        self.value(item, out, depth).inspect_err(|_| self.path.push(step()))
+    }
+
+    fn value(&mut self, value: &Bound<'py, PyAny>, out: &mut Vec<u8>, depth: u32) -> PyResult<()> {
+        if depth > MAX_DEPTH {
+            let text = format!("a value is nested more than {MAX_DEPTH} deep, or contains itself");
+            return Err(PyValueError::new_err(text));
+        }
+        if let Ok(text) = value.cast_exact::<PyString>() {
+            let text = text.to_str()?;
+            written(encode::write_str_len(out, length(text.len())?))?;
+            out.extend(text.as_bytes());
+        } else if let Ok(number) = value.cast_exact::<PyInt>() {
+            integer(number, out)?;
+        } else if value.is_none() {
+            encode::write_nil(out)?;
+        } else if let Ok(value) = value.cast_exact::<PyBool>() {
+            encode::write_bool(out, value.is_true())?;
+        } else if let Ok(number) = value.cast_exact::<PyFloat>() {
+            written(encode::write_f64(out, number.value()))?;
+        } else if let Ok(bytes) = value.cast_exact::<PyBytes>() {
+            written(encode::write_bin_len(out, length(bytes.as_bytes().len())?))?;
+            out.extend(bytes.as_bytes());
+        } else if let Some(number) = self.earlier(value) {
+            let mut contents = Vec::new();
+            written(encode::write_uint(&mut contents, number))?;
+            extension(REFERENCE, &contents, out)?;
+        } else {
+            self.container(value, out, depth + 1)?;
+        }
+        Ok(())
+    }
+
+    /// Counts a list, dict, set or typed value. Returns its number if a reference stands for it.
+    fn earlier(&mut self, value: &Bound<'py, PyAny>) -> Option<u64> {
+        let can_change = || {
+            !value.is_exact_instance_of::<PyTuple>() && !value.is_exact_instance_of::<PyFrozenSet>()
+        };
+        let is_counting = matches!(self.sharing, Sharing::Notice | Sharing::Keep);
+        if !is_counting || self.first_copied.is_some() || !can_change() {
+            return None;
+        }
+        let next = self.numbers.len() as u64;
+        match self.numbers.entry(value.as_ptr().addr()) {
+            Entry::Occupied(number) if self.sharing == Sharing::Keep => return Some(*number.get()),
+            Entry::Occupied(_) => self.first_copied = Some(value.clone()),
+            Entry::Vacant(place) => _ = place.insert(next),
+        }
+        None
+    }
+
+    /// Writes a container whose items have this depth.
+    fn container(
+        &mut self,
+        value: &Bound<'py, PyAny>,
+        out: &mut Vec<u8>,
+        depth: u32,
+    ) -> PyResult<()> {
+        if let Ok(list) = value.cast_exact::<PyList>() {
+            written(encode::write_array_len(out, length(list.len())?))?;
+            return self.sequence(value, out, depth);
+        }
+        if let Ok(dict) = value.cast_exact::<PyDict>() {
+            written(encode::write_map_len(out, length(dict.len())?))?;
+            return dict.iter().try_for_each(|(key, item)| {
+                self.item(&key, out, depth, || ".keys()".to_owned())?;
+                self.item(&item, out, depth, || format!("[{key:?}]"))
+            });
+        }
+        let kind = if value.is_exact_instance_of::<PyTuple>() {
+            TUPLE
+        } else if value.is_exact_instance_of::<PySet>() {
+            SET
+        } else if value.is_exact_instance_of::<PyFrozenSet>() {
+            FROZEN_SET
+        } else {
+            return self.typed(value, out, depth);
+        };
+        let mut contents = Vec::new();
+        if kind != TUPLE && self.sharing == Sharing::IgnoreAndSortSets {
+            self.sorted(value, &mut contents, depth)?;
+        } else {
+            self.sequence(value, &mut contents, depth)?;
+        }
+        extension(kind, &contents, out)
+    }
+
+    fn sequence(&mut self, of: &Bound<'py, PyAny>, out: &mut Vec<u8>, depth: u32) -> PyResult<()> {
+        let mut write = |(at, item)| self.item(&item, out, depth, || format!("[{at}]"));
+        match of.cast_exact::<PyList>() {
+            Ok(list) => list.iter().enumerate().try_for_each(write),
+            Err(_) => of.try_iter()?.enumerate().try_for_each(|(at, item)| write((at, item?))),
+        }
+    }
+
+    fn sorted(&mut self, set: &Bound<'py, PyAny>, out: &mut Vec<u8>, depth: u32) -> PyResult<()> {
+        let mut items = Vec::new();
+        for item in set.try_iter()? {
+            let (item, mut bytes) = (item?, Vec::new());
+            self.item(&item, &mut bytes, depth, || format!("{{{item:?}}}"))?;
+            items.push(bytes);
+        }
+        items.sort_unstable();
+        out.extend(items.concat());
+        Ok(())
+    }
+
+    fn typed(&self, value: &Bound<'py, PyAny>, out: &mut Vec<u8>, depth: u32) -> PyResult<()> {
+        let Some(codec) = &self.codec else {
+            let kind = value.get_type().fully_qualified_name()?;
+            return Err(PyTypeError::new_err(format!(
+                "{kind} is not a plain type: None, bool, int, float, str, bytes, list, tuple, \
+                 dict, set or frozenset. For other types, give the state machine a codec"
+            )));
+        };
+        let (plain, mut contents) = (codec.call_method1("_encode_checked", (value,))?, Vec::new());
+        Self::new(Sharing::IgnoreAndSortSets, None).value(&plain, &mut contents, depth)?;
+        extension(TYPED, &contents, out)
+    }
+}
+
+fn written<T>(result: Result<T, ValueWriteError>) -> PyResult<()> {
+    Ok(result.map(drop).map_err(io::Error::from)?)
+}
+
+/// A length, for which MessagePack has 32 bits.
+fn length(len: usize) -> PyResult<u32> {
+    len.try_into().map_err(|_| {
+        PyValueError::new_err(format!(
+            "a part of a value has the length {len}, and the limit is 4 GiB minus one: split it, \
+             or write the state with save_to"
+        ))
+    })
+}
+
+fn integer(value: &Bound<'_, PyInt>, out: &mut Vec<u8>) -> PyResult<()> {
+    if let Ok(number) = value.extract() {
+        return written(encode::write_sint(out, number));
+    }
+    if let Ok(number) = value.extract() {
+        return written(encode::write_uint(out, number));
+    }
+    let bits: usize = value.call_method0("bit_length")?.extract()?;
+    let signed = [("signed", true)].into_py_dict(value.py())?;
+    let bytes = value.call_method("to_bytes", (bits / 8 + 1, "little"), Some(&signed))?;
+    extension(BIG_INT, bytes.cast::<PyBytes>()?.as_bytes(), out)
+}
+
+/// Writes an extension type. `rmp` would choose the forms of fixed length, which hosts of format
+/// version 1 do not read.
+fn extension(kind: i8, contents: &[u8], out: &mut Vec<u8>) -> PyResult<()> {
+    match u8::try_from(contents.len()) {
+        Ok(len) => out.extend([Marker::Ext8.to_u8(), len, kind.cast_unsigned()]),
+        Err(_) => written(encode::write_ext_meta(out, length(contents.len())?, kind))?,
+    }
+    out.extend(contents);
+    Ok(())
+}

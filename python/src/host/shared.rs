@@ -1,0 +1,63 @@
+//! What the handles of a group share with its state machine: the codec, the object that reads look
+//! at, and the exception that stopped it.
+//!
+//! No Python object is made or dropped while the lock is held: that can run any code, and release
+//! the interpreter's lock.
+
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::sync::{Mutex, OnceLock};
+
+use pyo3::exceptions::PyBaseException;
+use pyo3::prelude::*;
+
+use super::calls::{enter, lock};
+use super::plain::{self, Values};
+use crate::errors::plain as plain_error;
+
+#[derive(Default)]
+pub(super) struct Shared {
+    pub(super) values: Values,
+    /// The state machine while the group is open. It may refer to a handle, and the garbage
+    /// collector cannot see that cycle.
+    object: Mutex<Option<Py<PyAny>>>,
+    /// The group's format version, which says what commands and snapshots may contain.
+    format_version: AtomicU32,
+    /// Whether the host has called a method of the state machine.
+    pub(super) is_used: AtomicBool,
+    /// The exception that stopped the state machine.
+    pub(super) failure: OnceLock<Py<PyBaseException>>,
+}
+
+impl Shared {
+    pub(super) fn set_object(&self, object: Option<Py<PyAny>>) {
+        let earlier = std::mem::replace(&mut *lock(&self.object), object);
+        drop(earlier);
+    }
+
+    pub(super) fn format_version(&self) -> u32 {
+        self.format_version.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn set_format_version(&self, version: u32) {
+        self.format_version.store(version, Ordering::Relaxed);
+    }
+
+    /// The exception that stopped the state machine, as the cause of another one.
+    pub(super) fn cause(&self, py: Python<'_>) -> Option<PyErr> {
+        self.failure.get().map(|failure| PyErr::from_value(failure.bind(py).clone().into_any()))
+    }
+
+    /// Runs the function of a read. Its result is encoded before the next command can change it.
+    pub(super) fn read(&self, function: &Py<PyAny>) -> PyResult<Vec<u8>> {
+        let _inside = enter();
+        let read = |py: Python<'_>| {
+            let object = lock(&self.object).as_ref().map(|object| object.clone_ref(py));
+            let closed = || plain_error("StoppedError", "the group of this handle was closed");
+            self.values.encode(&function.bind(py).call1((object.ok_or_else(closed)?,))?)
+        };
+        plain::with_format_version(self.format_version(), || Python::try_attach(read))
+            .unwrap_or_else(
+                || Err(std::io::Error::other("the Python interpreter has ended").into()),
+            )
+    }
+}

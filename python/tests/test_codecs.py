@@ -1,0 +1,294 @@
+"""Typed values: what a codec keeps, what it refuses, and what stops a member."""
+
+import dataclasses
+import enum
+import io
+import sys
+from dataclasses import dataclass, field, make_dataclass
+from datetime import UTC, date, datetime, time, timedelta, timezone, tzinfo
+from decimal import Decimal
+from typing import Any, NamedTuple
+from uuid import UUID, uuid4
+
+import msgspec
+import pydantic
+import pytest
+from conftest import Jobs
+
+import raftcore as raft
+from raftcore._host_native import _decode, _encode_state
+from raftcore.codecs import MsgspecCodec
+
+NOON = datetime(2030, 1, 2, 12, 0, 0, 5, timezone(timedelta(hours=2)))
+
+
+class Color(enum.Enum):
+    RED = "red"
+
+
+class Level(enum.IntEnum):
+    HIGH = 2
+
+
+@dataclass
+class Item:
+    count: int
+    price: Decimal = Decimal("1.10")
+    weight: float = 0.5
+
+
+class Person(pydantic.BaseModel, strict=True):
+    name: str = pydantic.Field(alias="Name")
+    born: datetime = datetime(2000, 1, 2)
+    color: Color = Color.RED
+
+
+@dataclass
+class Order:
+    items: list[Item] = field(default_factory=list)
+    buyer: Person | None = None
+    by_id: dict[UUID, bytes] = field(default_factory=dict)
+    tags: frozenset[str] = frozenset()
+    note: Any = None
+
+
+class Point(NamedTuple):
+    x: int
+
+
+class Pair(msgspec.Struct, frozen=True):
+    left: Point
+
+
+class NamedZone(tzinfo):
+    def utcoffset(self, when):
+        return when and timedelta(hours=1)
+
+
+CODEC = MsgspecCodec(Order, Level, Pair)
+
+
+class Orders(Jobs, codec=CODEC):
+    pass
+
+
+def host(path):
+    return raft.Host(path, id=1, members={1: "127.0.0.1:0"}, timeout=30)
+
+
+@pytest.fixture
+def orders(tmp_path):
+    with host(tmp_path) as alone:
+        yield alone.group(Orders())
+
+
+VALUES = [
+    Order([Item(2**70)], Person(Name="ann"), {UUID(int=1): b"\xff"}, frozenset("a"), [1]),
+    *(Color.RED, Level.HIGH, Point(1), Pair(Point(2)), Person(Name="ben"), UUID(int=7)),
+    *(NOON, NOON.replace(tzinfo=None), NOON.astimezone(UTC), date(2030, 1, 2), time(3, 4)),
+    *(timedelta(days=-1, microseconds=3), Decimal("1.500"), Decimal("NaN")),
+    {Color.RED: (Item(1), {date(2030, 1, 2)})},
+]
+
+
+def test_typed_values_come_back_from_the_log_and_from_a_snapshot(tmp_path):
+    for start in ("new", "from the log", "from the snapshot"):
+        with host(tmp_path) as alone:
+            group = alone.group(Orders())
+            for value in VALUES if start == "new" else ():
+                group.propose(value)
+            assert repr(group.read(lambda orders: orders.jobs)) == repr(VALUES)
+            if start == "from the log":
+                assert group.snapshot() == len(VALUES)
+
+
+def test_a_rejection_has_its_type(orders):
+    with pytest.raises(raft.Rejected) as caught:
+        orders.propose(["refuse", Item(3)])
+    assert caught.value.reason == Item(3)
+
+
+def test_neither_a_command_nor_a_result_aliases_the_state(orders):
+    orders.propose(order := Order([Item(1)]))
+    order.items.clear()
+    orders.read(lambda it: it.jobs[0]).items[0].count = 5
+    assert orders.read(lambda it: it.jobs[0].items[0]) == Item(1)
+
+
+def test_an_int_is_accepted_for_a_float(orders):
+    orders.propose(Item(1, weight=2))
+    assert repr(orders.read(lambda it: it.jobs[0].weight)) == "2.0"
+
+
+@pytest.mark.parametrize(
+    ("command", "message"),
+    [
+        (Order([Item(1), Item("2")]), r"Expected `int`, got `str` - at `\$.items\[1\].count`"),
+        (Order([Item(object())]), r"object is not supported - at `\$.items\[0\].count`"),
+        (Order(note={"a": Decimal(1)}), r"Decimal .* comes back as str .*`\$.note\['a'\]`"),
+        (Order(note=Item(1)), r"Item .* comes back as dict .*`\$.note`"),
+        (Order(buyer=Person.model_construct(name=5)), r"(?s)name.*`\$.buyer`"),
+        ({"a": [1, sys]}, r"^value\['a'\]\[1\]: this module .* not among those given"),
+        ([NOON.replace(tzinfo=NamedZone())], r"^value\[0\]: this datetime .* comes back as"),
+    ],
+)
+def test_a_command_that_does_not_come_back_is_refused_with_its_path(orders, command, message):
+    with pytest.raises(TypeError, match=message):
+        orders.propose(command)
+    assert orders.propose("next") == 1
+
+
+def test_without_a_codec_the_path_is_named_too(tmp_path):
+    with host(tmp_path) as alone, pytest.raises(TypeError, match=r"^value\[1\]\['k'\]: .*codec"):
+        alone.group(Jobs()).propose((0, {"k": Item(1)}))
+
+
+@pytest.mark.parametrize(
+    ("codec", "message"),
+    [
+        (None, "has no codec"),
+        (MsgspecCodec(), "class Item is not among"),
+        (MsgspecCodec(make_dataclass("Item", [("count", int)])), r"no field `\$.price`"),
+        (MsgspecCodec(make_dataclass("Item", [("count", str)])), r"Expected `str`"),
+    ],
+)
+def test_a_committed_command_that_cannot_be_decoded_stops_the_member(tmp_path, codec, message):
+    class Older(Jobs, codec=codec):
+        pass
+
+    with host(tmp_path) as alone:
+        alone.group(Orders()).propose(Item(1))
+    with host(tmp_path) as alone, pytest.raises(raft.RaftError) as caught:
+        alone.group(Older()).propose("next")
+    assert caught.type in (raft.StoppedError, raft.OutcomeUnknown, raft.NotAccepted)
+    assert isinstance(caught.value.__cause__, TypeError)
+    caught.match(message)
+    with host(tmp_path) as alone:
+        assert alone.group(Orders()).read(lambda it: it.jobs[0]) == Item(1)
+
+
+def test_a_program_that_gains_a_codec_reads_what_it_stored_before(tmp_path):
+    with host(tmp_path) as alone:
+        group = alone.group(Jobs())
+        group.propose(("in the snapshot", {1}))
+        group.snapshot()
+        group.propose(b"in the log")
+    with host(tmp_path) as alone:
+        jobs = alone.group(Orders()).read(lambda it: it.jobs)
+    assert jobs == [("in the snapshot", {1}), b"in the log"]
+
+
+def test_a_renamed_class_with_a_new_field_reads_old_values():
+    fields = [(it.name, it.type) for it in dataclasses.fields(Item)]
+    article = make_dataclass("Article", [*fields, ("unit", str, "kg")])
+    data, _ = _encode_state(Item(1), codec=CODEC)
+    assert _decode(data, codec=MsgspecCodec(Item=article)) == article(1, Decimal("1.10"), 0.5)
+
+
+def test_the_order_of_a_set_in_a_field_does_not_matter():
+    kind = make_dataclass("Routes", [("all", frozenset[tuple[int, ...]])])
+    for routes in ([[1], [2, 3]], [[2, 3], [1]]):
+        assert MsgspecCodec(kind).decode(["Routes", {"all": routes}]).all == {(1,), (2, 3)}
+
+
+def test_a_shared_typed_value_is_one_object_after_restore(caplog):
+    before, after, file = Orders(), Orders(), io.BytesIO()
+    before.jobs = [Color.RED, item := Item(1), shared := [], {"same": item}, shared]
+    before.save_to(file)
+    after.restore_from(io.BytesIO(file.getvalue()))
+    assert after.jobs[3]["same"] is after.jobs[1]
+    assert after.jobs[4] is after.jobs[2]
+    assert not caplog.text
+
+
+def test_a_snapshot_that_copies_a_part_of_a_typed_value_warns(caplog):
+    machine = Orders()
+    machine.jobs = [item := Item(1), Order([item])]
+    machine.save_to(io.BytesIO())
+    assert "one Item inside a typed value" in caplog.text
+
+
+def test_a_codec_of_the_program_is_used_and_checked(tmp_path):
+    class Complex(raft.Codec):
+        def encode(self, value):
+            return [value.real, value.imag]
+
+        def decode(self, plain):
+            return complex(*plain)
+
+    class Sum(raft.ReplicatedObject, codec=Complex()):
+        def __init__(self):
+            self.total = 0j
+            self.codec = "an attribute of the program"
+
+        @raft.replicated
+        def add(self, number):
+            self.total += number
+            return self.total
+
+    with host(tmp_path) as alone:
+        alone.group(total := Sum())
+        assert total.add(1 + 2j) == 1 + 2j
+        with pytest.raises(TypeError, match=r"Decimal .* comes back as complex"):
+            total.add(Decimal(1))
+
+
+def test_wrong_classes_and_codecs_are_refused_at_once():
+    with pytest.raises(TypeError, match="is not a dataclass"):
+        MsgspecCodec(Jobs)
+    with pytest.raises(TypeError, match="have the same name"):
+        MsgspecCodec(Order, make_dataclass("Item", []))
+    with pytest.raises(TypeError, match=r"instance of raftcore\.Codec"):
+        type("Wrong", (Jobs,), {}, codec=MsgspecCodec)
+
+
+class Login(pydantic.BaseModel):
+    secret: pydantic.SecretStr | None = None
+    data: bytes = b""
+
+
+class Patch(pydantic.BaseModel):
+    a: int = 1
+    id: UUID = pydantic.Field(default_factory=uuid4)
+    logins: dict[str, Login] = {}
+
+
+def round_trip(value, codec):
+    return _decode(_encode_state(value, codec=codec)[0], codec=codec)
+
+
+@pytest.mark.parametrize(
+    ("login", "message"),
+    [
+        (Login(secret="hidden"), r"as another value - at `\$.logins\['a'\].secret`"),
+        (Login(data=b"\xff"), r"base64.* - at `\$.logins\['a'\].data`"),
+    ],
+)
+def test_what_pydantic_cannot_store_is_refused_with_its_path(login, message):
+    with pytest.raises(TypeError, match=message) as caught:
+        round_trip(Patch(logins={"a": login}), MsgspecCodec(Patch))
+    assert "hidden" not in str(caught.value)
+
+
+def test_a_model_keeps_its_defaults_and_knows_which_fields_were_set():
+    before = Patch(logins={"a": Login(data=b"x")})
+    after = round_trip(before, MsgspecCodec(Patch))
+    assert after.model_dump(exclude_unset=True) == {"logins": {"a": {"data": b"x"}}}
+    assert after.id == before.id
+
+
+def test_the_value_of_any_class_is_checked():
+    class Box:
+        def __init__(self, content):
+            self.content = content
+
+    class Rounding(raft.Codec):
+        def encode(self, value):
+            return round(value.content, 1)
+
+        def decode(self, plain):
+            return Box(plain)
+
+    assert round_trip(Box(0.5), Rounding()).content == 0.5
+    with pytest.raises(TypeError, match=r"Box .* comes back as"):
+        round_trip(Box(0.55), Rounding())

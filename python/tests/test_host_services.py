@@ -1,0 +1,426 @@
+"""What Python adds to the calls of tests/scenarios: timers, `lead`, opening, and threads."""
+
+import asyncio
+import contextlib
+import gc
+import inspect
+import json
+import queue
+import signal
+import threading
+import time
+import typing
+import uuid
+import weakref
+from concurrent.futures import Future, ThreadPoolExecutor
+
+import pytest
+from conftest import Jobs, free_addresses
+
+import raftcore as raft
+from raftcore import _aio_host, aio
+from raftcore._lead import LeaderWork
+
+ALONE = {"id": 1, "members": {1: "127.0.0.1:0"}, "timeout": 30}
+
+
+@pytest.fixture
+def host(tmp_path):
+    with raft.Host(tmp_path, **ALONE) as host:
+        yield host
+
+
+def test_both_hosts_declare_the_same_options():
+    blocking = inspect.signature(raft.Host).parameters
+    assert {"path", *typing.get_type_hints(_aio_host._Options)} == set(blocking)
+
+
+def test_both_groups_have_the_same_calls_with_the_same_parameters():
+    def calls(kind):
+        methods = inspect.getmembers(kind, callable)
+        return {
+            name: list(inspect.signature(it).parameters) for name, it in methods if name[0] != "_"
+        }
+
+    assert calls(aio.Group) == calls(raft.Group)
+    assert typing.get_origin(raft.Group[Jobs]) is raft.Group
+
+
+def test_a_status_as_json_has_the_values_of_its_fields(tmp_path):
+    with raft.Host(tmp_path, metadata="http://é", **ALONE) as host:
+        group = host.group(Jobs())
+        group.propose("a")
+        status = group.status()
+    shown = json.loads(status.to_json())
+    assert (shown["term"], shown["is_ready"]) == (status.term, status.is_ready)
+    assert [member["address"] for member in shown["members"]] == [status.members[0].address]
+
+
+def test_a_request_is_the_same_whatever_the_order_of_its_set(host):
+    group, one, other = host.group(Jobs()), {0, 8}, {8, 0} - {0} | {0}
+    assert list(one) != list(other)
+    assert group.propose_once("id", one) == group.propose_once(b"id", other) == 1
+
+
+class Alarm(raft.ReplicatedObject):
+    def __init__(self, due=None):
+        self.due, self.rung = due, []
+
+    @raft.replicated
+    def set(self, due):
+        self.due = due
+
+    def next_deadline(self):
+        return self.due
+
+    def on_deadline(self, at):
+        self.rung.append((self.at.index, at.time >= self.due))
+        self.set(None)
+
+
+def test_the_deadline_of_the_first_state_comes_without_a_command(host):
+    group = host.group(Alarm(-1))
+    assert group.wait_for_newer(0) == 1
+    assert group.read(lambda alarm: alarm.rung) == [(1, True)]
+
+
+def test_a_deadline_comes_once_and_not_early(host):
+    group = host.group(alarm := Alarm())
+    alarm.set(float("inf"))
+    alarm.set(time.time() + 0.0501234)
+    group.wait_for_newer(2)
+    assert group.read(lambda alarm: alarm.rung) == [(3, True)]
+
+
+@pytest.mark.parametrize("due", ["soon", float("nan")])
+def test_a_deadline_that_is_no_time_stops_the_member(host, due):
+    host.group(alarm := Alarm())
+    with pytest.raises(raft.OutcomeUnknown, match="next_deadline must return seconds"):
+        alarm.set(due)
+
+
+def test_a_method_that_only_shares_the_name_is_no_timer(host, caplog):
+    class Older(Jobs):
+        def next_deadline(self, job):
+            raise AssertionError
+
+    assert host.group(Older()).propose("a") == 1
+    assert "no method on_deadline" in caplog.text
+
+
+def test_a_read_that_hangs_ends_at_its_timeout_and_holds_no_other_group(host):
+    groups, inside, may_return = host.groups({1: Jobs(), 2: Jobs()}), *events(2)
+    groups[1].propose("there is a leader")
+    try:
+        while not inside.is_set():
+            with pytest.raises(raft.NotAccepted):
+                groups[1].read(lambda jobs: inside.set() or may_return.wait(), timeout=0.2)
+        assert groups[2].propose("a") == 1
+    finally:
+        may_return.set()
+
+
+def store_group(host, id):
+    """Only a group that exists calls its state machine while it opens."""
+    group = host.group(Jobs(), id=id)
+    group.barrier()
+    group.close()
+
+
+def events(count):
+    return [threading.Event() for _ in range(count)]
+
+
+def test_a_read_function_cannot_wait_for_its_host(host):
+    group = host.group(Jobs())
+    with pytest.raises(raft.ReentryError):
+        group.read(lambda jobs: group.propose("inner"))
+
+
+def test_a_read_function_that_never_runs_and_a_closed_machine_are_released(host):
+    class Function:
+        def __call__(self, jobs):
+            raise AssertionError
+
+    group = host.group(machine := Jobs())
+    machine.group, function = group, Function()
+    left = weakref.WeakSet([machine, function])
+    with pytest.raises(raft.NotAccepted):
+        group.local(5).read(function, timeout=0.01)
+    group.close()
+    del machine, function
+    end = time.monotonic() + 60
+    while left:
+        assert time.monotonic() < end
+        # A call applies the releases that other threads have left to the interpreter.
+        host.metrics()
+        gc.collect()
+
+
+def test_a_thread_of_the_pool_releases_its_locals_when_it_ends(tmp_path):
+    local, left = threading.local(), weakref.WeakSet()
+
+    class Machine(Jobs):
+        def apply(self, command, at):
+            local.value = Jobs()
+            left.add(local.value)
+
+    with raft.Host(tmp_path, **ALONE) as host:
+        host.group(Machine()).propose("a")
+    end = time.monotonic() + 60
+    while left:
+        assert time.monotonic() < end
+        time.sleep(0.01)
+
+
+def test_a_group_whose_opening_was_interrupted_is_returned_by_the_next_call(host):
+    main, may_return = threading.get_ident(), threading.Event()
+
+    class Slow(Jobs):
+        def persisted(self):
+            if not may_return.is_set():
+                signal.pthread_kill(main, signal.SIGINT)
+                may_return.wait()
+
+    store_group(host, 1)
+    before = signal.signal(signal.SIGINT, signal.default_int_handler)
+    try:
+        with pytest.raises(KeyboardInterrupt):
+            host.group(slow := Slow())
+    finally:
+        may_return.set()
+        signal.signal(signal.SIGINT, before)
+    with pytest.raises(raft.UsageError, match="pass that same object"):
+        host.group(Jobs())
+    assert host.group(slow).propose("a") == 1
+
+
+def test_groups_that_fail_to_open_name_the_cause_and_leave_none_open(host):
+    class Broken(Jobs):
+        def persisted(self):
+            raise ZeroDivisionError
+
+    store_group(host, 2)
+    with pytest.raises(raft.StoppedError) as caught:
+        host.groups({1: Jobs(), 2: Broken()})
+    assert isinstance(caught.value.__cause__, ZeroDivisionError)
+    with pytest.raises(raft.UsageError, match=r"names the groups \[3\]"):
+        host.groups({1: Jobs()}, members={3: {}})
+    assert list(host.groups({2: Jobs(), 1: Jobs()})) == [2, 1]
+
+
+def test_groups_that_wait_for_the_same_host_share_a_warning(tmp_path, caplog):
+    waiting = queue.SimpleQueue()
+
+    def on_event(event):
+        if event.kind == "waits":
+            waiting.put(event.group)
+
+    with raft.Host(tmp_path, id=1, members=free_addresses(2), on_event=on_event) as host:
+        left = set(host.groups({id: Jobs() for id in range(1, 51)}))
+        while left:
+            left.discard(waiting.get(timeout=60))
+    assert 1 <= caplog.text.count("waits for hosts [2]") < 25
+
+
+def test_asyncio_opens_groups_while_its_executor_is_busy(tmp_path):
+    async def main():
+        loop, free = asyncio.get_running_loop(), threading.Event()
+        loop.set_default_executor(ThreadPoolExecutor(1))
+        async with aio.Host(tmp_path, **ALONE) as host:
+            loop.run_in_executor(None, free.wait)
+            try:
+                groups = await asyncio.wait_for(host.groups({1: Jobs(), 2: Jobs()}), 60)
+                return [await group.propose("a") for group in groups.values()]
+            finally:
+                free.set()
+
+    assert asyncio.run(main()) == [1, 1]
+
+
+def test_closing_leader_work_stops_it_and_waits_for_it(host):
+    group, seen = host.group(Jobs()), queue.SimpleQueue()
+
+    def work(term, stop):
+        seen.put(term)
+        stop.wait()
+        seen.put(group.propose("the work may call the group"))
+
+    with group.lead(work):
+        assert seen.get(timeout=60) == group.watch_leadership(0)
+    assert seen.get_nowait() == 1
+
+
+def test_leader_work_that_failed_starts_again_in_the_next_term(tmp_path, caplog):
+    terms = queue.SimpleQueue()
+
+    def work(term, stop):
+        terms.put(term)
+        raise ZeroDivisionError
+
+    options = {"members": free_addresses(2), "first_start": "found", "timeout": 30}
+    with (
+        raft.Host(tmp_path / "1", id=1, **options) as one,
+        raft.Host(tmp_path / "2", id=2, **options) as two,
+    ):
+        group, seen, end = one.group(Jobs()), set(), time.monotonic() + 120
+        two.group(Jobs())
+        group.barrier()
+        with group.lead(work):
+            while len(seen) < 2:
+                assert time.monotonic() < end
+                # A slow machine can cause other elections.
+                with contextlib.suppress(raft.NotAccepted, queue.Empty):
+                    for leader in (2, 1):
+                        group.transfer_leadership(leader)
+                    seen.add(terms.get(timeout=5))
+    assert "ZeroDivisionError" in caplog.text
+
+
+@pytest.mark.parametrize("end", ["cancel", "close"])
+def test_the_task_of_lead_has_ended_when_lead_ends(tmp_path, end):
+    async def main():
+        started, steps = asyncio.Event(), []
+
+        async def work(term):
+            started.set()
+            try:
+                await asyncio.Future()
+            finally:
+                await asyncio.sleep(0.01)
+                steps.append("cleaned up")
+
+        async with aio.Host(tmp_path, **ALONE) as host:
+            leading = asyncio.create_task((await host.group(Jobs())).lead(work))
+            await started.wait()
+            if end == "cancel":
+                leading.cancel()
+            else:
+                await host.close()
+            await asyncio.wait([leading])
+            assert steps == ["cleaned up"]
+            assert leading.cancelled() if end == "cancel" else leading.result() is None
+
+    asyncio.run(asyncio.wait_for(main(), 60))
+
+
+class Stalling:
+    """A group whose host misses the deadline of a watch, before and during a term."""
+
+    def __init__(self):
+        overdue = raft.OutcomeUnknown("the host does not answer")
+        self.answers = [overdue, 3, overdue, 4, 0, raft.StoppedError("closed")]
+
+    def _with_futures(self, mailbox, create_future):
+        return self
+
+    def watch_leadership(self, known_term, timeout):
+        future, answer = Future(), self.answers.pop(0)
+        (future.set_exception if isinstance(answer, Exception) else future.set_result)(answer)
+        return future
+
+
+def test_leader_work_outlasts_a_host_that_stalls():
+    terms = queue.SimpleQueue()
+    with LeaderWork(Stalling(), lambda term, stop: terms.put(term)):
+        assert [terms.get(timeout=60), terms.get(timeout=60)] == [3, 4]
+
+
+def test_the_task_of_lead_outlasts_a_host_that_stalls():
+    stalling, terms = Stalling(), []
+
+    class Group(aio.Group):
+        async def watch_leadership(self, known_term, **options):
+            await asyncio.sleep(0)
+            return stalling.watch_leadership(known_term, **options).result()
+
+    async def work(term):
+        terms.append(term)
+
+    async def main():
+        await Group(stalling, None, asyncio.get_running_loop()).lead(work)
+
+    asyncio.run(main())
+    assert terms == [3, 4]
+
+
+def test_a_state_machine_serves_one_opening(host):
+    group = host.group(used := Jobs())
+    group.propose("a")
+    with pytest.raises(raft.UsageError, match="open already"):
+        host.groups({1: (unused := Jobs()), 4: (restored := Jobs())})
+    group.close()
+    for machines in ({1: used}, {2: unused, 4: restored}, {2: unused, 3: unused}):
+        with pytest.raises(raft.UsageError, match="make a new state machine"):
+            host.groups(machines)
+    assert host.group(unused).read(lambda it: it.jobs) == used.jobs == ["a"]
+
+
+def test_a_state_machine_that_a_released_program_could_reuse_gets_a_warning(host, caplog):
+    host.group(shared := Jobs(), id=1)
+    host.group(shared, id=2)
+    assert "make a new state machine" in caplog.text
+
+
+@pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
+def test_a_coroutine_function_is_refused_where_a_thread_would_call_it(host, tmp_path, caplog):
+    async def never(*arguments):
+        pass
+
+    for name in ("apply", "save", "on_deadline"):
+        kind = type("Wrong", (Jobs,), {"next_deadline": lambda _: None, name: never})
+        with pytest.raises(TypeError, match=f"Wrong.{name} .* `async def`"):
+            host.group(kind())
+    with pytest.raises(TypeError, match=r"'work' .* `async def`"):
+        host.group(Jobs()).lead(never)
+    # The first release has accepted this.
+    raft.Host(tmp_path / "other", on_event=never, **ALONE).close()
+    assert "'on_event' runs in a thread" in caplog.text
+
+
+def test_wrong_arguments_of_groups_are_named(host):
+    with pytest.raises(TypeError, match="'machines' must be a mapping"):
+        host.groups([Jobs()])
+    with pytest.raises(TypeError, match="'members' must be a mapping"):
+        host.groups({1: Jobs()}, members=[1])
+    with pytest.raises(TypeError, match=r"pass Jobs\(\), not Jobs"):
+        host.groups({1: Jobs})
+
+
+def test_a_failure_of_the_leaders_work_names_its_group(host, caplog):
+    began = threading.Event()
+
+    def work(term, stop):
+        began.set()
+        raise ZeroDivisionError
+
+    with host.group(Jobs(), id=7).lead(work):
+        assert began.wait(30)
+    assert "group 7: the leader's work failed" in caplog.text
+
+
+def test_an_on_event_that_keeps_failing_is_logged_once(tmp_path, caplog):
+    events = []
+
+    def fail(event):
+        events.append(event)
+        raise ZeroDivisionError
+
+    with raft.Host(tmp_path, on_event=fail, **ALONE) as host:
+        for group in host.groups({id: Jobs() for id in (1, 2, 3)}).values():
+            group.propose("a")
+    assert len(events) > 1
+    assert caplog.text.count("on_event failed") == 1
+
+
+def test_a_uuid_is_the_same_request_id_as_its_text(host):
+    group, id = host.group(Jobs()), uuid.uuid4()
+    assert group.propose_once(id, "a") == group.propose_once(str(id), "a") == 1
+    with pytest.raises(TypeError, match="bytes, a str or a UUID, not int"):
+        group.propose_once(1, "a")
+
+
+def test_a_failure_of_a_state_machine_names_its_group(host, caplog):
+    with pytest.raises(raft.RaftError):
+        host.group(Jobs(), id=7).propose("fail")
+    assert "group 7: the state machine failed" in caplog.text

@@ -1,0 +1,79 @@
+"""A group whose members all run this release keeps the shared containers of its state."""
+
+import copy
+import threading
+
+import pytest
+from conftest import free_addresses
+
+import raftcore as raft
+
+
+class Jobs(raft.ReplicatedObject):
+    """Has each job in two places."""
+
+    def __init__(self):
+        self.by_name, self.queue = {}, []
+
+    @raft.replicated
+    def add(self, name):
+        self.by_name[name] = job = {"done": False}
+        self.queue.append(job)
+
+    @raft.replicated
+    def finish(self, name):
+        self.by_name[name]["done"] = True
+
+
+class FrozenJobs(Jobs):
+    """Saves a copy of itself while commands go on."""
+
+    def freeze(self):
+        picture = Jobs()
+        picture.restore(copy.deepcopy(self.save()))
+        return picture.save_to
+
+
+@pytest.mark.parametrize("kind", [Jobs, FrozenJobs])
+def test_a_restored_member_changes_a_shared_container_as_the_others_do(tmp_path, kind):
+    members, events = free_addresses(2), []
+
+    def start(id, **options):
+        options |= {"election_timeout": 0.5, "timeout": 30, "snapshot_entries": 5}
+        return raft.Host(tmp_path / str(id), id=id, members=members, **options)
+
+    with start(1) as first:
+        one = first.group(jobs := kind())
+        with start(2, on_event=events.append) as second:
+            second.group(kind())
+            # The last snapshot is late enough to be of the new format version.
+            while sum(event.kind == "snapshot" for event in events) < 5:
+                assert len(jobs.queue) < 5000
+                jobs.add(len(jobs.queue))
+        with start(2) as second:
+            two = second.group(kind())
+            two.read(lambda jobs: None)
+            jobs.finish(0)
+            for group in (one, two):
+                assert group.read(lambda jobs: jobs.queue[0]) == {"done": True}
+
+
+@pytest.mark.parametrize("entries", [1, 2])
+def test_the_first_snapshot_of_a_new_group_keeps_a_shared_container(tmp_path, caplog, entries):
+    def start(**options):
+        return raft.Host(tmp_path, id=1, members={1: "127.0.0.1:0"}, timeout=30, **options)
+
+    made = threading.Event()
+
+    def on_event(event):
+        if event.kind == "snapshot":
+            made.set()
+
+    jobs = Jobs()
+    jobs.by_name["all"] = jobs.queue
+    with start(snapshot_entries=entries, on_event=on_event) as host:
+        host.group(jobs)
+        assert made.wait(60)
+    with start() as host:
+        assert host.group(Jobs()).read(lambda jobs: jobs.by_name["all"] is jobs.queue)
+    assert "stores copies" not in caplog.text

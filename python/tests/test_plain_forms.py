@@ -1,0 +1,121 @@
+"""The forms of plain values: shared containers, other libraries, and hosts of format version 1."""
+
+import io
+import sys
+
+import pytest
+from conftest import Jobs
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+import raftcore as raft
+from raftcore._host_native import _decode, _encode, _encode_state
+
+MARK = b"\xc1py1"
+
+
+def restored(state):
+    data, copied = _encode_state(state, 2)
+    assert copied is None
+    return _decode(data)
+
+
+@pytest.mark.parametrize("shared", [[], [1], {"done": False}, {1, (2, 3)}])
+def test_a_container_in_several_places_stays_one(shared):
+    state = {"before": [[], {}, set()], "a": shared, "b": (0, shared), "equal": shared.copy()}
+    back = restored(state)
+    assert back == state
+    assert back["a"] is back["b"][1]
+    assert back["a"] is not back["equal"]
+
+
+def test_a_state_that_contains_itself_comes_back():
+    root = {"children": []}
+    root["children"].append(({"parent": root},))
+    back = restored(root)
+    assert back["children"][0][0]["parent"] is back
+
+
+@settings(deadline=None, max_examples=50)
+@given(st.lists(st.lists(st.integers(0, 7), max_size=4), min_size=8, max_size=8))
+def test_any_graph_of_lists_comes_back(edges):
+    nodes = [[] for _ in edges]
+    for node, targets in zip(nodes, edges, strict=True):
+        node.extend(nodes[target] for target in targets)
+    back = restored(nodes)
+    numbers = {id(node): number for number, node in enumerate(back)}
+    assert [[numbers[id(target)] for target in node] for node in back] == edges
+
+
+def test_save_to_and_restore_from_keep_shared_containers():
+    saved, other, file = Jobs(), Jobs(), io.BytesIO()
+    saved.jobs = [{}] * 2
+    saved.save_to(file)
+    other.restore_from(io.BytesIO(file.getvalue()))
+    assert other.jobs[0] is other.jobs[1]
+
+
+def test_format_version_1_writes_copies_and_says_so():
+    shared = [1]
+    data, copied = _encode_state([[], shared, shared], 1)
+    assert data == MARK + b"\x93\x90\x91\x01\x91\x01"
+    assert copied is shared
+    assert _encode_state([[1], [1], (), ()], 1)[1] is None
+
+
+def test_a_reference_has_these_bytes_and_is_refused_in_a_command():
+    data = MARK + b"\x92\x90\xc7\x01\x05\x01"
+    assert _encode_state([[]] * 2, 2)[0] == data
+    with pytest.raises(raft.DecodeError, match="reference"):
+        _decode(data, 2)
+
+
+@pytest.mark.parametrize(
+    "data", ["c7010500", "91c7010501", "91c70005", "91c70105ff", "91c702050000", "81c701050001"]
+)
+def test_a_reference_that_makes_no_sense_is_refused(data):
+    with pytest.raises(raft.DecodeError):
+        _decode(MARK + bytes.fromhex(data))
+
+
+@pytest.mark.parametrize("size", [0, 1, 2, 4, 8, 16, 255, 256])
+def test_hosts_of_format_version_1_read_what_is_written(size):
+    value = [(1,) * size, set(range(size)), 1 << 8 * size, 2**63, 200, -200, 1.5]
+    assert _decode(_encode(value), 1) == value
+
+
+def test_what_hosts_of_format_version_1_wrote_is_read():
+    data = "95d100c8c709040000000000000080" "00c702010102c7010203c7010304"  # fmt: skip
+    assert _decode(MARK + bytes.fromhex(data)) == [200, 2**63, (1, 2), {3}, frozenset({4})]
+
+
+@pytest.mark.parametrize(
+    ("data", "value"),
+    [
+        ("d40101", (1,)),
+        ("d5010102", (1, 2)),
+        ("d60201020304", {1, 2, 3, 4}),
+        ("d701" + "01" * 8, (1,) * 8),
+        ("d801" + "01" * 16, (1,) * 16),
+        ("819201910203", {(1, (2,)): 3}),
+        ("d6ff00000002", 2.0),
+        ("d7ff7735940000000002", 2.5),
+        ("c70cff1dcd6500fffffffffffffffe", -1.5),
+    ],
+)
+def test_messagepack_of_other_libraries_is_read_once_all_members_can(data, value):
+    data = MARK + bytes.fromhex(data)
+    assert _decode(data) == _decode(data, 2) == value
+    with pytest.raises(raft.DecodeError, match="format version 1"):
+        _decode(data, 1)
+
+
+def test_an_integer_of_64_bits_is_standard_messagepack():
+    assert _encode(2**64 - 1) == MARK + b"\xcf" + b"\xff" * 8
+
+
+@pytest.mark.skipif(sys.platform != "linux" or sys.maxsize < 2**32, reason="it would take memory")
+def test_a_length_of_4_gib_is_refused():
+    # Nothing touches these pages.
+    with pytest.raises(ValueError, match="4 GiB"):
+        _encode([bytes(2**32)])

@@ -1,0 +1,98 @@
+//! Work that only the leader does.
+//!
+//! A thread of the program watches the leadership, and works in steps while this member leads. The
+//! timeout of the watch is the pause between two steps:
+//!
+//!     uint64_t term = 0;
+//!     for (;;) {
+//!         raftcore_status status = raftcore_group_watch_leadership(group, term, 100, &term, NULL);
+//!         if (status == RAFTCORE_ERR_OUTCOME_UNKNOWN) term = 0;
+//!         else if (status != RAFTCORE_OK && status != RAFTCORE_ERR_NOT_ACCEPTED) break;
+//!         if (term != 0) do_one_step(term);
+//!     }
+//!
+//! The loop ends when the group or its host is closed. A member learns late that it leads no more,
+//! so two members can work at once for a moment. Pass the term to other systems as a fencing token:
+//! a later leader has a higher one.
+
+use std::ffi::c_void;
+
+use crate::abi::error::raftcore_error;
+use crate::abi::slice::Out;
+use crate::abi::status::raftcore_status;
+use crate::host::answer::{
+    callback_without_data, number_callback, raftcore_answer_fn, raftcore_number_fn,
+};
+use crate::host::group::{self, raftcore_group};
+
+/// Writes to out the term in which this member leads with a current state, or 0 if it does not, as
+/// soon as that differs from known_term. It waits for timeout_ms at most; 0 stands for the host's.
+/// RAFTCORE_ERR_NOT_ACCEPTED when nothing changed in time: out stays as it is, and the call can be
+/// repeated.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_watch_leadership(
+    group: *mut raftcore_group,
+    known_term: u64,
+    timeout_ms: u32,
+    out: *mut u64,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promises for its arguments.
+        let (group, out) = unsafe { (group::of(group)?, Out::required(out, "out")?) };
+        out.write(group.to_wait(timeout_ms)?.watch_leadership(known_term)?);
+        Ok(())
+    })
+}
+
+/// As raftcore_group_watch_leadership, without waiting: the answer goes to callback. When this
+/// fails, the callback is not called.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_watch_leadership_async(
+    group: *mut raftcore_group,
+    known_term: u64,
+    timeout_ms: u32,
+    callback: raftcore_number_fn,
+    user_data: *mut c_void,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promise for `group`.
+        let group = unsafe { group::of(group) }?.within(timeout_ms);
+        group.watch_leadership_with(known_term, number_callback(callback, user_data)?);
+        Ok(())
+    })
+}
+
+/// Passes this member's leadership to another member that the host chooses, and returns when
+/// another member leads. It waits for timeout_ms at most; 0 stands for the host's.
+/// RAFTCORE_ERR_NOT_ACCEPTED when none has taken over in time.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_hand_over(
+    group: *mut raftcore_group,
+    timeout_ms: u32,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promise for `group`.
+        Ok(unsafe { group::of(group) }?.to_wait(timeout_ms)?.hand_over()?)
+    })
+}
+
+/// As raftcore_group_hand_over, without waiting: the answer goes to callback. When this fails, the
+/// callback is not called.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_hand_over_async(
+    group: *mut raftcore_group,
+    timeout_ms: u32,
+    callback: raftcore_answer_fn,
+    user_data: *mut c_void,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promise for `group`.
+        let group = unsafe { group::of(group) }?.within(timeout_ms);
+        group.hand_over_with(callback_without_data(callback, user_data)?);
+        Ok(())
+    })
+}

@@ -1,0 +1,81 @@
+//! Snapshots on request, and stopping a member.
+
+use std::ffi::c_void;
+
+use crate::abi::error::raftcore_error;
+use crate::abi::slice::Out;
+use crate::abi::status::raftcore_status;
+use crate::host::answer::{
+    callback_without_data, number_callback, raftcore_answer_fn, raftcore_number_fn,
+};
+use crate::host::group::{self, raftcore_group};
+
+/// Stores a snapshot of this member's state, and writes the index of the last command in it to out,
+/// which may be NULL. It waits for timeout_ms at most; 0 stands for the host's.
+/// RAFTCORE_ERR_NOT_ACCEPTED when save or the disk fails, RAFTCORE_ERR_OUTCOME_UNKNOWN at the
+/// timeout.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_snapshot(
+    group: *mut raftcore_group,
+    timeout_ms: u32,
+    out: *mut u64,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promises for its arguments.
+        let (group, out) = unsafe { (group::of(group)?, Out::optional(out)) };
+        out.write(group.to_wait(timeout_ms)?.snapshot()?);
+        Ok(())
+    })
+}
+
+/// As raftcore_group_snapshot, without waiting: the answer goes to callback. When this fails, the
+/// callback is not called.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_snapshot_async(
+    group: *mut raftcore_group,
+    timeout_ms: u32,
+    callback: raftcore_number_fn,
+    user_data: *mut c_void,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promise for `group`.
+        let group = unsafe { group::of(group) }?.within(timeout_ms);
+        group.snapshot_with(number_callback(callback, user_data)?);
+        Ok(())
+    })
+}
+
+/// Waits until the other voters are a majority that is live and current, so that this member can
+/// stop without costing the group its quorum. It waits for timeout_ms at most; 0 stands for the
+/// host's. RAFTCORE_ERR_NOT_ACCEPTED when that is not so in time.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_wait_until_safe_to_stop(
+    group: *mut raftcore_group,
+    timeout_ms: u32,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promise for `group`.
+        Ok(unsafe { group::of(group) }?.to_wait(timeout_ms)?.wait_until_safe_to_stop()?)
+    })
+}
+
+/// As raftcore_group_wait_until_safe_to_stop, without waiting: the answer goes to callback. When
+/// this fails, the callback is not called.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_wait_until_safe_to_stop_async(
+    group: *mut raftcore_group,
+    timeout_ms: u32,
+    callback: raftcore_answer_fn,
+    user_data: *mut c_void,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promise for `group`.
+        let group = unsafe { group::of(group) }?.within(timeout_ms);
+        group.wait_until_safe_to_stop_with(callback_without_data(callback, user_data)?);
+        Ok(())
+    })
+}

@@ -1,0 +1,184 @@
+//! Many groups.
+//!
+//! A host opens many groups with one call, and closes or deletes each while the others go on.
+
+#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+
+use std::ffi::c_void;
+use std::ptr;
+
+use ::raftcore_host::NewGroup;
+
+use crate::abi::error::raftcore_error;
+use crate::abi::failure::Failure;
+use crate::abi::slice::{self, Element, Out};
+use crate::abi::status::raftcore_status;
+use crate::host::answer::{callback_without_data, raftcore_answer_fn};
+use crate::host::group::{self, raftcore_group};
+use crate::host::lifecycle::{self, raftcore_host};
+use crate::host::machine::{Machine, raftcore_state_machine};
+use crate::host::options::{self, raftcore_address};
+use crate::host::threads::check_not_in_callback;
+
+/// A group to open.
+#[repr(C)]
+#[derive(Clone, Copy)]
+pub struct raftcore_new_group {
+    /// Its id, above zero.
+    pub id: u64,
+    /// Its state machine.
+    pub machine: *const raftcore_state_machine,
+    /// Its own first members, the same on all its hosts.
+    pub members: *const raftcore_address,
+    /// How many. 0: the first members are those of the host's options.
+    pub member_count: usize,
+    /// Fills the struct up, so that later fields are not in what an older program leaves unset.
+    #[cfg(target_arch = "arm")]
+    pub unused: u32,
+}
+
+// SAFETY: `repr(C)`, integers and pointers.
+unsafe impl Element for raftcore_new_group {
+    const NAME: &'static str = "raftcore_new_group";
+    const EMPTY: Self = Self {
+        id: 0,
+        machine: ptr::null(),
+        members: ptr::null(),
+        member_count: 0,
+        #[cfg(target_arch = "arm")]
+        unused: 0,
+    };
+}
+
+/// Groups to open.
+#[repr(C)]
+#[derive(Clone, Copy)]
+pub struct raftcore_new_groups {
+    /// The first.
+    pub items: *const raftcore_new_group,
+    /// How many.
+    pub count: usize,
+    /// The distance from one to the next in bytes: sizeof(raftcore_new_group).
+    pub stride: usize,
+}
+
+/// Opens groups as raftcore_group_open does, all or none. They share their syncs, so this is much
+/// faster than one call for each. out has room for groups->count handles, and gets them in the same
+/// order. The caller owns each and frees it with raftcore_group_destroy.
+///
+/// The finalizer of each state machine is called also when this fails, except when host, groups or
+/// its items are NULL or the stride is wrong, and except for a machine that is NULL or has a wrong
+/// struct_size.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_open_many(
+    host: *mut raftcore_host,
+    groups: *const raftcore_new_groups,
+    out: *mut *mut raftcore_group,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promises for its arguments.
+        let (host, given) = unsafe {
+            let host = lifecycle::of(host)?;
+            let groups = groups.as_ref().ok_or_else(|| Failure::null("groups"))?;
+            (host, slice::strided(groups.items, groups.count, groups.stride, "groups")?)
+        };
+        // Take every state machine before the first error returns, so that each is finalized.
+        // SAFETY: the caller's promise for the elements.
+        let taken: Vec<_> = given.iter().map(|group| unsafe { take(group) }).collect();
+        let groups = taken.into_iter().collect::<Result<Vec<_>, _>>()?;
+        if out.is_null() && !groups.is_empty() {
+            return Err(Failure::null("out"));
+        }
+        check_not_in_callback()?;
+        for (place, group) in host.host.groups(groups)?.into_iter().enumerate() {
+            // SAFETY: the caller promises room for one handle for each group.
+            unsafe { Out::optional(out.add(place)) }.write(raftcore_group::handle(group));
+        }
+        Ok(())
+    })
+}
+
+/// Closes a group on this host, for all its handles, which are still to be freed. It hands
+/// leadership over, persists, and calls the finalizer of the state machine. Calls that wait, and
+/// later ones, are answered with errors. The host stays a member, and can open the group again.
+///
+/// It waits for timeout_ms at most; 0 stands for the host's. After RAFTCORE_ERR_OUTCOME_UNKNOWN the
+/// group closes when the running function of its state machine returns, and the call can be
+/// repeated.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_close(
+    group: *mut raftcore_group,
+    timeout_ms: u32,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promise for `group`.
+        Ok(unsafe { group::of(group) }?.to_wait(timeout_ms)?.close()?)
+    })
+}
+
+/// As raftcore_group_close, without waiting: the answer goes to callback. When this fails, the
+/// callback is not called.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_close_async(
+    group: *mut raftcore_group,
+    timeout_ms: u32,
+    callback: raftcore_answer_fn,
+    user_data: *mut c_void,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promise for `group`.
+        let group = unsafe { group::of(group) }?.within(timeout_ms);
+        group.close_with(callback_without_data(callback, user_data)?);
+        Ok(())
+    })
+}
+
+/// As raftcore_group_close, and deletes this host's log and snapshot of the group for good. If the
+/// other members are to continue, remove this host first. This host never founds a group with this
+/// id again: if it opens one, it waits to be added.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_delete(
+    group: *mut raftcore_group,
+    timeout_ms: u32,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promise for `group`.
+        Ok(unsafe { group::of(group) }?.to_wait(timeout_ms)?.delete()?)
+    })
+}
+
+/// As raftcore_group_delete, without waiting: the answer goes to callback. When this fails, the
+/// callback is not called.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_delete_async(
+    group: *mut raftcore_group,
+    timeout_ms: u32,
+    callback: raftcore_answer_fn,
+    user_data: *mut c_void,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promise for `group`.
+        let group = unsafe { group::of(group) }?.within(timeout_ms);
+        group.delete_with(callback_without_data(callback, user_data)?);
+        Ok(())
+    })
+}
+
+/// Takes over the state machine of a group to open.
+///
+/// # Safety
+/// The pointers of `given` are NULL or valid.
+unsafe fn take(given: &raftcore_new_group) -> Result<NewGroup, Failure> {
+    // SAFETY: as promised by the caller.
+    let (machine, members) = unsafe {
+        let machine = Machine::new(given.machine)?;
+        (machine, options::addresses(given.members, given.member_count, "groups->members")?)
+    };
+    let group = NewGroup::new(given.id, Box::new(machine));
+    Ok(if members.is_empty() { group } else { group.with_members(members) })
+}

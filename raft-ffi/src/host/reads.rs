@@ -1,0 +1,220 @@
+//! Reads by function, local reads and waits.
+//!
+//! An index is the number of a command, as in raftcore_command. It is the same on all members, so a
+//! client can take an index from one member and give it to another.
+
+#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+
+use std::ffi::c_void;
+
+use crate::abi::error::raftcore_error;
+use crate::abi::failure::Failure;
+use crate::abi::slice::{Out, raftcore_buffer};
+use crate::abi::status::raftcore_status;
+use crate::host::answer::{
+    give, number_callback, of_read, raftcore_answer_fn, raftcore_number_fn, read_callback,
+};
+use crate::host::failures::run_read;
+use crate::host::group::{self, raftcore_group};
+use crate::host::streams::raftcore_output;
+use crate::host::threads::call_back;
+use crate::storage::callbacks::raftcore_finalizer_fn;
+
+/// Reads the program's state, which it finds through user_data, and must not change it. What it
+/// writes to answer goes to the caller. It may call raftcore_state_machine_fail.
+pub type raftcore_reader_fn =
+    Option<unsafe extern "C-unwind" fn(user_data: *mut c_void, answer: *mut raftcore_output)>;
+
+/// As raftcore_group_read, with a function instead of a query. The host calls reader at most once,
+/// on one of its threads, while no function of the group's state machine runs. out may be NULL.
+/// The caller owns the buffer and frees it with raftcore_buffer_free.
+///
+/// The read owns reader_data, because reader may still run after this call has ended at its
+/// timeout. So reader_data must not point to the caller's stack. finalizer, which may be NULL, is
+/// called with it exactly once, on any thread: after reader has returned, or when it is certain
+/// that reader never runs. That includes every failure of this call. After RAFTCORE_OK both have
+/// returned.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_read_fn(
+    group: *mut raftcore_group,
+    reader: raftcore_reader_fn,
+    reader_data: *mut c_void,
+    finalizer: raftcore_finalizer_fn,
+    timeout_ms: u32,
+    out: *mut raftcore_buffer,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        let read = owning_read(reader, reader_data, finalizer)?;
+        // SAFETY: the caller's promises for its arguments.
+        let (group, out) = unsafe { (group::of(group)?, Out::optional(out)) };
+        give(of_read(group.to_wait(timeout_ms)?.read_fn(read)), out)
+    })
+}
+
+/// As raftcore_group_read_fn, without waiting: the answer goes to callback. When this fails, the
+/// callback is not called, but the finalizer is. After a timeout the callback can come before the
+/// finalizer.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_read_fn_async(
+    group: *mut raftcore_group,
+    reader: raftcore_reader_fn,
+    reader_data: *mut c_void,
+    finalizer: raftcore_finalizer_fn,
+    timeout_ms: u32,
+    callback: raftcore_answer_fn,
+    user_data: *mut c_void,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        let read = owning_read(reader, reader_data, finalizer)?;
+        // SAFETY: the caller's promise for `group`.
+        let group = unsafe { group::of(group) }?.within(timeout_ms);
+        group.read_fn_with(read, read_callback(callback, user_data)?);
+        Ok(())
+    })
+}
+
+/// Writes to out another handle of the group, whose reads need no quorum and no message. They see
+/// this member's state, which may be old, as soon as the command min_index is applied here; 0: at
+/// once. Its other calls are those of the group. The caller owns the handle and frees it with
+/// raftcore_group_destroy, which it may do while a read that does not wait is under way.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_local(
+    group: *const raftcore_group,
+    min_index: u64,
+    out: *mut *mut raftcore_group,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promises for its arguments.
+        let (group, out) = unsafe { (group::of(group)?, Out::required(out, "out")?) };
+        out.write(raftcore_group::handle(group.within(0).local(min_index)));
+        Ok(())
+    })
+}
+
+/// Writes to out the index of the last command that was applied here. It is never below the index
+/// of a command that this member has answered. It never waits.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_index(
+    group: *const raftcore_group,
+    out: *mut u64,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promises for its arguments.
+        let (group, out) = unsafe { (group::of(group)?, Out::required(out, "out")?) };
+        out.write(group.within(0).index());
+        Ok(())
+    })
+}
+
+/// Waits until this member has applied every command that any member acknowledged before this call,
+/// and writes its index to out, which may be NULL. A program that reads its own database calls this
+/// first. It waits for timeout_ms at most; 0 stands for the host's. Fails as raftcore_group_read
+/// does.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_barrier(
+    group: *mut raftcore_group,
+    timeout_ms: u32,
+    out: *mut u64,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promises for its arguments.
+        let (group, out) = unsafe { (group::of(group)?, Out::optional(out)) };
+        out.write(group.to_wait(timeout_ms)?.barrier()?);
+        Ok(())
+    })
+}
+
+/// As raftcore_group_barrier, without waiting: the answer goes to callback. When this fails, the
+/// callback is not called.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_barrier_async(
+    group: *mut raftcore_group,
+    timeout_ms: u32,
+    callback: raftcore_number_fn,
+    user_data: *mut c_void,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promise for `group`.
+        let group = unsafe { group::of(group) }?.within(timeout_ms);
+        group.barrier_with(number_callback(callback, user_data)?);
+        Ok(())
+    })
+}
+
+/// Waits until this member has applied a command above index, and writes its index to out, which
+/// may be NULL. It waits for timeout_ms at most; 0 stands for the host's. RAFTCORE_ERR_NOT_ACCEPTED
+/// when nothing newer came in time, or when 65,536 such calls wait in the group already.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_wait_for_newer(
+    group: *mut raftcore_group,
+    index: u64,
+    timeout_ms: u32,
+    out: *mut u64,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promises for its arguments.
+        let (group, out) = unsafe { (group::of(group)?, Out::optional(out)) };
+        out.write(group.to_wait(timeout_ms)?.wait_for_newer(index)?);
+        Ok(())
+    })
+}
+
+/// As raftcore_group_wait_for_newer, without waiting: the answer goes to callback. When this fails,
+/// the callback is not called.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_wait_for_newer_async(
+    group: *mut raftcore_group,
+    index: u64,
+    timeout_ms: u32,
+    callback: raftcore_number_fn,
+    user_data: *mut c_void,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promise for `group`.
+        let group = unsafe { group::of(group) }?.within(timeout_ms);
+        group.wait_for_newer_with(index, number_callback(callback, user_data)?);
+        Ok(())
+    })
+}
+
+/// The data of a read by function. Dropping it calls the finalizer.
+struct ReaderData {
+    pointer: *mut c_void,
+    finalizer: raftcore_finalizer_fn,
+}
+
+// SAFETY: the header says that the reader and the finalizer run on any thread.
+unsafe impl Send for ReaderData {}
+
+impl Drop for ReaderData {
+    fn drop(&mut self) {
+        if let Some(finalizer) = self.finalizer {
+            // SAFETY: the reader has returned or never runs: this is the one call that is promised.
+            call_back(|| unsafe { finalizer(self.pointer) });
+        }
+    }
+}
+
+/// Returns a read that owns `pointer`. After an error the finalizer has been called.
+fn owning_read(
+    reader: raftcore_reader_fn,
+    pointer: *mut c_void,
+    finalizer: raftcore_finalizer_fn,
+) -> Result<impl FnOnce() -> Vec<u8> + Send + 'static, Failure> {
+    let data = ReaderData { pointer, finalizer };
+    let reader = reader.ok_or_else(|| Failure::null("reader"))?;
+    Ok(move || {
+        // This moves all of `data` into the closure, not only its pointer.
+        let data = data;
+        // SAFETY: the function and its data are the program's; the output is ours.
+        run_read(|output| unsafe { reader(data.pointer, output) })
+    })
+}

@@ -1,0 +1,372 @@
+//! Testing a state machine.
+//!
+//! A simulation runs a state machine on simulated hosts: the real engine with a simulated disk and
+//! network, in virtual time. After each command and each restore it compares the result, the state
+//! and the next deadline with those of the member that applied the command first.
+//!
+//! Time passes only in these functions, and in calls on the simulation's groups. Each call runs to
+//! its answer before the next one begins, so the same seed with the same calls gives the same run.
+//! raftcore_group_wait_for_newer and raftcore_group_watch_leadership let no time pass: use their
+//! asynchronous forms.
+//!
+//! One thread at a time may use a simulation. Its functions fail with RAFTCORE_ERR_MISUSE for a
+//! member that does not exist, and with RAFTCORE_ERR_REENTRY in a function that the host calls.
+
+#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+
+use std::ffi::c_void;
+use std::io;
+use std::time::Duration;
+
+use ::raftcore_host::testing::{self, Setup, Simulation, Start, Subject};
+use ::raftcore_host::{Group, StateMachine};
+
+use crate::abi::error::raftcore_error;
+use crate::abi::failure::Failure;
+use crate::abi::slice::{Out, raftcore_buffer};
+use crate::abi::status::{RAFTCORE_ERR_CANNOT_CONTINUE, raftcore_status};
+use crate::abi::{live_objects, sized};
+use crate::host::group::{raftcore_group, raftcore_group_destroy};
+use crate::host::machine::{Machine, raftcore_save_fn, raftcore_state_machine, write_with};
+use crate::host::threads::{call_back, check_not_in_callback};
+
+/// Returns the state machine of a member as a new process would make it, or NULL if it cannot. It
+/// is called at each start of the member, on the thread of the test, after the finalizer of the
+/// member's last state machine. The table is copied at once, so it can be a static variable.
+pub type raftcore_make_machine_fn = Option<
+    unsafe extern "C-unwind" fn(
+        user_data: *mut c_void,
+        member: u64,
+    ) -> *const raftcore_state_machine,
+>;
+
+/// Makes a call or a few on group, which is valid until it returns. number is a random number from
+/// which to choose them. Calls may fail, because there are faults.
+pub type raftcore_client_fn = Option<
+    unsafe extern "C-unwind" fn(user_data: *mut c_void, group: *mut raftcore_group, number: u64),
+>;
+
+/// How a simulation is set up. Begin with RAFTCORE_SIMULATION_OPTIONS_INIT.
+#[repr(C)]
+#[derive(Clone, Copy)]
+pub struct raftcore_simulation_options {
+    /// sizeof(raftcore_simulation_options), set by the caller.
+    pub struct_size: usize,
+    /// Passed to make_machine.
+    pub user_data: *mut c_void,
+    /// Makes the state machines. It must be there.
+    pub make_machine: raftcore_make_machine_fn,
+    /// Writes bytes that are equal for equal states, best a text. It gets the user_data of a state
+    /// machine. NULL: the members are compared by what save writes.
+    pub digest: raftcore_save_fn,
+    /// Decides the timing, the elections and the faults.
+    pub seed: u64,
+    /// The number of members, at most 9. Their ids count from one. 0: three.
+    pub members: u32,
+    /// 1: the bytes of results and rejections are not compared.
+    pub ignore_results: u32,
+}
+
+sized!(raftcore_simulation_options);
+
+impl raftcore_simulation_options {
+    const EMPTY: Self = Self {
+        struct_size: size_of::<Self>(),
+        user_data: std::ptr::null_mut(),
+        make_machine: None,
+        digest: None,
+        seed: 0,
+        members: 0,
+        ignore_results: 0,
+    };
+}
+
+/// A group whose members are simulated hosts.
+pub struct raftcore_simulation {
+    simulation: Simulation,
+    failure: Option<testing::Failure>,
+}
+
+/// Starts the members of a simulation, runs until they have a leader, and writes its address to
+/// out. The caller owns it and frees it with raftcore_simulation_destroy.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_simulation_create(
+    options: *const raftcore_simulation_options,
+    out: *mut *mut raftcore_simulation,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promises for its arguments.
+        let (options, out) = unsafe {
+            let options = sized::read(options, "options", raftcore_simulation_options::EMPTY)?;
+            (options, Out::required(out, "out")?)
+        };
+        options.make_machine.ok_or_else(|| Failure::null("options->make_machine"))?;
+        check_not_in_callback()?;
+        let mut setup = Setup::<()>::new(options.seed);
+        setup.compare_results = !sized::switch(options.ignore_results, "options->ignore_results")?;
+        if options.members > 0 {
+            setup.members = options.members.into();
+        }
+        let factory = Factory(options);
+        let simulation = Simulation::of_subjects(&setup, move |member| factory.make(member))?;
+        let simulation = Box::new(raftcore_simulation { simulation, failure: None });
+        out.write(live_objects::born(Box::into_raw(simulation)));
+        Ok(())
+    })
+}
+
+/// Ends a simulation, and calls the finalizers of its state machines. The handles of its groups
+/// answer with errors, and are still to be freed. NULL is allowed.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_simulation_destroy(simulation: *mut raftcore_simulation) {
+    guard!(else (), {
+        if !simulation.is_null() {
+            live_objects::dies(simulation);
+            // SAFETY: came from `raftcore_simulation_create`, and is not used again.
+            drop(unsafe { Box::from_raw(simulation) });
+        }
+    });
+}
+
+/// Lets the seed make so many steps as raftcore_simulation_step does, calls client after each, and
+/// ends with raftcore_simulation_check. RAFTCORE_ERR_CANNOT_CONTINUE when the members differ or one
+/// has stopped: raftcore_simulation_report says where.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_simulation_run(
+    simulation: *mut raftcore_simulation,
+    steps: u64,
+    client: raftcore_client_fn,
+    user_data: *mut c_void,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        let client = client.ok_or_else(|| Failure::null("client"))?;
+        for _ in 0..steps {
+            // SAFETY: the caller's promise. The client may use the simulation, so the borrow ends.
+            let this = unsafe { of(simulation) }?;
+            let (member, number) = this.checked(Simulation::step)?;
+            let group = raftcore_group::handle(this.simulation.group(member)?.clone());
+            // SAFETY: the function and its user_data are the program's; the handle is ours.
+            unsafe {
+                client(user_data, group, number);
+                raftcore_group_destroy(group);
+            }
+        }
+        // SAFETY: the caller's promise for `simulation`.
+        unsafe { of(simulation) }?.checked(Simulation::check)
+    })
+}
+
+/// Lets the seed cut, heal, crash, snapshot or restart a member, or do nothing, and lets some time
+/// pass. It writes a member that runs to member, and a random number for the next command to
+/// number. It fails as raftcore_simulation_run does.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_simulation_step(
+    simulation: *mut raftcore_simulation,
+    member: *mut u64,
+    number: *mut u64,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promises for its arguments.
+        let (this, member, number) = unsafe {
+            (of(simulation)?, Out::required(member, "member")?, Out::required(number, "number")?)
+        };
+        let step = this.checked(Simulation::step)?;
+        member.write(step.0);
+        number.write(step.1);
+        Ok(())
+    })
+}
+
+/// Heals all cuts, restarts the members that are down, and lets all catch up. Then each member
+/// makes a snapshot and is restarted from it. It fails as raftcore_simulation_run does, about the
+/// whole simulation, and after steps without any command.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_simulation_check(
+    simulation: *mut raftcore_simulation,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    // SAFETY: the caller's promise for `simulation`.
+    guard!(error, { unsafe { of(simulation) }?.checked(Simulation::check) })
+}
+
+/// Writes to out the whole report of a run, step or check that has failed, or nothing. It writes to
+/// index, which may be NULL, the first command after which the members differ, or 0. The caller
+/// owns the buffer and frees it with raftcore_buffer_free.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_simulation_report(
+    simulation: *mut raftcore_simulation,
+    index: *mut u64,
+    out: *mut raftcore_buffer,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promises for its arguments.
+        let (this, index, out) =
+            unsafe { (of(simulation)?, Out::optional(index), Out::required(out, "out")?) };
+        let failure = this.failure.as_ref();
+        index.write(failure.and_then(|failure| failure.index).unwrap_or_default());
+        out.write(raftcore_buffer::owning(failure.map(ToString::to_string).unwrap_or_default()));
+        Ok(())
+    })
+}
+
+/// Writes to out a handle of the group on a member. It answers with errors once the member has
+/// crashed or restarted. The caller owns it and frees it with raftcore_group_destroy.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_simulation_group(
+    simulation: *mut raftcore_simulation,
+    member: u64,
+    out: *mut *mut raftcore_group,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promises for its arguments.
+        let (this, out) = unsafe { (of(simulation)?, Out::required(out, "out")?) };
+        out.write(raftcore_group::handle(this.simulation.group(member)?.clone()));
+        Ok(())
+    })
+}
+
+/// Writes to out the member that leads in the latest term, or 0.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_simulation_leader(
+    simulation: *mut raftcore_simulation,
+    out: *mut u64,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promises for its arguments.
+        let (this, out) = unsafe { (of(simulation)?, Out::required(out, "out")?) };
+        out.write(this.simulation.leader().unwrap_or_default());
+        Ok(())
+    })
+}
+
+/// Lets virtual time pass, a week at most.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_simulation_advance(
+    simulation: *mut raftcore_simulation,
+    time_ms: u64,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promise for `simulation`.
+        Ok(unsafe { of(simulation) }?.simulation.advance(Duration::from_millis(time_ms))?)
+    })
+}
+
+/// Cuts a member off from all others, until raftcore_simulation_heal.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_simulation_cut(
+    simulation: *mut raftcore_simulation,
+    member: u64,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    // SAFETY: the caller's promise for `simulation`.
+    guard!(error, { Ok(unsafe { of(simulation) }?.simulation.cut(member)?) })
+}
+
+/// Ends all cuts.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_simulation_heal(
+    simulation: *mut raftcore_simulation,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    // SAFETY: the caller's promise for `simulation`.
+    guard!(error, { Ok(unsafe { of(simulation) }?.simulation.heal()?) })
+}
+
+/// Cuts the power of a member: its state machine is finalized, and its disk loses what was not
+/// synced.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_simulation_crash(
+    simulation: *mut raftcore_simulation,
+    member: u64,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    // SAFETY: the caller's promise for `simulation`.
+    guard!(error, { Ok(unsafe { of(simulation) }?.simulation.crash(member)?) })
+}
+
+/// Starts a member again with a new state machine. A member that runs is crashed first.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_simulation_restart(
+    simulation: *mut raftcore_simulation,
+    member: u64,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    // SAFETY: the caller's promise for `simulation`.
+    guard!(error, { Ok(unsafe { of(simulation) }?.simulation.restart(member)?) })
+}
+
+impl raftcore_simulation {
+    /// Keeps the whole report of a failure: an error has room for its start only.
+    fn checked<T>(
+        &mut self,
+        act: fn(&mut Simulation) -> Result<T, testing::Failure>,
+    ) -> Result<T, Failure> {
+        act(&mut self.simulation).map_err(|failure| {
+            Failure::new(RAFTCORE_ERR_CANNOT_CONTINUE, self.failure.insert(failure).to_string())
+        })
+    }
+}
+
+struct Factory(raftcore_simulation_options);
+
+// SAFETY: it is called on the thread that uses the simulation, which the program chooses.
+unsafe impl Send for Factory {}
+
+impl Factory {
+    fn make(&self, member: u64) -> Result<Start<Group>, String> {
+        let raftcore_simulation_options { user_data, make_machine, digest, .. } = self.0;
+        // SAFETY: the function and its user_data are the program's.
+        let make = || make_machine.map(|make| unsafe { make(user_data, member) });
+        let table = call_back(make).unwrap_or(std::ptr::null());
+        // SAFETY: the header says that it is NULL or a table. Every table has a `user_data`.
+        let (machine, user_data) =
+            unsafe { (Machine::new(table).map_err(Failure::into_text)?, (*table).user_data) };
+        Ok((Box::new(Tested { machine, user_data, digest }), Box::new(|group| group)))
+    }
+}
+
+struct Tested {
+    machine: Machine,
+    user_data: *mut c_void,
+    digest: raftcore_save_fn,
+}
+
+// SAFETY: `digest` is called like a function of the state machine's table.
+unsafe impl Send for Tested {}
+
+impl Subject for Tested {
+    fn machine(&self) -> &dyn StateMachine {
+        &self.machine
+    }
+
+    fn machine_mut(&mut self) -> &mut dyn StateMachine {
+        &mut self.machine
+    }
+
+    fn digest(&self) -> Option<io::Result<Vec<u8>>> {
+        self.digest?;
+        let mut bytes = Vec::new();
+        // SAFETY: the function is the program's, and expects the user_data of a state machine.
+        let written = unsafe { write_with("digest", self.digest, self.user_data, &mut bytes) };
+        Some(written.map(|()| bytes))
+    }
+}
+
+/// # Safety
+/// `simulation` is NULL or a simulation that nothing else uses while the result lives.
+unsafe fn of<'a>(
+    simulation: *mut raftcore_simulation,
+) -> Result<&'a mut raftcore_simulation, Failure> {
+    // The simulation is borrowed while it calls the program.
+    check_not_in_callback()?;
+    live_objects::check(simulation, "simulation")?;
+    // SAFETY: as promised by the caller.
+    unsafe { simulation.as_mut() }.ok_or_else(|| Failure::null("simulation"))
+}

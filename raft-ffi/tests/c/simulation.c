@@ -1,0 +1,183 @@
+/* The test kit accepts a correct state machine, and reports one whose restore forgets a field. */
+#include "check.h"
+
+#include <raftcore_host.h>
+
+struct counter {
+    uint64_t sum, commands;
+};
+
+static int is_forgetful, living;
+
+static raftcore_status apply(void *user_data, const raftcore_command *command,
+                             raftcore_output *answer)
+{
+    struct counter *counter = user_data;
+    counter->sum += command->data.data[0];
+    counter->commands++;
+    return raftcore_output_write(answer, &counter->sum, sizeof counter->sum, NULL);
+}
+
+static raftcore_status save(void *user_data, raftcore_output *output)
+{
+    return raftcore_output_write(output, user_data, sizeof(struct counter), NULL);
+}
+
+static raftcore_status restore(void *user_data, raftcore_input *input)
+{
+    size_t len, size = is_forgetful ? sizeof(uint64_t) : sizeof(struct counter);
+    return raftcore_input_read(input, user_data, size, &len, NULL);
+}
+
+static raftcore_status describe(void *user_data, raftcore_output *output)
+{
+    const struct counter *counter = user_data;
+    char text[40];
+    int len = snprintf(text, sizeof text, "commands=%d", (int)counter->commands);
+    return raftcore_output_write(output, text, (size_t)len, NULL);
+}
+
+static void finalize(void *user_data)
+{
+    living--;
+    free(user_data);
+}
+
+static raftcore_state_machine new_counter(void)
+{
+    living++;
+    return (raftcore_state_machine){.struct_size = sizeof(raftcore_state_machine),
+                                    .user_data = calloc(1, sizeof(struct counter)),
+                                    .apply = apply,
+                                    .save = save,
+                                    .restore = restore,
+                                    .finalizer = finalize};
+}
+
+/* ANCHOR: run */
+static const raftcore_state_machine *make_machine(void *user_data, uint64_t member)
+{
+    static raftcore_state_machine table;
+    (void)user_data, (void)member;
+    table = new_counter();
+    return &table;
+}
+
+static void client(void *user_data, raftcore_group *group, uint64_t number)
+{
+    uint8_t amount = (uint8_t)number;
+    (void)user_data;
+    raftcore_group_propose(group, &amount, 1, 0, NULL, NULL);
+}
+
+static void members_agree_under_faults(void)
+{
+    raftcore_simulation_options options = RAFTCORE_SIMULATION_OPTIONS_INIT;
+    options.seed = 7;
+    options.make_machine = make_machine;
+    raftcore_simulation *simulation;
+    CHECK(raftcore_simulation_create(&options, &simulation, NULL) == RAFTCORE_OK);
+    CHECK(raftcore_simulation_run(simulation, 20, client, NULL, NULL) == RAFTCORE_OK);
+    raftcore_simulation_destroy(simulation);
+}
+/* ANCHOR_END: run */
+
+static raftcore_simulation *create(void)
+{
+    raftcore_simulation_options options = RAFTCORE_SIMULATION_OPTIONS_INIT;
+    options.make_machine = make_machine;
+    options.digest = describe;
+    raftcore_simulation *simulation;
+    CHECK(raftcore_simulation_create(&options, &simulation, NULL) == RAFTCORE_OK);
+    return simulation;
+}
+
+static raftcore_status propose(raftcore_simulation *simulation, uint64_t member)
+{
+    raftcore_group *group;
+    CHECK(raftcore_simulation_group(simulation, member, &group, NULL) == RAFTCORE_OK);
+    raftcore_status status = raftcore_group_propose(group, "x", 1, 0, NULL, NULL);
+    raftcore_group_destroy(group);
+    return status;
+}
+
+static void a_forgotten_field_is_reported_with_its_command(void)
+{
+    is_forgetful = 1;
+    raftcore_simulation *simulation = create();
+    CHECK(propose(simulation, 1) == RAFTCORE_OK);
+    CHECK(raftcore_simulation_check(simulation, NULL) == RAFTCORE_ERR_CANNOT_CONTINUE);
+    uint64_t index;
+    raftcore_buffer report;
+    char text[1000];
+    CHECK(raftcore_simulation_report(simulation, &index, &report, NULL) == RAFTCORE_OK);
+    snprintf(text, sizeof text, "%.*s", (int)report.len, (const char *)report.data);
+    CHECK(index == 1 && strstr(text, "commands=1") != NULL && strstr(text, "commands=0") != NULL);
+    raftcore_buffer_free(&report);
+    raftcore_simulation_destroy(simulation);
+    is_forgetful = 0;
+}
+
+static void faults_by_hand_take_effect(void)
+{
+    raftcore_simulation *simulation = create();
+    uint64_t old, next;
+    CHECK(raftcore_simulation_leader(simulation, &old, NULL) == RAFTCORE_OK);
+    CHECK(raftcore_simulation_cut(simulation, old, NULL) == RAFTCORE_OK);
+    CHECK(raftcore_simulation_advance(simulation, 10000, NULL) == RAFTCORE_OK);
+    CHECK(raftcore_simulation_leader(simulation, &next, NULL) == RAFTCORE_OK);
+    CHECK(next != 0 && next != old);
+    CHECK(raftcore_simulation_heal(simulation, NULL) == RAFTCORE_OK);
+    CHECK(raftcore_simulation_crash(simulation, old, NULL) == RAFTCORE_OK);
+    CHECK(living == 2 && propose(simulation, old) == RAFTCORE_ERR_CANNOT_CONTINUE);
+    CHECK(raftcore_simulation_restart(simulation, old, NULL) == RAFTCORE_OK);
+    CHECK(propose(simulation, old) == RAFTCORE_OK);
+    raftcore_simulation_destroy(simulation);
+}
+
+static const raftcore_state_machine *make_nothing(void *user_data, uint64_t member)
+{
+    (void)user_data, (void)member;
+    return NULL;
+}
+
+static void wrong_calls_are_refused(void)
+{
+    raftcore_simulation_options options = RAFTCORE_SIMULATION_OPTIONS_INIT;
+    raftcore_simulation *simulation;
+    CHECK(raftcore_simulation_create(NULL, &simulation, NULL) == RAFTCORE_ERR_NULL);
+    CHECK(raftcore_simulation_create(&options, &simulation, NULL) == RAFTCORE_ERR_NULL);
+    options.make_machine = make_nothing;
+    CHECK(raftcore_simulation_create(&options, &simulation, NULL) == RAFTCORE_ERR_CANNOT_CONTINUE);
+    options.members = 10;
+    CHECK(raftcore_simulation_create(&options, &simulation, NULL) == RAFTCORE_ERR_MISUSE);
+    CHECK(raftcore_simulation_check(NULL, NULL) == RAFTCORE_ERR_NULL);
+    CHECK(raftcore_simulation_run(NULL, 1, client, NULL, NULL) == RAFTCORE_ERR_NULL);
+    CHECK(raftcore_simulation_step(NULL, NULL, NULL, NULL) == RAFTCORE_ERR_NULL);
+    CHECK(raftcore_simulation_report(NULL, NULL, NULL, NULL) == RAFTCORE_ERR_NULL);
+    CHECK(raftcore_simulation_group(NULL, 1, NULL, NULL) == RAFTCORE_ERR_NULL);
+    CHECK(raftcore_simulation_leader(NULL, NULL, NULL) == RAFTCORE_ERR_NULL);
+    CHECK(raftcore_simulation_advance(NULL, 1, NULL) == RAFTCORE_ERR_NULL);
+    CHECK(raftcore_simulation_cut(NULL, 1, NULL) == RAFTCORE_ERR_NULL);
+    CHECK(raftcore_simulation_heal(NULL, NULL) == RAFTCORE_ERR_NULL);
+    CHECK(raftcore_simulation_crash(NULL, 1, NULL) == RAFTCORE_ERR_NULL);
+    CHECK(raftcore_simulation_restart(NULL, 1, NULL) == RAFTCORE_ERR_NULL);
+    raftcore_simulation_destroy(NULL);
+    simulation = create();
+    CHECK(raftcore_simulation_crash(simulation, 0, NULL) == RAFTCORE_ERR_MISUSE);
+    CHECK(raftcore_simulation_cut(simulation, 4, NULL) == RAFTCORE_ERR_MISUSE);
+    CHECK(raftcore_simulation_advance(simulation, UINT64_MAX, NULL) == RAFTCORE_ERR_MISUSE);
+    CHECK(raftcore_simulation_run(simulation, 1, NULL, NULL, NULL) == RAFTCORE_ERR_NULL);
+    CHECK(raftcore_simulation_step(simulation, NULL, NULL, NULL) == RAFTCORE_ERR_NULL);
+    raftcore_simulation_destroy(simulation);
+}
+
+int main(void)
+{
+    members_agree_under_faults();
+    a_forgotten_field_is_reported_with_its_command();
+    faults_by_hand_take_effect();
+    wrong_calls_are_refused();
+    CHECK(living == 0);
+    return 0;
+}

@@ -1,0 +1,195 @@
+// What a service needs from a host: typed commands, reads by lambda, timers, leader-only work and
+// many groups. The guide shows the marked parts.
+#include "temporary.hpp"
+
+#include <atomic>
+#include <raftcore_host.hpp>
+#include <sstream>
+
+using namespace std::chrono_literals;
+using raftcore::host;
+
+// ANCHOR: codec
+struct take {
+    std::string owner;
+    int64_t for_ms = 0;
+};
+
+struct text_codec {
+    static std::string encode(const take &it) { return it.owner + " " + std::to_string(it.for_ms); }
+    static bool decode(std::string_view bytes, take &it)
+    {
+        return bool(std::istringstream(std::string(bytes)) >> it.owner >> it.for_ms);
+    }
+    static std::string encode(uint64_t token) { return std::to_string(token); }
+    static bool decode(std::string_view bytes, uint64_t &token)
+    {
+        return bool(std::istringstream(std::string(bytes)) >> token);
+    }
+};
+// ANCHOR_END: codec
+
+// ANCHOR: machine
+struct lease : raftcore::typed_state_machine<take, uint64_t, text_codec> {
+    std::string owner; // empty: nobody
+    std::chrono::microseconds expires{};
+
+    raftcore::result<uint64_t> execute(const take &command, raftcore::position at) override
+    {
+        if (!owner.empty()) return rejected("held by " + owner);
+        owner = command.owner;
+        expires = at.time + std::chrono::milliseconds(command.for_ms);
+        return at.index;
+    }
+    std::optional<std::chrono::microseconds> next_deadline() const noexcept override
+    {
+        return owner.empty() ? std::nullopt : std::optional(expires);
+    }
+    void on_deadline(raftcore::position at) override
+    {
+        if (expires <= at.time) owner.clear();
+    }
+
+    void save(std::ostream &out) const override { out << expires.count() << ' ' << owner; }
+    void restore(std::istream &in) override
+    {
+        int64_t time = 0;
+        owner.clear();
+        in >> time >> owner;
+        expires = std::chrono::microseconds(time);
+    }
+};
+// ANCHOR_END: machine
+
+using lease_group = raftcore::typed_group<lease>;
+
+static lease_group open_lease(host &all, uint64_t id)
+{
+    return lease_group::open(all, id, std::make_shared<lease>()).value();
+}
+
+template <class Condition> static void wait_until(Condition holds)
+{
+    for (int waited = 0; !holds(); waited++) {
+        CHECK(waited < 6000);
+        std::this_thread::sleep_for(10ms);
+    }
+}
+
+static void commands_and_reads_have_their_own_types(host &all)
+{
+    // ANCHOR: use
+    auto group = raftcore::typed_group<lease>::open(all, 1, std::make_shared<lease>()).value();
+    uint64_t token = group.propose_once("request-17", {"ada", 3'600'000}).value();
+    std::string owner = group.read([](const lease &state) { return state.owner; }).value();
+    // ANCHOR_END: use
+    CHECK(token == 1 && owner == "ada");
+    CHECK(group.propose_once_async("request-17", {"ada", 3'600'000}).get().value() == 1);
+    const auto refused = group.propose_async({"bob", 1}).get();
+    CHECK(!refused && refused.error().status() == RAFTCORE_ERR_REJECTED);
+    CHECK(std::strstr(refused.error().message(), "held by ada") != nullptr);
+
+    // A capture and a result may be move-only, a reference is copied, and void is a result.
+    auto moved = [it = std::make_unique<int>(7)](const lease &) mutable { return std::move(it); };
+    CHECK(*group.local(token).value().read_async(std::move(moved)).get().value() == 7);
+    auto name = group.read([](const lease &state) -> const std::string & { return state.owner; });
+    static_assert(std::is_same_v<decltype(name), raftcore::result<std::string>>);
+    OK(group.read([](const lease &) {}));
+    OK(group.read_fn([] {}));
+#ifndef RAFTCORE_NO_EXCEPTIONS
+    const auto thrown = group.read([](const lease &) -> int { throw std::runtime_error("no"); });
+    CHECK(!thrown && thrown.error().message() == std::string("read failed: no"));
+#endif
+}
+
+static void a_lease_expires_without_a_call(host &all)
+{
+    lease_group group = open_lease(all, 2);
+    CHECK(group.wait_for_newer(group.propose({"ada", 1}).value()).value() == 2);
+    CHECK(group.read([](const lease &state) { return state.owner.empty(); }).value());
+}
+
+static void a_command_that_cannot_be_decoded_is_refused_or_stops_the_member(host &all)
+{
+    lease_group group = open_lease(all, 3);
+    FAILS(group.propose({"two words", 1}), RAFTCORE_ERR_MISUSE);
+    FAILS(group.propose_once_async("id", {"two words", 1}).get(), RAFTCORE_ERR_MISUSE);
+    CHECK(group.barrier().value() == 0);
+    CHECK(!group.group::propose("from a newer program"));
+    wait_until([&] { return group.state().value()->stopped != nullptr; });
+    CHECK(std::strstr(group.state().value()->stopped, "cannot decode command 1") != nullptr);
+}
+
+static void a_read_releases_its_captures_also_when_it_never_runs(host &all)
+{
+    lease_group group = open_lease(all, 4);
+    const auto runs = std::make_shared<std::atomic<int>>(0);
+    const auto count = [runs] { return ++*runs; };
+    CHECK(group.read_fn(count).value() == 1);
+    CHECK(runs.use_count() == 2);
+    FAILS(group.local(9).value().read_fn(count, 20ms), RAFTCORE_ERR_NOT_ACCEPTED);
+    FAILS(raftcore::group(nullptr).read_fn_async(count).get(), RAFTCORE_ERR_NULL);
+    auto waiting = group.local(9).value().read_fn_async(count);
+    OK(group.close());
+    CHECK(!waiting.get());
+    wait_until([&] { return runs.use_count() == 2; });
+    CHECK(*runs == 1);
+}
+
+static void the_leader_works_until_its_task_is_destroyed(host &all)
+{
+    lease_group group = open_lease(all, 5);
+    FAILS(group.lead({}), RAFTCORE_ERR_NULL);
+    std::atomic<uint64_t> steps = 0, fence = 0;
+    const auto do_one_step = [&](uint64_t term) { fence = term, ++steps; };
+    {
+        // ANCHOR: lead
+        const auto work = [&](uint64_t term, const raftcore::stop_signal &stop) {
+            while (!stop.wait_for(10ms)) do_one_step(term);
+        };
+        raftcore::leader_task task = group.lead(work).value();
+        // ANCHOR_END: lead
+        wait_until([&] { return steps > 1; });
+    }
+    const uint64_t at_the_end = steps;
+    CHECK(fence == group.watch_leadership(0).value());
+    OK(group.close());
+    CHECK(steps == at_the_end);
+}
+
+static void groups_open_all_or_none_and_release_their_state_machines(host &all)
+{
+    const auto first = std::make_shared<lease>(), second = std::make_shared<lease>();
+    FAILS(all.open_groups({{6, first}, {7, nullptr}}), RAFTCORE_ERR_NULL);
+    FAILS(all.open_groups({{6, first}, {6, second}}), RAFTCORE_ERR_MISUSE);
+    CHECK(first.use_count() == 1 && second.use_count() == 1);
+    CHECK(all.open_groups({}).value().empty());
+    // ANCHOR: many
+    auto groups = raftcore::typed_group<lease>::open_many(all, {{6, first}, {7, second}}).value();
+    // ANCHOR_END: many
+    lease_group &typed = groups[0];
+    CHECK(typed.propose({"ada", 3'600'000}).value() == 1);
+    OK(typed.close());
+    CHECK(first.use_count() == 1 && second.use_count() == 2);
+
+    // The old handle must not show the old state machine as the state of the new group.
+    lease_group again = open_lease(all, 6);
+    const auto owner = [](const lease &state) { return state.owner; };
+    FAILS(typed.read(owner), RAFTCORE_ERR_MISUSE);
+    CHECK(again.read(owner).value() == "ada");
+}
+
+int main()
+{
+    const temporary root;
+    raftcore::host_options options{1, {{1, "127.0.0.1:0"}}};
+    options.election_timeout = 300ms;
+    options.call_timeout = 60s;
+    host all = host::open(root / "service", options).value();
+    commands_and_reads_have_their_own_types(all);
+    a_lease_expires_without_a_call(all);
+    a_command_that_cannot_be_decoded_is_refused_or_stops_the_member(all);
+    a_read_releases_its_captures_also_when_it_never_runs(all);
+    the_leader_works_until_its_task_is_destroyed(all);
+    groups_open_all_or_none_and_release_their_state_machines(all);
+}

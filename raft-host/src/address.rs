@@ -1,0 +1,136 @@
+//! Addresses of hosts as people write them: `name:port`, `1.2.3.4:port` or `[::1]:port`.
+
+use std::net::{IpAddr, Ipv6Addr};
+
+const FORM: &str = "write it as name:port, such as db1.example:7100, 10.0.0.1:7100 or [::1]:7100";
+
+/// An address whose form is right. Whether its name exists is not known.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Address<'a> {
+    /// The name or IP address, without brackets.
+    pub(crate) host: &'a str,
+    pub(crate) port: u16,
+}
+
+impl<'a> Address<'a> {
+    /// Reads an address to listen on. The error says what is wrong and how to write it.
+    pub(crate) fn parse(text: &'a str) -> Result<Self, String> {
+        if text.is_empty() {
+            return Err(format!("it is empty: {FORM}"));
+        }
+        if let Some((scheme, _)) = text.split_once("://") {
+            return Err(format!("it is a URL: leave out {scheme}:// and {FORM}"));
+        }
+        let split = text.rsplit_once(':').filter(|(_, port)| !port.is_empty());
+        let Some((host, port)) = split.filter(|_| !text.ends_with(']')) else {
+            return Err(format!("it has no port: {FORM}"));
+        };
+        let in_brackets = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
+        let host = in_brackets.unwrap_or(host);
+        if host.is_empty() {
+            return Err(format!("it has no name or IP address before the port: {FORM}"));
+        }
+        let is_right = if in_brackets.is_some() || host.contains(':') {
+            without_zone(host).parse::<Ipv6Addr>().is_ok()
+        } else {
+            host.chars().all(|c| c.is_alphanumeric() || "-._".contains(c))
+        };
+        if !is_right {
+            return Err(format!("{host:?} is neither a name nor an IP address: {FORM}"));
+        }
+        let port = port.parse().map_err(|_| {
+            format!("{port:?} is not a port: use a number from 1 to 65535, and nothing after it")
+        })?;
+        Ok(Self { host, port })
+    }
+
+    /// Reads an address that others connect to.
+    pub(crate) fn parse_reachable(text: &'a str) -> Result<Self, String> {
+        let address = Self::parse(text)?;
+        if address.port == 0 {
+            return Err(
+                "nobody can connect to port 0: give the port that the host listens on".into()
+            );
+        }
+        if address.is_unspecified() {
+            return Err(format!(
+                "{} means all interfaces, which is only for `listen`: give the name or IP address \
+                 under which others reach the host",
+                address.host
+            ));
+        }
+        Ok(address)
+    }
+
+    pub(crate) fn ip(&self) -> Option<IpAddr> {
+        without_zone(self.host).parse().ok().map(|ip: IpAddr| ip.to_canonical())
+    }
+
+    pub(crate) fn is_unspecified(&self) -> bool {
+        self.ip().is_some_and(|ip| ip.is_unspecified())
+    }
+
+    /// Whether the name means this machine by definition (RFC 6761, section 6.3).
+    pub(crate) fn is_localhost(&self) -> bool {
+        self.name().rsplit('.').next().is_some_and(|last| last.eq_ignore_ascii_case("localhost"))
+    }
+
+    /// Whether both certainly mean the same socket. No name is resolved.
+    pub(crate) fn is_same(&self, other: &Address<'_>) -> bool {
+        let is_same_ip = self.ip().is_some() && self.ip() == other.ip() && !self.host.contains('%');
+        self.port == other.port && (is_same_ip || self.name().eq_ignore_ascii_case(other.name()))
+    }
+
+    fn name(&self) -> &str {
+        self.host.trim_end_matches('.')
+    }
+}
+
+/// An IPv6 address may name its interface: `fe80::1%eth0`.
+fn without_zone(host: &str) -> &str {
+    host.split_once('%').map_or(host, |(ip, _)| ip)
+}
+
+/// Reads the address of another member. Without `is_network_allowed` it must be on this machine.
+pub(crate) fn parse_peer(text: &str, is_network_allowed: bool) -> Result<Address<'_>, String> {
+    let address = Address::parse_reachable(text)?;
+    address.ip().map_or(Ok(()), |ip| check_network(ip, is_network_allowed))?;
+    Ok(address)
+}
+
+/// Without encryption a host talks only to its own machine.
+pub(crate) fn check_network(ip: IpAddr, is_network_allowed: bool) -> Result<(), String> {
+    if is_network_allowed || ip.to_canonical().is_loopback() {
+        return Ok(());
+    }
+    Err(format!(
+        "{ip} is on a network, where everybody could read and change what is sent: set up TLS, or \
+         `allow_unencrypted_network` if the network itself is protected"
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn usual_forms_are_split_into_host_and_port() {
+        for (text, host) in [
+            ("db_1.Example.:7", "db_1.Example."),
+            ("10.0.0.1:7", "10.0.0.1"),
+            ("[::1]:7", "::1"),
+            ("::1:7", "::1"),
+            ("[fe80::1%2]:7", "fe80::1%2"),
+        ] {
+            assert_eq!(Address::parse(text).map(|it| (it.host, it.port)), Ok((host, 7)));
+        }
+    }
+
+    #[test]
+    fn spellings_of_one_socket_are_the_same() {
+        let is_same = |a, b| Address::parse(a).unwrap().is_same(&Address::parse(b).unwrap());
+        assert!(is_same("DB1.:7", "db1:07") && is_same("[::1]:7", "[0:0::1]:7"));
+        assert!(!is_same("db1:7", "db1:8") && !is_same("db1:7", "db2:7"));
+        assert!(!is_same("[fe80::1%1]:7", "[fe80::1%2]:7"));
+    }
+}

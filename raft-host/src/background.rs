@@ -1,0 +1,45 @@
+//! Opening and closing a host without blocking, for async programs.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::Path;
+use std::sync::Arc;
+use std::thread;
+
+use crate::calls::Answer;
+use crate::error::Error;
+use crate::host::Host;
+use crate::options::Options;
+use crate::pending::Pending;
+
+impl Host {
+    /// As [`open`](Self::open), on another thread. If the answer is dropped, the host is closed.
+    pub fn open_async(path: impl AsRef<Path>, options: &Options) -> Pending<Self> {
+        let (path, options) = (path.as_ref().to_owned(), options.clone());
+        on_thread("raftcore-open", move || Self::open(path, &options))
+    }
+
+    /// As [`try_close`](Self::try_close), on another thread. It may be called inside a callback.
+    pub fn close_async(&self) -> Pending<()> {
+        let runtime = Arc::clone(&self.runtime);
+        on_thread("raftcore-close", move || runtime.close())
+    }
+}
+
+fn on_thread<T: Send + 'static>(
+    name: &str,
+    work: impl FnOnce() -> Answer<T> + Send + 'static,
+) -> Pending<T> {
+    let (pending, callback) = Pending::new();
+    let run = move || {
+        // Without an answer the future would never end. The panic hook has reported the panic.
+        let answer = catch_unwind(AssertUnwindSafe(work));
+        callback(answer.unwrap_or_else(|_| Err(Error::stopped("a thread of the host panicked"))));
+    };
+    match thread::Builder::new().name(name.to_owned()).spawn(run) {
+        Ok(_) => pending,
+        Err(error) => {
+            let error = Error::stopped(format!("the thread {name} does not start: {error}"));
+            Pending::of(|callback| callback(Err(error)))
+        }
+    }
+}

@@ -1,0 +1,107 @@
+//! The published statuses and counters. The engine writes what has changed, and any thread reads.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use crate::calls::lock;
+use crate::metrics::Metrics;
+use crate::status::Status;
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Board(Arc<Mutex<Contents>>);
+
+#[derive(Debug, Default)]
+struct Contents {
+    groups: BTreeMap<u64, Entry>,
+    /// It has no groups.
+    host: Metrics,
+    contacts: Arc<Contacts>,
+    /// Why the engine has ended, if it has failed.
+    failure: Option<String>,
+}
+
+/// When the other hosts were last heard. A resting group publishes nothing, and gets it from here.
+#[derive(Debug, Default)]
+pub(crate) struct Contacts {
+    pub(crate) now: Duration,
+    pub(crate) last_heard: BTreeMap<u64, Duration>,
+}
+
+#[derive(Clone, Debug)]
+struct Entry {
+    status: Arc<Status>,
+    published: Duration,
+    /// These two change with each batch, and are newer than the status.
+    applied: u64,
+    commands: u64,
+}
+
+impl Entry {
+    fn status(&self, contacts: &Contacts, failure: Option<&String>) -> Status {
+        let mut status = Status::clone(&self.status);
+        (status.applied, status.commands) = (self.applied, self.commands);
+        status.commit = status.commit.max(status.applied);
+        status.last = status.last.max(status.commit);
+        let age = contacts.now.saturating_sub(self.published);
+        for member in &mut status.members {
+            let heard = contacts.last_heard.get(&member.host).filter(|_| !member.is_lost);
+            let latest = heard.map_or(Duration::MAX, |heard| contacts.now.saturating_sub(*heard));
+            member.last_contact = member.last_contact.map(|ago| latest.min(ago + age));
+        }
+        if let Some(reason) = failure {
+            (status.leader, status.is_ready) = (None, false);
+            status.stopped.get_or_insert_with(|| reason.clone());
+        }
+        status
+    }
+}
+
+impl Board {
+    pub(super) fn set_status(&self, status: Status, published: Duration) {
+        let Status { group, applied, commands, .. } = status;
+        let entry = Entry { status: Arc::new(status), published, applied, commands };
+        lock(&self.0).groups.insert(group, entry);
+    }
+
+    pub(super) fn set_applied(&self, group: u64, applied: u64, commands: u64) {
+        if let Some(entry) = lock(&self.0).groups.get_mut(&group) {
+            (entry.applied, entry.commands) = (applied, commands);
+        }
+    }
+
+    pub(super) fn remove(&self, group: u64) {
+        lock(&self.0).groups.remove(&group);
+    }
+
+    pub(super) fn set_host(&self, host: Metrics, contacts: Contacts) {
+        let mut contents = lock(&self.0);
+        (contents.host, contents.contacts) = (host, Arc::new(contacts));
+    }
+
+    /// The engine has ended. No status may claim a working group.
+    pub(crate) fn set_failure(&self, reason: &str) {
+        lock(&self.0).failure = Some(reason.to_owned());
+    }
+
+    /// `None` if the group is not open.
+    pub(crate) fn status(&self, group: u64) -> Option<Status> {
+        let contents = lock(&self.0);
+        Some(contents.groups.get(&group)?.status(&contents.contacts, contents.failure.as_ref()))
+    }
+
+    pub(crate) fn index(&self, group: u64) -> u64 {
+        lock(&self.0).groups.get(&group).map_or(0, |entry| entry.commands)
+    }
+
+    pub(crate) fn metrics(&self) -> Metrics {
+        let contents = lock(&self.0);
+        let entries: Vec<Entry> = contents.groups.values().cloned().collect();
+        let (host, contacts) = (contents.host.clone(), Arc::clone(&contents.contacts));
+        let failure = contents.failure.clone();
+        // The engine must not wait while the statuses are copied.
+        drop(contents);
+        let groups = entries.iter().map(|entry| entry.status(&contacts, failure.as_ref()));
+        Metrics { groups: groups.collect(), ..host }
+    }
+}

@@ -1,0 +1,81 @@
+//! The time that a leader gives to commands.
+//!
+//! It never decreases, and a minority of wrong clocks neither moves nor stops it. All times are
+//! microseconds. An offset is a time since 1970 minus this host's monotonic clock, so it stays the
+//! same while time passes.
+
+use std::time::Duration;
+
+use crate::engine::peers::Clocks;
+
+/// The offset of a time that is valid `now`.
+pub(crate) fn offset_of(time: u64, now: Duration) -> i128 {
+    i128::from(time) - now.as_micros() as i128
+}
+
+/// By how much clocks may seem to differ without being wrong. A reading of another host's clock is
+/// behind by its time on the network.
+pub(crate) fn tolerance(election_timeout: Duration) -> i128 {
+    (election_timeout + Duration::from_secs(1)).as_micros() as i128
+}
+
+/// The latest time that the clocks of a majority of all voters have reached, from the offsets that
+/// are known. `None` if fewer are known: they may all be wrong.
+pub(crate) fn agreed_offset(mut offsets: Vec<i128>, voters: usize) -> Option<i128> {
+    offsets.sort_unstable_by(|a, b| b.cmp(a));
+    offsets.get(voters / 2).copied()
+}
+
+/// The group's time on one member.
+#[derive(Debug, Default)]
+pub(crate) struct GroupClock {
+    /// The greatest offset of any entry so far. If the group's time is ahead of the wall clocks, it
+    /// advances from there with the monotonic clock.
+    floor: Option<i128>,
+}
+
+impl GroupClock {
+    /// Notes the time of an entry that is applied or appended now.
+    pub(crate) fn observe(&mut self, time: u64, now: Duration) {
+        self.floor = self.floor.max(Some(offset_of(time, now)));
+    }
+
+    /// The time for a new entry. The leader's own clock counts while it is near the agreed one.
+    /// Without an agreed time, the group's time advances by the time that passes.
+    pub(crate) fn next(&mut self, clocks: Clocks, agreed: Option<i128>, tolerance: i128) -> u64 {
+        let own = offset_of(clocks.time, clocks.now);
+        let agreed = agreed.or(self.floor).unwrap_or(own);
+        let offset = if (own - agreed).abs() <= tolerance { own } else { agreed };
+        let offset = *self.floor.insert(self.floor.map_or(offset, |floor| floor.max(offset)));
+        (offset + clocks.now.as_micros() as i128).clamp(0, u64::MAX.into()) as u64
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_minority_of_wrong_clocks_does_not_move_the_agreed_time_ahead() {
+        assert_eq!(agreed_offset(vec![900, 10, 11], 3), Some(11));
+        assert_eq!(agreed_offset(vec![-900, 10, 11], 3), Some(10));
+        assert_eq!(agreed_offset(vec![900, 10], 3), Some(10));
+        assert_eq!(agreed_offset(vec![900, 900, 10], 5), Some(10));
+        assert_eq!(agreed_offset(vec![900], 3), None);
+    }
+
+    #[test]
+    fn a_time_that_is_ahead_advances_and_one_that_is_behind_catches_up() {
+        let at = |now, time| Clocks { now: Duration::from_micros(now), time };
+        let mut clock = GroupClock::default();
+        clock.observe(5000, Duration::ZERO);
+        assert_eq!(clock.next(at(30, 130), Some(100), 10), 5030);
+        assert_eq!(clock.next(at(40, 9040), Some(9000), 10), 9040);
+        assert_eq!(
+            clock.next(at(50, 99_999), Some(9000), 10),
+            9050,
+            "only the leader's clock has jumped"
+        );
+        assert_eq!(clock.next(at(60, 99_999), None, 10), 9060);
+    }
+}

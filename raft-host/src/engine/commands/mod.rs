@@ -1,0 +1,171 @@
+//! The calls that wait in one group, and the time that commands get.
+
+pub(crate) mod clock;
+pub(crate) mod proposals;
+pub(crate) mod reads;
+
+use std::time::Duration;
+
+use raftcore::Index;
+
+use super::formats::command::Origin;
+use super::ids::{Caller, HostId, MemberId};
+use super::outbox::Outbox;
+use super::peers::Peers;
+use crate::calls::Answer;
+use crate::error::{Error, ErrorKind};
+use proposals::Proposals;
+use reads::Reads;
+
+/// The memory of a waiting call, without its command.
+const CALL_BYTES: usize = 64;
+
+/// A call that waits for a state of the group.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Wait {
+    pub(crate) caller: Caller,
+    pub(crate) deadline: Duration,
+    pub(crate) until: Until,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Until {
+    /// The state machine is restored, so that the group is open.
+    Restored,
+    Leads(HostId),
+    Votes(HostId),
+    /// The removal of this member is settled.
+    Removed(MemberId),
+    AnotherLeads,
+    /// The term in which this member leads, or zero, is not this one.
+    LeadershipChanges(u64),
+    /// A majority without this member has applied this entry, as they said after this moment.
+    OthersHave(Index, Duration),
+    /// The stored snapshot contains this entry.
+    Saved(Index),
+}
+
+impl Until {
+    fn timeout(self, peers: &Peers) -> Error {
+        let (kind, reason) = match self {
+            Self::Restored => {
+                (ErrorKind::OutcomeUnknown, "the state is not restored yet".to_owned())
+            }
+            Self::Leads(host) => {
+                (ErrorKind::NotAccepted, format!("host {host} did not take over in time"))
+            }
+            Self::Votes(host) => (
+                ErrorKind::OutcomeUnknown,
+                format!(
+                    "host {host} does not vote yet: check that it was added with add_member and \
+                     runs, and look at its lag in the leader's status"
+                ),
+            ),
+            Self::Removed(_) => (
+                ErrorKind::OutcomeUnknown,
+                "the removal is not settled yet: keep the host running, and repeat the call"
+                    .to_owned(),
+            ),
+            Self::AnotherLeads => {
+                (ErrorKind::NotAccepted, "no other member has taken over in time".to_owned())
+            }
+            Self::LeadershipChanges(_) => {
+                (ErrorKind::NotAccepted, "leadership has not changed in time".to_owned())
+            }
+            Self::OthersHave(..) => (
+                ErrorKind::NotAccepted,
+                "without this member the voters that are up and current would be no majority"
+                    .to_owned(),
+            ),
+            Self::Saved(_) => {
+                (ErrorKind::OutcomeUnknown, "the snapshot is not stored yet".to_owned())
+            }
+        };
+        let awaited = match self {
+            Self::Leads(host) | Self::Votes(host) => Some(host),
+            _ => None,
+        };
+        let silent = awaited.filter(|host| peers.directory.last_error(*host).is_some());
+        peers.timeout_error(kind, &reason, silent.map(|host| host.0).into_iter().collect())
+    }
+}
+
+/// All calls that wait in a group.
+#[derive(Debug)]
+pub(crate) struct Calls {
+    pub(crate) proposals: Proposals,
+    pub(crate) reads: Reads,
+    pub(crate) waits: Vec<Wait>,
+}
+
+impl Calls {
+    pub(crate) const fn new(origin: Origin) -> Self {
+        Self { proposals: Proposals::new(origin), reads: Reads::new(origin), waits: Vec::new() }
+    }
+
+    /// The memory of all commands and queries that wait.
+    pub(crate) const fn bytes(&self) -> usize {
+        self.proposals.bytes() + self.reads.bytes()
+    }
+
+    /// Whether a call waits for something that other members must do.
+    pub(crate) fn needs_leader(&self) -> bool {
+        self.proposals.bytes() > 0 || self.reads.needs_leader()
+    }
+
+    /// Whether a call needs the group's ticks. Watches and local reads only need an alarm.
+    pub(crate) fn needs_ticks(&self) -> bool {
+        self.needs_leader()
+            || self.reads.needs_machine()
+            || self.waits.iter().any(|wait| !matches!(wait.until, Until::LeadershipChanges(_)))
+    }
+
+    /// The first deadline of the calls that need no ticks.
+    pub(crate) fn first_deadline(&self) -> Option<Duration> {
+        self.waits.iter().map(|wait| wait.deadline).chain(self.reads.first_local_deadline()).min()
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.bytes() == 0
+            && self.reads.watches() == 0
+            && !self.needs_ticks()
+            && self.waits.is_empty()
+    }
+
+    /// Answers the waits for which `answer` has an answer.
+    pub(crate) fn finish_waits(
+        &mut self,
+        out: &mut Outbox,
+        mut answer: impl FnMut(Until) -> Option<Answer>,
+    ) {
+        self.waits.retain(|wait| {
+            answer(wait.until).map(|answer| out.answer(wait.caller, answer)).is_none()
+        });
+    }
+
+    /// Answers the calls whose time is over. `explain` says why commands and reads had to wait.
+    pub(crate) fn expire(
+        &mut self,
+        now: Duration,
+        peers: &Peers,
+        out: &mut Outbox,
+        explain: impl Fn(ErrorKind) -> Error,
+    ) {
+        self.proposals.expire(now, out, &explain);
+        self.reads.expire(now, out, &explain);
+        for wait in self.waits.extract_if(.., |wait| wait.deadline <= now) {
+            out.answer(wait.caller, Err(wait.until.timeout(peers)));
+        }
+    }
+
+    /// Answers everything, because this host cannot continue.
+    pub(crate) fn fail(&mut self, error: &Error, out: &mut Outbox) {
+        self.proposals.fail(error, out);
+        self.reads.fail(error, out);
+        for Wait { caller, until, .. } in self.waits.drain(..) {
+            let is_accepted = matches!(until, Until::Removed(_));
+            let kind = if is_accepted { ErrorKind::OutcomeUnknown } else { error.kind };
+            out.answer(caller, Err(Error { kind, ..error.clone() }));
+        }
+    }
+}

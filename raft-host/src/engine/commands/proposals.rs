@@ -1,0 +1,523 @@
+//! Commands on their way into the log, and the callers that wait for them.
+//!
+//! What was proposed is tied to one term: the leader of that term appends it, or nobody does. As
+//! the terms in a log never fall, a command that has not been applied before the first entry of a
+//! later term never will be. It is proposed again then; nothing else is.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+use bytes::Bytes;
+
+use super::CALL_BYTES;
+use crate::calls::Answer;
+use crate::codec::Put;
+use crate::engine::formats::command::{self, Kind, Origin, Part, PartWriter};
+use crate::engine::ids::{Caller, Endpoint};
+use crate::engine::outbox::Outbox;
+use crate::error::{Error, ErrorKind};
+
+/// An entry takes no more commands once it has this size.
+const MAX_BATCH_BYTES: usize = 1 << 20;
+
+/// A command that is not applied yet.
+#[derive(Debug)]
+pub(crate) struct Proposal {
+    pub(crate) caller: Caller,
+    pub(crate) kind: Kind,
+    pub(crate) command: Vec<u8>,
+    pub(crate) deadline: Duration,
+    /// Whether it is being repeated because a snapshot hides the outcome of an earlier attempt.
+    may_be_applied: bool,
+}
+
+impl Proposal {
+    pub(crate) const fn new(
+        caller: Caller,
+        kind: Kind,
+        command: Vec<u8>,
+        deadline: Duration,
+    ) -> Self {
+        Self { caller, kind, command, deadline, may_be_applied: false }
+    }
+
+    const fn bytes(&self) -> usize {
+        self.command.len() + CALL_BYTES
+    }
+
+    /// Gives the caller the answer of this attempt. If it says that nothing happened but an earlier
+    /// attempt may have succeeded, the outcome is unknown.
+    pub(crate) fn answer(&self, mut answer: Answer, out: &mut Outbox) {
+        if let Err(error) = &mut answer
+            && self.may_be_applied
+            && error.kind != ErrorKind::Rejected
+        {
+            error.kind = ErrorKind::OutcomeUnknown;
+        }
+        out.answer(self.caller, answer);
+    }
+}
+
+/// Commands that were proposed together.
+#[derive(Debug)]
+struct InFlight {
+    term: u64,
+    calls: Vec<Proposal>,
+    /// What was sent to the leader; empty if that is this host.
+    part: Bytes,
+}
+
+/// A part that another host wants proposed.
+#[derive(Debug)]
+pub(crate) struct Forwarded {
+    pub(crate) sender: Endpoint,
+    pub(crate) origin: Origin,
+    pub(crate) first: u64,
+    part: Bytes,
+}
+
+/// The commands of one group on this host.
+#[derive(Debug)]
+pub(crate) struct Proposals {
+    origin: Origin,
+    next: u64,
+    queue: VecDeque<Proposal>,
+    queued_bytes: usize,
+    /// By the number of the first call.
+    in_flight: BTreeMap<u64, InFlight>,
+    in_flight_bytes: usize,
+    /// On the leader: what came from other hosts in this turn and is not proposed yet.
+    forwarded: Vec<Forwarded>,
+    /// On the leader: the last part that each origin forwarded in this term. A part that is sent
+    /// again over a new connection is recognised by it.
+    seen: BTreeMap<Origin, u64>,
+    seen_term: u64,
+    /// Until the group has version 2, commands that need it wait.
+    pub(crate) has_version_two: bool,
+}
+
+/// What is to be appended as one entry.
+pub(crate) struct Batch {
+    pub(crate) entry: Bytes,
+    first: Option<u64>,
+    calls: Vec<Proposal>,
+    forwarded: Vec<Forwarded>,
+}
+
+impl Proposals {
+    pub(crate) const fn new(origin: Origin) -> Self {
+        Self {
+            origin,
+            next: 1,
+            queue: VecDeque::new(),
+            queued_bytes: 0,
+            in_flight: BTreeMap::new(),
+            in_flight_bytes: 0,
+            forwarded: Vec::new(),
+            seen: BTreeMap::new(),
+            seen_term: 0,
+            has_version_two: false,
+        }
+    }
+
+    pub(crate) fn push(&mut self, proposal: Proposal) {
+        self.queued_bytes += proposal.bytes();
+        self.queue.push_back(proposal);
+    }
+
+    /// The memory of all commands that wait, here or in flight.
+    pub(crate) const fn bytes(&self) -> usize {
+        self.queued_bytes + self.in_flight_bytes
+    }
+
+    fn add_flight(&mut self, first: u64, flight: InFlight) {
+        self.in_flight_bytes += flight.calls.iter().map(Proposal::bytes).sum::<usize>();
+        self.in_flight.insert(first, flight);
+    }
+
+    fn remove_flight(&mut self, first: u64) -> Option<InFlight> {
+        let flight = self.in_flight.remove(&first)?;
+        self.in_flight_bytes -= flight.calls.iter().map(Proposal::bytes).sum::<usize>();
+        Some(flight)
+    }
+
+    pub(crate) fn is_waiting(&self) -> bool {
+        self.may_send_next() || !self.forwarded.is_empty()
+    }
+
+    /// Whether the first command in the queue may be proposed. A request about members waits while
+    /// another is in flight: that one may be lost and proposed again, and must stay the first.
+    fn may_send_next(&self) -> bool {
+        let is_about_members = |proposal: &Proposal| {
+            matches!(proposal.kind, Kind::AddMember | Kind::AddLearner | Kind::RemoveMember)
+        };
+        let mut in_flight = self.in_flight.values().flat_map(|flight| &flight.calls);
+        self.queue.front().is_some_and(|next| {
+            let is_overtaking = is_about_members(next)
+                && in_flight.any(|earlier| is_about_members(earlier) && earlier.caller.is_some());
+            !is_overtaking && (self.has_version_two || !next.kind.needs_version_two())
+        })
+    }
+
+    /// Whether a command of this kind is on its way.
+    pub(crate) fn has(&self, kind: Kind) -> bool {
+        let in_flight = self.in_flight.values().flat_map(|flight| &flight.calls);
+        self.queue.iter().chain(in_flight).any(|proposal| proposal.kind == kind)
+    }
+
+    /// The capacity for the next part: enough unless it has a very long command, and not much more,
+    /// because the log keeps this memory.
+    fn next_bytes(&self) -> usize {
+        let not_written = self.queue.len() * (CALL_BYTES - command::COMMAND_HEADER);
+        (self.queued_bytes - not_written).min(MAX_BATCH_BYTES) + CALL_BYTES
+    }
+
+    /// Takes commands off the queue as one part, and appends it to these bytes.
+    fn next_part(&mut self, before: Vec<u8>) -> (u64, Vec<u8>, Vec<Proposal>) {
+        let mut part = PartWriter::after(before, self.origin, self.next);
+        let mut calls = Vec::with_capacity(self.queue.len().min(1024));
+        while part.len() < MAX_BATCH_BYTES
+            && self.may_send_next()
+            && let Some(proposal) = self.queue.pop_front()
+        {
+            self.queued_bytes -= proposal.bytes();
+            part.push(proposal.kind, &proposal.command);
+            calls.push(proposal);
+        }
+        let first = self.next;
+        self.next += calls.len() as u64;
+        (first, part.finish(), calls)
+    }
+
+    /// Drops the commands that were forwarded in an earlier term, which must not be proposed in a
+    /// later one. Their hosts notice the new term, and send them again.
+    pub(crate) fn forget_forwarded(&mut self, term: Option<u64>) {
+        if term != Some(self.seen_term) {
+            self.forwarded.clear();
+        }
+    }
+
+    /// On the leader: the next entry, with what waits here and what others have forwarded.
+    pub(crate) fn next_batch(&mut self, time: u64) -> Option<Batch> {
+        if !self.is_waiting() {
+            return None;
+        }
+        let entry = command::begin_entry(time, self.next_bytes());
+        let (first, mut entry, calls) = if self.may_send_next() {
+            let (first, entry, calls) = self.next_part(entry);
+            (Some(first), entry, calls)
+        } else {
+            (None, entry, Vec::new())
+        };
+        let mut forwarded = Vec::new();
+        while entry.len() < MAX_BATCH_BYTES && !self.forwarded.is_empty() {
+            let next = self.forwarded.remove(0);
+            entry.put_raw(&next.part);
+            forwarded.push(next);
+        }
+        Some(Batch { entry: entry.into(), first, calls, forwarded })
+    }
+
+    /// A batch was appended to the log of the leader, which is this host.
+    pub(crate) fn on_appended(&mut self, batch: Batch, term: u64) {
+        if let Some(first) = batch.first {
+            let in_flight = InFlight { term, calls: batch.calls, part: Bytes::new() };
+            self.add_flight(first, in_flight);
+        }
+    }
+
+    /// Handles a batch that was not appended: local commands are queued again, and forwarded ones
+    /// are refused to their hosts.
+    pub(crate) fn on_not_appended(&mut self, batch: Batch) -> Vec<Forwarded> {
+        self.put_back(batch.calls);
+        batch.forwarded.into_iter().chain(std::mem::take(&mut self.forwarded)).collect()
+    }
+
+    /// Puts commands back at the front of the queue.
+    fn put_back(&mut self, calls: Vec<Proposal>) {
+        for proposal in calls.into_iter().rev().filter(|proposal| proposal.caller.is_some()) {
+            self.queued_bytes += proposal.bytes();
+            self.queue.push_front(proposal);
+        }
+    }
+
+    /// On a follower: the next part for the leader of this term.
+    pub(crate) fn next_to_forward(&mut self, term: u64) -> Option<Bytes> {
+        if !self.may_send_next() {
+            return None;
+        }
+        let (first, part, calls) = self.next_part(Vec::with_capacity(self.next_bytes()));
+        let part = Bytes::from(part);
+        let in_flight = InFlight { term, calls, part: part.clone() };
+        self.add_flight(first, in_flight);
+        Some(part)
+    }
+
+    /// What was forwarded to the leader of this term and is not decided: to be sent again, in this
+    /// order, when there is a new connection to it.
+    pub(crate) fn to_send_again(&self, term: u64) -> impl Iterator<Item = Bytes> + '_ {
+        let undecided = self.in_flight.values().filter(move |flight| flight.term == term);
+        undecided.map(|flight| flight.part.clone())
+    }
+
+    /// Another host wants a part proposed by the leader of this term, which is this host.
+    pub(crate) fn on_forward(&mut self, sender: Endpoint, term: u64, part: Bytes) {
+        if term != self.seen_term {
+            self.seen_term = term;
+            self.seen.clear();
+        }
+        let Some(Part { origin, first, .. }) = Part::check(&part) else { return };
+        let seen = self.seen.entry(origin).or_default();
+        if first > *seen {
+            *seen = first;
+            self.forwarded.push(Forwarded { sender, origin, first, part });
+        }
+    }
+
+    /// The leader has certainly not proposed a part. With a reason, the callers get it.
+    pub(crate) fn on_not_proposed(
+        &mut self,
+        origin: Origin,
+        first: u64,
+        reason: Option<String>,
+        out: &mut Outbox,
+    ) {
+        // An earlier run of this host has used the same numbers for other commands.
+        if origin != self.origin {
+            return;
+        }
+        let Some(flight) = self.remove_flight(first) else { return };
+        let Some(reason) = reason else { return self.put_back(flight.calls) };
+        let error = Error::new(ErrorKind::NotAccepted, reason);
+        flight.calls.iter().for_each(|proposal| proposal.answer(Err(error.clone()), out));
+    }
+
+    /// Answers the calls in flight that hold this command, because its effect is known.
+    pub(crate) fn answer_in_flight(
+        &mut self,
+        kind: Kind,
+        command: &[u8],
+        answer: &Answer,
+        out: &mut Outbox,
+    ) {
+        for proposal in self.in_flight.values_mut().flat_map(|flight| &mut flight.calls) {
+            if proposal.kind == kind && proposal.command == command {
+                out.answer(proposal.caller.take(), answer.clone());
+            }
+        }
+    }
+
+    /// The callers of a part that is being applied, if they are here.
+    pub(crate) fn take_callers(&mut self, part: &Part<'_>) -> Option<Vec<Proposal>> {
+        if part.origin != self.origin {
+            return None;
+        }
+        self.remove_flight(part.first).map(|flight| flight.calls)
+    }
+
+    fn take_in_flight(&mut self, is_taken: impl Fn(&InFlight) -> bool) -> Vec<InFlight> {
+        let taken = self.in_flight.iter().filter(|(_, flight)| is_taken(flight));
+        let taken: Vec<u64> = taken.map(|(&first, _)| first).collect();
+        taken.into_iter().filter_map(|first| self.remove_flight(first)).collect()
+    }
+
+    /// An entry of this term is applied. What was proposed in an earlier one and is still here was
+    /// overwritten, and is proposed again.
+    pub(crate) fn on_term_applied(&mut self, term: u64) {
+        for flight in self.take_in_flight(|flight| flight.term < term).into_iter().rev() {
+            self.put_back(flight.calls);
+        }
+    }
+
+    /// A snapshot whose last entry is of this term has taken the place of the state. It may contain
+    /// commands whose result nobody here has seen.
+    pub(crate) fn on_snapshot(&mut self, term: u64, out: &mut Outbox) {
+        let overtaken = self.take_in_flight(|flight| flight.term <= term);
+        let reason = "a snapshot has overtaken the command";
+        let error = Error::new(ErrorKind::OutcomeUnknown, reason);
+        for flight in overtaken.into_iter().rev() {
+            let (mut again, unknown): (Vec<_>, Vec<_>) =
+                flight.calls.into_iter().partition(|proposal| can_be_repeated(proposal.kind));
+            unknown.iter().for_each(|proposal| proposal.answer(Err(error.clone()), out));
+            again.iter_mut().for_each(|proposal| proposal.may_be_applied = true);
+            self.put_back(again);
+        }
+    }
+
+    /// Answers the calls whose time is over. `explain` says why they had to wait.
+    pub(super) fn expire(
+        &mut self,
+        now: Duration,
+        out: &mut Outbox,
+        explain: impl Fn(ErrorKind) -> Error,
+    ) {
+        self.queue.retain(|proposal| {
+            let is_late = proposal.deadline <= now;
+            if is_late {
+                self.queued_bytes -= proposal.bytes();
+                proposal.answer(Err(explain(ErrorKind::NotAccepted)), out);
+            }
+            !is_late
+        });
+        for proposal in self.in_flight.values_mut().flat_map(|flight| &mut flight.calls) {
+            if proposal.caller.is_some() && proposal.deadline <= now {
+                out.answer(proposal.caller.take(), Err(explain(ErrorKind::OutcomeUnknown)));
+            }
+        }
+        self.take_in_flight(|flight| flight.calls.iter().all(|proposal| proposal.deadline <= now));
+    }
+
+    /// Frees the buffers if no command waits.
+    pub(crate) fn shrink(&mut self) {
+        if self.bytes() == 0 && self.forwarded.is_empty() {
+            (self.queue, self.in_flight, self.forwarded) = Default::default();
+        }
+    }
+
+    /// Answers what waits here: no command is accepted at the moment.
+    pub(crate) fn refuse_queue(&mut self, error: &Error, out: &mut Outbox) {
+        self.queue.drain(..).for_each(|proposal| proposal.answer(Err(error.clone()), out));
+        self.queued_bytes = 0;
+    }
+
+    /// Answers the commands that need version 2, so that the others do not wait behind them.
+    pub(crate) fn refuse_version_two(&mut self, out: &mut Outbox) {
+        let reason = "a member of this group runs a release without this call: upgrade all members";
+        self.queue.retain(|proposal| {
+            let is_refused = proposal.kind.needs_version_two();
+            if is_refused {
+                self.queued_bytes -= proposal.bytes();
+                proposal.answer(Err(Error::new(ErrorKind::NotAccepted, reason)), out);
+            }
+            !is_refused
+        });
+    }
+
+    /// Answers everything: this host cannot continue, or is closed.
+    pub(super) fn fail(&mut self, error: &Error, out: &mut Outbox) {
+        let unknown = Error { kind: ErrorKind::OutcomeUnknown, ..error.clone() };
+        self.refuse_queue(error, out);
+        for flight in self.take_in_flight(|_| true) {
+            flight.calls.iter().for_each(|proposal| proposal.answer(Err(unknown.clone()), out));
+        }
+    }
+}
+
+/// Whether a command is idempotent, so that it can be proposed again after an unknown outcome.
+const fn can_be_repeated(kind: Kind) -> bool {
+    matches!(kind, Kind::InSession | Kind::Once | Kind::OpenSession | Kind::Register)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::engine::ids::{CallId, FolderId, HostId};
+
+    const SENDER: Endpoint = Endpoint { host: HostId(2), folder: FolderId(2) };
+
+    fn proposal(call: u64) -> Proposal {
+        let (kind, command) = (Kind::Plain, vec![call as u8]);
+        Proposal::new(Some(CallId(call)), kind, command, Duration::from_secs(call))
+    }
+
+    fn with_calls(calls: std::ops::Range<u64>) -> Proposals {
+        let mut proposals = Proposals::new(Origin(7));
+        calls.for_each(|call| proposals.push(proposal(call)));
+        proposals
+    }
+
+    #[test]
+    fn what_no_later_term_has_seen_is_proposed_again() {
+        let mut proposals = with_calls(1..4);
+        let batch = proposals.next_batch(0).unwrap();
+        proposals.on_appended(batch, 5);
+        proposals.on_term_applied(5);
+        assert!(!proposals.is_waiting());
+        proposals.on_term_applied(6);
+        let calls: Vec<u64> =
+            proposals.queue.iter().map(|proposal| proposal.caller.unwrap().0).collect();
+        assert_eq!(calls, [1, 2, 3]);
+    }
+
+    #[test]
+    fn a_request_about_members_does_not_overtake_one_that_is_lost() {
+        let mut proposals = Proposals::new(Origin(7));
+        proposals.push(Proposal { kind: Kind::RemoveMember, ..proposal(1) });
+        proposals.next_to_forward(5).unwrap();
+        proposals.push(Proposal { kind: Kind::AddMember, ..proposal(2) });
+        assert_eq!(proposals.next_to_forward(6), None);
+        proposals.on_term_applied(6);
+        let (_, _, calls) = proposals.next_part(Vec::new());
+        let kinds: Vec<_> = calls.iter().map(|proposal| proposal.kind).collect();
+        assert_eq!(kinds, [Kind::RemoveMember, Kind::AddMember]);
+    }
+
+    #[test]
+    fn a_refusal_for_an_earlier_run_is_ignored() {
+        let mut proposals = with_calls(1..2);
+        proposals.next_to_forward(5).unwrap();
+        proposals.on_not_proposed(Origin(6), 1, None, &mut Outbox::default());
+        assert!(!proposals.is_waiting());
+        proposals.on_not_proposed(Origin(7), 1, None, &mut Outbox::default());
+        assert!(proposals.is_waiting());
+    }
+
+    #[test]
+    fn a_part_that_is_forwarded_twice_is_proposed_once() {
+        let (mut follower, mut leader) = (with_calls(1..4), Proposals::new(Origin(8)));
+        let part = follower.next_to_forward(5).unwrap();
+        leader.on_forward(SENDER, 5, part);
+        let again: Vec<Bytes> = follower.to_send_again(5).collect();
+        again.into_iter().for_each(|part| leader.on_forward(SENDER, 5, part));
+        assert_eq!(leader.forwarded.len(), 1);
+        assert_eq!(follower.to_send_again(6).count(), 0);
+    }
+
+    #[test]
+    fn a_session_command_that_a_snapshot_overtook_is_never_called_not_accepted() {
+        type End = fn(&mut Proposals, &mut Outbox);
+        let ends: [End; 4] = [
+            |all, out| all.expire(Duration::MAX, out, |kind| Error::new(kind, "")),
+            |all, out| all.refuse_queue(&Error::new(ErrorKind::NotAccepted, ""), out),
+            |all, out| all.fail(&Error::stopped(""), out),
+            |all, out| {
+                all.next_to_forward(6);
+                all.on_not_proposed(Origin(7), 2, Some("the disk is full".to_owned()), out);
+            },
+        ];
+        for end in ends {
+            let (mut proposals, mut out) = (Proposals::new(Origin(7)), Outbox::default());
+            proposals.push(Proposal { kind: Kind::InSession, ..proposal(1) });
+            proposals.next_to_forward(5);
+            proposals.on_snapshot(5, &mut out);
+            end(&mut proposals, &mut out);
+            assert!(
+                matches!(out.answers(), [(1, Err(Error { kind: ErrorKind::OutcomeUnknown, .. }))]),
+                "{out:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_change_of_members_that_a_snapshot_overtook_is_not_repeated() {
+        for kind in [Kind::AddMember, Kind::RemoveMember] {
+            let (mut proposals, mut out) = (Proposals::new(Origin(7)), Outbox::default());
+            proposals.push(Proposal { kind, ..proposal(1) });
+            proposals.next_to_forward(5);
+            proposals.on_snapshot(5, &mut out);
+            assert_eq!((out.answers().len(), proposals.bytes()), (1, 0), "{kind:?}");
+        }
+    }
+
+    #[test]
+    fn a_call_in_flight_ends_with_an_unknown_outcome_and_is_not_repeated() {
+        let mut proposals = with_calls(1..3);
+        let batch = proposals.next_batch(0).unwrap();
+        proposals.on_appended(batch, 5);
+        let mut out = Outbox::default();
+        proposals.expire(Duration::from_secs(1), &mut out, |kind| Error::new(kind, ""));
+        assert_eq!(out.answers(), [(1, Err(Error::new(ErrorKind::OutcomeUnknown, "")))]);
+        proposals.on_term_applied(6);
+        assert_eq!(proposals.queue.len(), 1);
+    }
+}

@@ -1,0 +1,259 @@
+//! The reads that wait in a group.
+//!
+//! Linearizable reads that came together share one read request to the leader, and wait until its
+//! index is applied. Local reads and watches wait for the number of a command. Then a read is due,
+//! and waits for the state machine.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+use raftcore::{Context, Index, ReadState};
+
+use super::CALL_BYTES;
+use crate::engine::formats::command::Origin;
+use crate::engine::machine::read::{Query, ReadBatch, Reader};
+use crate::engine::outbox::Outbox;
+use crate::error::{Error, ErrorKind};
+
+/// The memory that a read counts for. Watches have a limit of their own.
+const fn bytes_of(query: &Query) -> usize {
+    match &query.reader {
+        Reader::Query(query) => query.len() + CALL_BYTES,
+        _ => CALL_BYTES,
+    }
+}
+
+fn late(reason: impl Into<String>) -> Error {
+    Error::new(ErrorKind::NotAccepted, reason)
+}
+
+/// Queries that share their first read request.
+#[derive(Debug)]
+struct Round {
+    /// The number of that request. The answer to any later one serves as well.
+    request: u64,
+    /// They can be answered when this entry is applied.
+    index: Option<Index>,
+    queries: Vec<Query>,
+}
+
+/// The reads of one group on this host.
+#[derive(Debug)]
+pub(crate) struct Reads {
+    /// Part of each request, so that no answer to an earlier run of this host counts.
+    origin: Origin,
+    next_request: u64,
+    last_asked: Duration,
+    queue: Vec<Query>,
+    rounds: VecDeque<Round>,
+    /// Local reads and watches, by the command that they wait for, and their order.
+    local: BTreeMap<(u64, u64), Query>,
+    next_local: u64,
+    /// How many of them are watches.
+    watches: usize,
+    due: Vec<Query>,
+    /// The reads that a job has.
+    batch: Option<ReadBatch>,
+    bytes: usize,
+}
+
+impl Reads {
+    pub(crate) const fn new(origin: Origin) -> Self {
+        Self {
+            origin,
+            next_request: 1,
+            last_asked: Duration::ZERO,
+            queue: Vec::new(),
+            rounds: VecDeque::new(),
+            local: BTreeMap::new(),
+            next_local: 0,
+            watches: 0,
+            due: Vec::new(),
+            batch: None,
+            bytes: 0,
+        }
+    }
+
+    /// Adds a linearizable read.
+    pub(crate) fn push(&mut self, query: Query) {
+        self.bytes += bytes_of(&query);
+        self.queue.push(query);
+    }
+
+    /// Adds a read that waits for this command. One that only wants the index is a watch.
+    pub(crate) fn push_local(&mut self, min_index: u64, query: Query) {
+        match query.reader {
+            Reader::Index => self.watches += 1,
+            _ => self.bytes += bytes_of(&query),
+        }
+        self.next_local += 1;
+        self.local.insert((min_index, self.next_local), query);
+    }
+
+    fn on_local_taken(&mut self, query: &Query) {
+        match query.reader {
+            Reader::Index => self.watches -= 1,
+            _ => self.bytes -= bytes_of(query),
+        }
+    }
+
+    /// The memory of all queries that wait.
+    pub(crate) const fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    pub(crate) const fn watches(&self) -> usize {
+        self.watches
+    }
+
+    /// Whether a read waits for the leader, or for entries that it has named.
+    pub(crate) fn needs_leader(&self) -> bool {
+        !self.queue.is_empty() || !self.rounds.is_empty()
+    }
+
+    /// Whether a read waits for the state machine, or is with it.
+    pub(crate) const fn needs_machine(&self) -> bool {
+        !self.due.is_empty() || self.batch.is_some()
+    }
+
+    /// The first deadline of a local read or watch.
+    pub(crate) fn first_local_deadline(&self) -> Option<Duration> {
+        self.local.values().map(|query| query.deadline).min()
+    }
+
+    /// The context of the next read request, if one is due: for new queries, or because the last
+    /// request had no answer within `retry`. The earlier request stays valid, as it may only be
+    /// slow.
+    pub(crate) fn next_request(&self, now: Duration, retry: Duration) -> Option<Context> {
+        let is_unanswered = self.rounds.back().is_some_and(|round| round.index.is_none());
+        let is_due = !self.queue.is_empty() || is_unanswered && now >= self.last_asked + retry;
+        is_due.then(|| {
+            (u128::from(self.origin.0) << 64 | u128::from(self.next_request)).to_le_bytes().into()
+        })
+    }
+
+    /// The read request was sent.
+    pub(crate) fn on_asked(&mut self, now: Duration) {
+        if !self.queue.is_empty() {
+            let queries = std::mem::take(&mut self.queue);
+            self.rounds.push_back(Round { request: self.next_request, index: None, queries });
+        }
+        self.next_request += 1;
+        self.last_asked = now;
+    }
+
+    /// The leader's answer counts for all queries that came before its request was sent.
+    pub(crate) fn on_confirmed(&mut self, state: &ReadState) {
+        let Ok(context) = <[u8; 16]>::try_from(&state.context[..]) else { return };
+        let context = u128::from_le_bytes(context);
+        if Origin((context >> 64) as u64) != self.origin {
+            return;
+        }
+        for round in self.rounds.iter_mut().take_while(|round| round.request <= context as u64) {
+            round.index.get_or_insert(state.index);
+        }
+    }
+
+    /// The state machine has applied up to this entry, and this many commands. The reads that
+    /// waited for that are due. Those that only want the index are answered.
+    pub(crate) fn on_applied(&mut self, applied: Index, commands: u64, out: &mut Outbox) {
+        let is_due = |round: &Round| round.index.is_some_and(|index| index <= applied);
+        while let Some(place) = self.rounds.iter().position(is_due) {
+            for query in self.rounds.remove(place).into_iter().flat_map(|round| round.queries) {
+                self.bytes -= bytes_of(&query);
+                self.make_due(query, commands, out);
+            }
+        }
+        while let Some(first) = self.local.first_entry().filter(|it| it.key().0 <= commands) {
+            let query = first.remove();
+            self.on_local_taken(&query);
+            self.make_due(query, commands, out);
+        }
+    }
+
+    fn make_due(&mut self, query: Query, commands: u64, out: &mut Outbox) {
+        if let Reader::Index = query.reader {
+            out.answer(query.caller, Ok(commands.to_le_bytes().to_vec()));
+        } else {
+            self.bytes += bytes_of(&query);
+            self.due.push(query);
+        }
+    }
+
+    /// The reads that are due, for a job.
+    pub(crate) fn next_batch(&mut self) -> Option<ReadBatch> {
+        if self.due.is_empty() {
+            return None;
+        }
+        self.bytes -= self.due.iter().map(bytes_of).sum::<usize>();
+        Some(self.batch.insert(ReadBatch::new(std::mem::take(&mut self.due))).clone())
+    }
+
+    /// Gives out the answers that the job has so far.
+    fn collect(&self, out: &mut Outbox) {
+        for (caller, answer) in self.batch.iter().flat_map(ReadBatch::take_answers) {
+            out.answer(caller, Ok(answer));
+        }
+    }
+
+    pub(crate) fn on_batch_done(&mut self, out: &mut Outbox) {
+        self.collect(out);
+        self.batch = None;
+    }
+
+    /// Answers the calls whose time is over.
+    pub(super) fn expire(
+        &mut self,
+        now: Duration,
+        out: &mut Outbox,
+        explain: impl Fn(ErrorKind) -> Error,
+    ) {
+        const BUSY: &str = "the state machine is busy, with this read or an earlier call";
+        let rounds = self.rounds.iter_mut().map(|round| (&mut round.queries, false));
+        for (queries, is_due) in rounds.chain([(&mut self.queue, false), (&mut self.due, true)]) {
+            for query in queries.extract_if(.., |query| query.deadline <= now) {
+                self.bytes -= bytes_of(&query);
+                let error = if is_due { late(BUSY) } else { explain(ErrorKind::NotAccepted) };
+                out.answer(query.caller, Err(error));
+            }
+        }
+        self.rounds.retain(|round| !round.queries.is_empty());
+        self.collect(out);
+        for caller in self.batch.iter().flat_map(|batch| batch.take_late(now)) {
+            out.answer(caller, Err(late(BUSY)));
+        }
+        let keys = self.local.iter().filter(|(_, query)| query.deadline <= now);
+        for key in keys.map(|(key, _)| *key).collect::<Vec<_>>() {
+            let Some(query) = self.local.remove(&key) else { continue };
+            self.on_local_taken(&query);
+            let reason = match key.0 {
+                0 => {
+                    "this host has no state of the group yet: check that it is a member".to_owned()
+                }
+                index => format!("this member has not applied command {index} in time"),
+            };
+            out.answer(query.caller, Err(late(reason)));
+        }
+    }
+
+    /// Frees the buffers that no read needs.
+    pub(crate) fn shrink(&mut self) {
+        self.rounds.shrink_to_fit();
+        if self.local.is_empty() {
+            self.local = BTreeMap::new();
+        }
+    }
+
+    pub(super) fn fail(&mut self, error: &Error, out: &mut Outbox) {
+        let running: Vec<_> =
+            self.batch.iter().flat_map(|it| it.take_late(Duration::MAX)).collect();
+        self.on_batch_done(out);
+        let rounds = self.rounds.drain(..).flat_map(|round| round.queries);
+        let local = std::mem::take(&mut self.local).into_values();
+        let waiting = self.due.drain(..).chain(self.queue.drain(..)).chain(rounds).chain(local);
+        for caller in running.into_iter().chain(waiting.map(|query| query.caller)) {
+            out.answer(caller, Err(error.clone()));
+        }
+        (self.bytes, self.watches) = (0, 0);
+    }
+}

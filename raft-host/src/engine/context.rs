@@ -1,0 +1,101 @@
+//! What the groups of a host share. Each part has its own module; rules take only the parts that
+//! they need.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::disk::Disk;
+use super::formats::frame::Frame;
+use super::ids::{Endpoint, GroupId, HostId, mix};
+use super::outbox::Outbox;
+use super::peers::{Clocks, Peers};
+use super::snapshots::outgoing::Outgoing;
+use super::turns::Turns;
+use crate::options::Options;
+use crate::status::Status;
+
+/// Ticks in an election timeout.
+pub(crate) const TICKS_PER_ELECTION: u32 = 10;
+
+/// The settings, which are constant while the host runs.
+#[derive(Debug)]
+pub(crate) struct Settings {
+    pub(crate) options: Options,
+    /// The address that this host advertises; `None` keeps the one that its groups have.
+    pub(crate) address: Option<String>,
+    /// Until when a first start waits for the members of an earlier group to dial this host.
+    pub(crate) founding_wait_ends: Option<Duration>,
+}
+
+#[derive(Debug)]
+pub(crate) struct Context {
+    pub(crate) settings: Settings,
+    pub(crate) clocks: Clocks,
+    pub(crate) disk: Disk,
+    pub(crate) peers: Peers,
+    pub(crate) snapshots: Outgoing,
+    /// The groups that write a snapshot, and those that restore one.
+    pub(crate) saves: Turns,
+    pub(crate) restores: Turns,
+    /// The groups that this host leads.
+    pub(crate) led: BTreeSet<GroupId>,
+    /// Whether the host hands over all groups, because it is being closed.
+    pub(crate) is_closing: bool,
+    pub(crate) out: Outbox,
+    /// Frames that wait for the next sync.
+    pub(crate) after_sync: Vec<(Endpoint, Frame)>,
+    /// Whether the directory of peers must be made again from the groups' members.
+    pub(crate) have_members_changed: bool,
+    pub(crate) seed: u64,
+}
+
+impl Context {
+    pub(crate) const fn now(&self) -> Duration {
+        self.clocks.now
+    }
+
+    pub(crate) const fn election_timeout(&self) -> Duration {
+        self.settings.options.election_timeout
+    }
+
+    pub(crate) fn tick(&self) -> Duration {
+        self.election_timeout() / TICKS_PER_ELECTION
+    }
+
+    pub(crate) const fn host(&self) -> HostId {
+        self.peers.local.host
+    }
+
+    pub(crate) const fn endpoint(&self) -> Endpoint {
+        Endpoint { host: self.host(), folder: self.disk.id() }
+    }
+
+    /// The other hosts in the `members` option.
+    pub(crate) fn named_hosts(&self) -> impl Iterator<Item = HostId> + '_ {
+        let hosts = self.settings.options.members.keys().copied().map(HostId);
+        hosts.filter(|host| *host != self.host())
+    }
+
+    pub(crate) const fn random(&mut self) -> u64 {
+        self.seed = self.seed.wrapping_add(1);
+        mix(self.seed)
+    }
+
+    pub(crate) fn warn(&mut self, group: GroupId, reason: String) {
+        self.out.warn(self.now(), Some(group), reason);
+    }
+
+    pub(crate) fn publish(&mut self, status: Status) {
+        self.out.publish(status, self.now());
+    }
+
+    /// Sends a frame once everything that was written so far is durable.
+    pub(crate) fn send_after_sync(&mut self, to: Endpoint, frame: Frame) {
+        if !self.disk.needs_sync() {
+            self.peers.send(to, &frame);
+        } else if !self.after_sync.iter().rev().take(16).any(|old| (old.0, &old.1) == (to, &frame))
+        {
+            self.after_sync.push((to, frame));
+        }
+    }
+}

@@ -1,0 +1,147 @@
+//! The host's folder: its owner, its incarnation, and when it is synced.
+
+use std::collections::BTreeMap;
+
+use raftcore::ConfState;
+use raftcore_log::{Error, ErrorKind, Folder, GroupStorage};
+
+use super::failure::Failure;
+use super::formats::records::{GroupRecords, HOST_GROUP, HostRecords, Incarnation};
+use super::ids::{FolderId, GroupId, GroupIdentity, HostId};
+
+#[derive(Debug)]
+pub(crate) struct Disk {
+    pub(crate) folder: Folder,
+    /// The records of the host itself.
+    records: GroupStorage,
+    /// This run. Its epoch is durable after a successful [`sync`](Self::sync).
+    incarnation: Incarnation,
+    is_owner_recorded: bool,
+    /// Whether something was written that others or callers wait for.
+    needs_sync: bool,
+    /// Whether that includes a promise to another host.
+    has_promise: bool,
+    /// Whether only the reserve is left of the disk.
+    pub(crate) is_space_short: bool,
+}
+
+/// The state that earlier runs have stored in the folder.
+pub(crate) struct Stored {
+    pub(crate) others: BTreeMap<HostId, Vec<Incarnation>>,
+    /// The groups that this host is a member of.
+    pub(crate) identities: BTreeMap<GroupId, GroupIdentity>,
+}
+
+impl Disk {
+    /// Checks that this host may run on the folder, and records the new run. A folder that is
+    /// refused stays unchanged.
+    pub(crate) fn open(
+        folder: Folder,
+        host: HostId,
+        nonce: u64,
+    ) -> Result<(Self, Stored), Failure> {
+        let (records, _) = open_group(&folder, HOST_GROUP)?;
+        let HostRecords { owner, own, refusal, others } = HostRecords::read(&records)?;
+        let id = FolderId(folder.identity());
+        let (mut identities, mut founder) = (BTreeMap::new(), None);
+        for group in folder.groups().into_iter().map(GroupId).filter(|group| *group != HOST_GROUP) {
+            let stored = GroupRecords::read(&folder.group(group.0)?)?;
+            if let Some(seat) = stored.seat {
+                identities.insert(group, seat.identity);
+                founder = founder.or(stored.founders.owner_of(id));
+            }
+        }
+        // A folder of version 1 names its host only if that was a founder.
+        if let Some(owner) = owner.or(founder).filter(|owner| *owner != host) {
+            return Err(Failure::WrongHost { owner, opener: host });
+        }
+        if let Some(reason) = refusal {
+            return Err(Failure::OldCopy(reason));
+        }
+        let (start, epoch) = own.map_or((0, 0), |last| (last.start, last.epoch));
+        let mut disk = Self {
+            folder,
+            records,
+            incarnation: Incarnation { folder: id, start: start + 1, nonce, epoch },
+            is_owner_recorded: owner.is_some(),
+            needs_sync: false,
+            has_promise: false,
+            is_space_short: false,
+        };
+        if founder.is_some() || identities.is_empty() {
+            disk.record_owner(host)?;
+        }
+        HostRecords::write_own(&disk.records, disk.incarnation)?;
+        disk.sync()?;
+        Ok((disk, Stored { others, identities }))
+    }
+
+    pub(crate) const fn incarnation(&self) -> Incarnation {
+        self.incarnation
+    }
+
+    pub(crate) const fn id(&self) -> FolderId {
+        self.incarnation.folder
+    }
+
+    /// Records whose folder this is, unless that is known.
+    pub(crate) fn record_owner(&mut self, host: HostId) -> Result<(), Error> {
+        if !std::mem::replace(&mut self.is_owner_recorded, true) {
+            HostRecords::write_owner(&self.records, host)?;
+            self.request_sync();
+        }
+        Ok(())
+    }
+
+    /// Records what is known of another host's folders.
+    pub(crate) fn record_other(
+        &mut self,
+        host: HostId,
+        known: &[Incarnation],
+    ) -> Result<(), Error> {
+        self.request_sync();
+        HostRecords::write_other(&self.records, host, known)
+    }
+
+    /// Records that this folder is an old copy, so that no later start uses it.
+    pub(crate) fn record_refusal(&mut self, reason: &str) -> Result<(), Error> {
+        HostRecords::write_refusal(&self.records, reason)?;
+        self.folder.sync()
+    }
+
+    /// Notes that the turn must sync.
+    pub(crate) const fn request_sync(&mut self) {
+        self.needs_sync = true;
+    }
+
+    /// The same, for a write that another host will rely on. A copy of the folder that lacks it is
+    /// an old copy.
+    pub(crate) const fn request_sync_for_promise(&mut self) {
+        (self.needs_sync, self.has_promise) = (true, true);
+    }
+
+    pub(crate) const fn needs_sync(&self) -> bool {
+        self.needs_sync
+    }
+
+    /// Makes everything durable. A promise and the epoch that covers it share the sync.
+    pub(crate) fn sync(&mut self) -> Result<(), Error> {
+        if std::mem::take(&mut self.has_promise) {
+            self.incarnation.epoch += 1;
+            HostRecords::write_own(&self.records, self.incarnation)?;
+        }
+        self.folder.sync()?;
+        self.needs_sync = false;
+        Ok(())
+    }
+}
+
+/// Opens a group of the log, or creates it. Also returns whether it was created.
+pub(crate) fn open_group(folder: &Folder, group: GroupId) -> Result<(GroupStorage, bool), Error> {
+    match folder.group(group.0) {
+        Err(error) if error.kind == ErrorKind::UnknownGroup => {
+            Ok((folder.create_group(group.0, ConfState::default())?, true))
+        }
+        storage => Ok((storage?, false)),
+    }
+}

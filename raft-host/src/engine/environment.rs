@@ -1,0 +1,179 @@
+//! The engine's interface to the outside, besides the disk: what it calls, and what it is asked.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use bytes::BytesMut;
+
+use super::formats::command::CommandKind;
+use super::jobs::{Done, Job};
+use super::machine::read::Reader;
+use crate::calls::Answer;
+use crate::event::Event;
+use crate::metrics::Metrics;
+use crate::state_machine::StateMachine;
+
+/// What the engine needs from outside, besides the disk: network, clock, callers and a worker for
+/// slow jobs.
+pub trait Environment {
+    /// The time since the host was opened, by a clock that never goes back.
+    fn now(&mut self) -> Duration;
+
+    /// The wall clock: the time since 1970. It may jump.
+    fn time(&mut self) -> Duration;
+
+    /// Connects to a host. The answer is [`on_connected`](super::Engine::on_connected) or
+    /// [`on_closed`](super::Engine::on_closed).
+    fn dial(&mut self, connection: u64, host: u64, address: &str);
+
+    /// Sends bytes, and removes them from the buffer. Those that cannot be sent now stay.
+    fn send(&mut self, connection: u64, bytes: &mut BytesMut);
+
+    /// Checks that the peer of a connection has authenticated as the host with these addresses. The
+    /// default accepts every peer.
+    ///
+    /// # Errors
+    /// A text that names the expected and the actual peer.
+    fn check_identity(&mut self, connection: u64, addresses: &[&str]) -> Result<(), String> {
+        let _ = (connection, addresses);
+        Ok(())
+    }
+
+    /// Reports that a connection belongs to a host: its hello has passed all checks.
+    fn on_identified(&mut self, connection: u64) {
+        let _ = connection;
+    }
+
+    /// Closes a connection after its accepted bytes are sent. The engine gets no notification.
+    fn close(&mut self, connection: u64);
+
+    /// Moves the new calls into an empty list.
+    fn take_requests(&mut self, requests: &mut Vec<Request>);
+
+    /// The same for calls that [`Ask`] cannot express. The default has none.
+    fn take_operations(&mut self, operations: &mut Vec<Operation>) {
+        let _ = operations;
+    }
+
+    /// Gives calls their answers, and empties the list. Callers may ask for more at once.
+    fn answer(&mut self, answers: &mut Vec<(u64, Answer)>);
+
+    /// Runs slow jobs in order. The result goes to [`on_done`](super::Engine::on_done).
+    fn run(&mut self, job: Job);
+
+    /// Runs a call of a state machine that is usually quick: `apply`, `read` or `persist`. The
+    /// default runs it at once. If this returns `None`, the result must go to
+    /// [`on_done`](super::Engine::on_done) later.
+    fn run_now(&mut self, job: Job) -> Option<Done> {
+        Some(job.run())
+    }
+
+    /// Delivers an event to the program.
+    fn event(&mut self, event: Event);
+
+    /// Publishes the status of the groups and the counters.
+    fn publish(&mut self, metrics: &Metrics);
+}
+
+/// A call on the host.
+pub struct Request {
+    /// The group.
+    pub group: u64,
+    /// The number under which the answer is given; zero if nobody waits.
+    pub call: u64,
+    /// The deadline of the call.
+    pub deadline: Duration,
+    /// What is asked for.
+    pub what: Ask,
+}
+
+/// What a call asks for.
+pub enum Ask {
+    /// To open the group with this state machine.
+    Open(Box<dyn StateMachine>),
+    /// To replicate a command.
+    Propose(CommandKind, Vec<u8>),
+    /// To answer a query.
+    Read(Vec<u8>),
+    /// To transfer leadership to this host.
+    Transfer(u64),
+    /// To hand over leadership in all groups, and to answer when that is done.
+    Close,
+}
+
+/// A call that was added after the release of [`Ask`], which cannot get new variants.
+#[non_exhaustive]
+pub struct Operation {
+    pub(crate) group: u64,
+    pub(crate) call: u64,
+    pub(crate) deadline: Duration,
+    pub(crate) kind: OperationKind,
+    /// How many of the requests that are taken with it were made before it.
+    pub(crate) requests_before: usize,
+}
+
+impl Operation {
+    /// For the simulator. The arguments are the fields of a [`Request`].
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn new(group: u64, call: u64, deadline: Duration, kind: OperationKind) -> Self {
+        Self { group, call, deadline, kind, requests_before: usize::MAX }
+    }
+}
+
+/// What an operation asks for. The calls of [`Group`](crate::Group) have the details.
+#[doc(hidden)]
+#[non_exhaustive]
+pub enum OperationKind {
+    /// `members` are the first members, if they are not those of the options.
+    Open {
+        machine: Box<dyn StateMachine>,
+        members: Option<BTreeMap<u64, String>>,
+    },
+    Close {
+        deletes: bool,
+    },
+    ProposeOnce {
+        id: Vec<u8>,
+        command: Vec<u8>,
+    },
+    /// Without `min_index` the read is linearizable.
+    Read {
+        reader: Reader,
+        min_index: Option<u64>,
+    },
+    WaitForNewer(u64),
+    WatchLeadership(u64),
+    AddLearner {
+        host: u64,
+        address: String,
+    },
+    WaitUntilVoter(u64),
+    WaitUntilSafeToStop,
+    HandOver,
+    Snapshot,
+}
+
+impl std::fmt::Debug for Operation {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Operation")
+            .field("group", &self.group)
+            .field("call", &self.call)
+            .finish_non_exhaustive()
+    }
+}
+
+impl std::fmt::Debug for OperationKind {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("OperationKind").finish_non_exhaustive()
+    }
+}
+
+impl std::fmt::Debug for Request {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Request")
+            .field("group", &self.group)
+            .field("call", &self.call)
+            .finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,141 @@
+//! Why a group or a job cannot continue on this host.
+
+use std::any::Any;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::{fmt, io};
+
+use raftcore::{Index, StorageError};
+
+use super::ids::{GroupId, HostId};
+use crate::error::Error;
+
+/// The cause of a stop. Its text names the cause and, where there is one, the cure.
+#[derive(Debug)]
+pub(crate) enum Failure {
+    Log(raftcore_log::Error),
+    Core(raftcore::Error),
+    /// Reading or writing a snapshot failed, in the state machine or on the disk.
+    Io(io::Error),
+    MachineFailed(String),
+    MachinePanicked(String),
+    NotRestored(io::Error),
+    WrongResultCount {
+        results: usize,
+        commands: usize,
+    },
+    /// An entry or a snapshot has a form that this release cannot read.
+    UnknownFormat,
+    /// A durable state machine returned a mark that the host did not write.
+    UnknownMark,
+    /// A durable state machine belongs to another member.
+    ForeignState,
+    /// A durable state machine has the state of this other group.
+    StateOfGroup(GroupId),
+    /// A durable state machine has applied entries that the log does not have.
+    StateAhead {
+        state: Index,
+        log: Index,
+    },
+    /// The folder belongs to another host.
+    WrongHost {
+        owner: HostId,
+        opener: HostId,
+    },
+    /// Another host knows a later state of the folder. The text is that host's.
+    OldCopy(String),
+    /// The removal of this member is settled.
+    Removed,
+    /// The program has closed the group.
+    Closed,
+    InEntry(Index, Box<Self>),
+}
+
+impl fmt::Display for Failure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Log(error) => error.fmt(f),
+            Self::Core(error) => error.fmt(f),
+            Self::Io(error) => error.fmt(f),
+            Self::MachineFailed(reason) => write!(f, "the state machine failed: {reason}"),
+            Self::MachinePanicked(text) => write!(f, "the state machine panicked: {text}"),
+            Self::NotRestored(error) => write!(f, "the state was not restored: {error}"),
+            Self::WrongResultCount { results, commands } => {
+                write!(f, "the state machine gave {results} results for {commands} commands")
+            }
+            Self::UnknownFormat => f.write_str(
+                "the group has data in a format that this release does not know: upgrade this host",
+            ),
+            Self::UnknownMark => f.write_str(
+                "the state machine returned another mark: `persisted` must return the bytes that \
+                 `persist` was given",
+            ),
+            Self::ForeignState => {
+                f.write_str("the state machine has the state of another member: empty it first")
+            }
+            Self::StateOfGroup(group) => write!(
+                f,
+                "the state machine's database belongs to group {group}: give each group its own \
+                 database"
+            ),
+            Self::StateAhead { state, log } => write!(
+                f,
+                "the state machine's database has applied entry {state}, which the log in this \
+                 folder does not have (it ends at entry {log}). Use the folder that belongs to \
+                 this database. If it is lost, empty both and add the host again"
+            ),
+            Self::WrongHost { owner, opener } => write!(
+                f,
+                "this folder belongs to host {owner}, not to host {opener}: correct the id or the \
+                 folder"
+            ),
+            Self::OldCopy(reason) => f.write_str(reason),
+            Self::Removed => f.write_str(
+                "this host was removed from the group. To join it again, add it, and restart it or \
+                 close and open the group",
+            ),
+            Self::Closed => f.write_str("the group is closed"),
+            Self::InEntry(index, cause) => write!(f, "entry {index}: {cause}"),
+        }
+    }
+}
+
+impl From<raftcore_log::Error> for Failure {
+    fn from(error: raftcore_log::Error) -> Self {
+        Self::Log(error)
+    }
+}
+
+impl From<raftcore::Error> for Failure {
+    fn from(error: raftcore::Error) -> Self {
+        Self::Core(error)
+    }
+}
+
+impl From<StorageError> for Failure {
+    fn from(error: StorageError) -> Self {
+        Self::Core(error.into())
+    }
+}
+
+impl From<io::Error> for Failure {
+    fn from(error: io::Error) -> Self {
+        Self::Io(error)
+    }
+}
+
+impl From<&Failure> for Error {
+    fn from(failure: &Failure) -> Self {
+        Self::stopped(failure.to_string())
+    }
+}
+
+/// Calls the state machine. A panic in it becomes a failure, and does not end the thread.
+pub(crate) fn guarded<T>(act: impl FnOnce() -> T) -> Result<T, Failure> {
+    let result = catch_unwind(AssertUnwindSafe(act));
+    result.map_err(|panic| Failure::MachinePanicked(panic_text(&*panic)))
+}
+
+pub(crate) fn panic_text(panic: &(dyn Any + Send)) -> String {
+    let text = panic.downcast_ref::<String>().map(String::as_str);
+    text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or_default().to_owned()
+}

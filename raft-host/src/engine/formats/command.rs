@@ -1,0 +1,418 @@
+//! The form of a log entry: the commands that one turn of the leader has gathered.
+//!
+//! An entry is a kind, a time, and parts. A part is what one host proposed at once: who it
+//! was, the number of its first call, and the commands. The host that proposed a part recognises
+//! it when it applies it, and answers its callers.
+
+use super::{put_text, take_text};
+use crate::codec::{Put, Take};
+use crate::engine::ids::{FolderId, HostId, MemberId};
+
+/// The first byte of an entry with commands.
+const ENTRY_KIND: u8 = 1;
+/// The longest command: the same on all members, so that none refuses what another accepts.
+pub const MAX_COMMAND_BYTES: usize = 4 << 20;
+/// The longest request id.
+pub(crate) const MAX_REQUEST_ID_BYTES: usize = 128;
+/// The longest metadata of a member.
+pub(crate) const MAX_METADATA_BYTES: usize = 1024;
+/// Origin, first call, number of commands, bytes of the commands.
+const PART_HEADER: usize = 8 + 8 + 4 + 4;
+/// The length and the kind of a command.
+pub(crate) const COMMAND_HEADER: usize = 4;
+
+/// What a command is for. The numbers are stored.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[repr(u8)]
+pub enum CommandKind {
+    /// For the state machine.
+    Plain = 0,
+    /// Opens a session.
+    OpenSession = 1,
+    /// For the state machine, at most once.
+    InSession = 2,
+    /// Adds a host to the group.
+    AddMember = 3,
+    /// Removes a host.
+    RemoveMember = 4,
+    /// A member's address and folder.
+    Register = 5,
+}
+
+/// All kinds of command: those of [`CommandKind`], which is released and cannot grow, and those of
+/// version 2.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[repr(u8)]
+pub(crate) enum Kind {
+    Plain = 0,
+    OpenSession = 1,
+    InSession = 2,
+    AddMember = 3,
+    RemoveMember = 4,
+    Register = 5,
+    /// For the state machine, once for its request id.
+    Once = 6,
+    /// The leader's clock has reached the state machine's deadline.
+    Timer = 7,
+    /// Adds a host that never votes.
+    AddLearner = 8,
+}
+
+impl From<CommandKind> for Kind {
+    fn from(kind: CommandKind) -> Self {
+        match kind {
+            CommandKind::Plain => Self::Plain,
+            CommandKind::OpenSession => Self::OpenSession,
+            CommandKind::InSession => Self::InSession,
+            CommandKind::AddMember => Self::AddMember,
+            CommandKind::RemoveMember => Self::RemoveMember,
+            CommandKind::Register => Self::Register,
+        }
+    }
+}
+
+impl CommandKind {
+    pub(crate) fn counted_len(self, command: &[u8]) -> usize {
+        Kind::from(self).counted_len(command)
+    }
+}
+
+impl Kind {
+    /// The length that [`MAX_COMMAND_BYTES`] limits. Headers do not count.
+    fn counted_len(self, command: &[u8]) -> usize {
+        let mut from = Take(command);
+        match self {
+            Self::InSession => drop(SessionHeader::take(&mut from)),
+            Self::Once => drop(RequestHeader::take(&mut from)),
+            _ => {}
+        }
+        from.0.len()
+    }
+
+    pub(crate) const fn needs_version_two(self) -> bool {
+        matches!(self, Self::Once | Self::Timer | Self::AddLearner)
+    }
+
+    const fn from_number(number: u32) -> Option<Self> {
+        Some(match number {
+            0 => Self::Plain,
+            1 => Self::OpenSession,
+            2 => Self::InSession,
+            3 => Self::AddMember,
+            4 => Self::RemoveMember,
+            5 => Self::Register,
+            6 => Self::Once,
+            7 => Self::Timer,
+            8 => Self::AddLearner,
+            _ => return None,
+        })
+    }
+}
+
+/// The header of a command in a session.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct SessionHeader {
+    pub(crate) session: u64,
+    pub(crate) command: u64,
+    /// The client has the results of all commands before this one.
+    pub(crate) acknowledged: u64,
+}
+
+impl SessionHeader {
+    const BYTES: usize = 24;
+
+    fn put(&self, out: &mut Vec<u8>) {
+        out.put_u64(self.session);
+        out.put_u64(self.command);
+        out.put_u64(self.acknowledged);
+    }
+
+    fn take(from: &mut Take<'_>) -> Option<Self> {
+        Some(Self { session: from.u64()?, command: from.u64()?, acknowledged: from.u64()? })
+    }
+}
+
+/// The header of a command with a request id.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct RequestHeader<'a> {
+    pub(crate) id: &'a [u8],
+    /// How long the id is remembered, in microseconds.
+    pub(crate) window: u64,
+    /// The size of the table at which a new id is refused.
+    pub(crate) max_bytes: u64,
+}
+
+impl<'a> RequestHeader<'a> {
+    /// The body of a command with this header.
+    pub(crate) fn before(self, command: &[u8]) -> Vec<u8> {
+        let mut body = Vec::with_capacity(20 + self.id.len() + command.len());
+        body.put_bytes(self.id);
+        body.put_u64(self.window);
+        body.put_u64(self.max_bytes);
+        body.put_raw(command);
+        body
+    }
+
+    fn take(from: &mut Take<'a>) -> Option<Self> {
+        let id = from.bytes().filter(|id| id.len() <= MAX_REQUEST_ID_BYTES)?;
+        Some(Self { id, window: from.u64()?, max_bytes: from.u64()? })
+    }
+}
+
+/// What the host itself reads in a command.
+#[derive(Debug)]
+pub(crate) enum Command<'a> {
+    Plain,
+    OpenSession,
+    InSession(SessionHeader, &'a [u8]),
+    Once(RequestHeader<'a>, &'a [u8]),
+    Timer,
+    Members(MemberRequest<'a>),
+}
+
+/// A command that changes the table of members.
+#[derive(Debug)]
+pub(crate) enum MemberRequest<'a> {
+    Add {
+        host: HostId,
+        address: Option<String>,
+    },
+    AddLearner {
+        host: HostId,
+        address: Option<String>,
+    },
+    Remove {
+        host: HostId,
+    },
+    /// Version 1 ends before the metadata.
+    Register {
+        member: MemberId,
+        folder: FolderId,
+        address: Option<String>,
+        metadata: Option<&'a [u8]>,
+    },
+}
+
+impl<'a> Command<'a> {
+    /// `None` if the body is malformed.
+    pub(crate) fn read(kind: Kind, body: &'a [u8]) -> Option<Self> {
+        use MemberRequest::{Add, AddLearner, Register, Remove};
+        let mut from = Take(body);
+        Some(match kind {
+            Kind::Plain => Self::Plain,
+            Kind::OpenSession => Self::OpenSession,
+            Kind::InSession => Self::InSession(SessionHeader::take(&mut from)?, from.0),
+            Kind::Once => Self::Once(RequestHeader::take(&mut from)?, from.0),
+            Kind::Timer => Self::Timer,
+            Kind::AddMember => {
+                Self::Members(Add { host: HostId(from.u64()?), address: take_text(&mut from)? })
+            }
+            Kind::AddLearner => {
+                let host = HostId(from.u64()?);
+                Self::Members(AddLearner { host, address: take_text(&mut from)? })
+            }
+            Kind::RemoveMember => Self::Members(Remove { host: HostId(from.u64()?) }),
+            Kind::Register => {
+                let (member, folder) = (MemberId(from.u64()?), FolderId(from.u128()?));
+                let address = take_text(&mut from)?;
+                let metadata = from.bytes().filter(|bytes| bytes.len() <= MAX_METADATA_BYTES);
+                Self::Members(Register { member, folder, address, metadata })
+            }
+        })
+    }
+}
+
+/// The body of a command that adds a host.
+#[must_use]
+pub fn add_member(host: u64, address: &str) -> Vec<u8> {
+    let mut command = Vec::new();
+    command.put_u64(host);
+    command.put_bytes(address.as_bytes());
+    command
+}
+
+/// The body of a command that registers a member's folder, and what else is given.
+pub(crate) fn register(
+    member: MemberId,
+    folder: FolderId,
+    address: Option<&str>,
+    metadata: Option<&[u8]>,
+) -> Vec<u8> {
+    let mut command = Vec::new();
+    command.put_u64(member.0);
+    command.put_u128(folder.0);
+    put_text(&mut command, address);
+    metadata.iter().for_each(|metadata| command.put_bytes(metadata));
+    command
+}
+
+/// The body of a command in a session.
+#[must_use]
+pub fn session_command(session: u64, number: u64, acknowledged: u64, command: &[u8]) -> Vec<u8> {
+    let mut body = Vec::with_capacity(command.len() + SessionHeader::BYTES);
+    SessionHeader { session, command: number, acknowledged }.put(&mut body);
+    body.put_raw(command);
+    body
+}
+
+/// A random number for one run of one host in one group. Numbers of calls begin at 1 in each run,
+/// so they mean something only together with it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) struct Origin(pub(crate) u64);
+
+/// What one host proposes at once.
+#[derive(Debug)]
+pub(crate) struct PartWriter {
+    bytes: Vec<u8>,
+    /// Where the part begins.
+    start: usize,
+    count: u32,
+}
+
+impl PartWriter {
+    /// Begins a part after these bytes.
+    pub(crate) fn after(mut bytes: Vec<u8>, origin: Origin, first: u64) -> Self {
+        let start = bytes.len();
+        bytes.put_u64(origin.0);
+        bytes.put_u64(first);
+        bytes.put_u64(0);
+        Self { bytes, start, count: 0 }
+    }
+
+    pub(crate) fn push(&mut self, kind: Kind, command: &[u8]) {
+        self.bytes.put_u32((command.len() as u32) << 4 | kind as u32);
+        self.bytes.put_raw(command);
+        self.count += 1;
+    }
+
+    pub(crate) const fn len(&self) -> usize {
+        self.bytes.len()
+    }
+
+    /// The part, and what was before it.
+    pub(crate) fn finish(mut self) -> Vec<u8> {
+        let part = &mut self.bytes[self.start..];
+        let len = (part.len() - PART_HEADER) as u32;
+        part[16..20].copy_from_slice(&self.count.to_le_bytes());
+        part[20..24].copy_from_slice(&len.to_le_bytes());
+        self.bytes
+    }
+}
+
+/// An entry that begins with this time, in microseconds since 1970.
+pub(crate) fn begin_entry(time: u64, capacity: usize) -> Vec<u8> {
+    let mut entry = Vec::with_capacity(capacity);
+    entry.put_u8(ENTRY_KIND);
+    entry.put_u64(time);
+    entry
+}
+
+/// Some commands of one host, as they are read back.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Part<'a> {
+    pub(crate) origin: Origin,
+    /// The number of the first call, as the host counts them.
+    pub(crate) first: u64,
+    pub(crate) count: u32,
+    commands: Take<'a>,
+}
+
+impl<'a> Part<'a> {
+    /// Takes a part off the front.
+    pub(crate) fn take(from: &mut Take<'a>) -> Option<Self> {
+        let (origin, first, count) = (Origin(from.u64()?), from.u64()?, from.u32()?);
+        let commands = Take(from.bytes()?);
+        // The count is checked because it sizes an allocation.
+        let is_possible = count as usize <= commands.0.len() / COMMAND_HEADER;
+        is_possible.then_some(Self { origin, first, count, commands })
+    }
+
+    /// Whether these bytes are one well-formed part: what is appended must be readable on every
+    /// member.
+    pub(crate) fn check(bytes: &'a [u8]) -> Option<Self> {
+        let mut from = Take(bytes);
+        let part = Self::take(&mut from)?;
+        let mut commands = part;
+        let mut count = 0;
+        for (kind, command) in commands.by_ref() {
+            Command::read(kind, command)?;
+            count += u32::from(kind.counted_len(command) <= MAX_COMMAND_BYTES);
+        }
+        let is_whole = from.is_empty() && commands.commands.is_empty() && count == part.count;
+        is_whole.then_some(part)
+    }
+}
+
+impl<'a> Iterator for Part<'a> {
+    type Item = (Kind, &'a [u8]);
+
+    fn next(&mut self) -> Option<Self::Item> {
+        let header = self.commands.u32()?;
+        let command = self.commands.raw((header >> 4) as usize)?;
+        Some((Kind::from_number(header & 15)?, command))
+    }
+}
+
+/// The time and the parts of an entry; `None` if it is not of this form.
+pub(crate) fn read_entry(entry: &[u8]) -> Option<(u64, Take<'_>)> {
+    let mut from = Take(entry);
+    if from.u8()? != ENTRY_KIND {
+        return None;
+    }
+    Some((from.u64()?, from))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn part(commands: &[&[u8]]) -> Vec<u8> {
+        let mut part = PartWriter::after(Vec::new(), Origin(7), 100);
+        commands.iter().for_each(|command| part.push(Kind::Plain, command));
+        part.finish()
+    }
+
+    #[test]
+    fn an_entry_has_the_parts_of_several_hosts() {
+        let mut entry = begin_entry(5, 0);
+        entry.put_raw(&part(&[b"a", b""]));
+        entry.put_raw(&part(&[b"bcd"]));
+        let (time, mut parts) = read_entry(&entry).unwrap();
+        let mut read = || {
+            let part = Part::take(&mut parts).unwrap();
+            ((part.origin.0, part.first, part.count), part.map(|(_, c)| c).collect::<Vec<_>>())
+        };
+        assert_eq!(time, 5);
+        assert_eq!(read(), ((7, 100, 2), vec![&b"a"[..], b""]));
+        assert_eq!(read(), ((7, 100, 1), vec![&b"bcd"[..]]));
+        assert!(parts.is_empty());
+    }
+
+    #[test]
+    fn a_part_that_was_cut_or_has_an_unknown_kind_is_refused() {
+        let whole = part(&[b"abc", b"de"]);
+        assert!(Part::check(&whole).is_some());
+        assert!((0..whole.len()).all(|len| Part::check(&whole[..len]).is_none()));
+        let mut unknown = whole;
+        unknown[PART_HEADER] |= 15;
+        assert!(Part::check(&unknown).is_none());
+    }
+
+    #[test]
+    fn a_part_that_counts_more_commands_than_fit_is_not_read() {
+        let mut bytes = part(&[b""]);
+        assert!(Part::take(&mut Take(&bytes)).is_some());
+        bytes[16] = 2;
+        assert!(Part::take(&mut Take(&bytes)).is_none());
+    }
+
+    #[test]
+    fn a_part_with_a_command_that_no_member_could_apply_is_refused() {
+        use Kind::{AddMember, InSession, Register, RemoveMember};
+        for kind in [InSession, AddMember, RemoveMember, Register] {
+            let mut part = PartWriter::after(Vec::new(), Origin(7), 100);
+            part.push(kind, b"short");
+            assert!(Part::check(&part.finish()).is_none(), "{kind:?}");
+        }
+    }
+}

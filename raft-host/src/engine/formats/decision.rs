@@ -1,0 +1,113 @@
+//! Log entries in which a leader records a decision about the group itself.
+//!
+//! A leader decides from what only it can see, such as who is alive. The entry lets all members
+//! change their tables alike. Version 2 introduced these entries.
+
+use super::Version;
+use crate::codec::{Put, Take};
+use crate::engine::ids::MemberId;
+
+/// The first byte of a decision. Entries with commands begin with 1.
+const ENTRY_KIND: u8 = 2;
+
+const RAISE_VERSION: u8 = 1;
+const SETTLE: u8 = 2;
+const REFUSE_REMOVAL: u8 = 3;
+const REPLACE: u8 = 4;
+const KEEP: u8 = 5;
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Decision {
+    /// The group uses this version from here on.
+    RaiseVersion(Version),
+    /// The last change of the voters is settled.
+    ///
+    /// The leader appends this after it has applied the change. So every append that carries this
+    /// entry also carries the commit of the change, and members store both in one write. Once this
+    /// entry is committed, a majority of the new voters knows durably that the change is committed.
+    Settle,
+    /// The member stays, because the group would have no live majority without it.
+    RefuseRemoval { member: MemberId, reason: String },
+    /// The member has lost its folder: it leaves, and its host joins under a new number.
+    Replace(MemberId),
+    /// The member was added again, but still has its folder.
+    Keep(MemberId),
+}
+
+impl Decision {
+    /// Whether an entry holds a decision.
+    pub(crate) fn is_in(entry: &[u8]) -> bool {
+        entry.first() == Some(&ENTRY_KIND)
+    }
+
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        let mut out = vec![ENTRY_KIND];
+        match self {
+            Self::RaiseVersion(version) => {
+                out.put_u8(RAISE_VERSION);
+                out.put_u32(version.0);
+            }
+            Self::Settle => out.put_u8(SETTLE),
+            Self::RefuseRemoval { member, reason } => {
+                out.put_u8(REFUSE_REMOVAL);
+                out.put_u64(member.0);
+                out.put_bytes(reason.as_bytes());
+            }
+            Self::Replace(member) => {
+                out.put_u8(REPLACE);
+                out.put_u64(member.0);
+            }
+            Self::Keep(member) => {
+                out.put_u8(KEEP);
+                out.put_u64(member.0);
+            }
+        }
+        out
+    }
+
+    /// Returns `None` for a decision or a version that this release does not know.
+    pub(crate) fn decode(entry: &[u8]) -> Option<Self> {
+        let mut from = Take(entry.strip_prefix(&[ENTRY_KIND])?);
+        match from.u8()? {
+            RAISE_VERSION => {
+                let version = Version(from.u32()?);
+                let is_known = (Version::TWO..=Version::LATEST).contains(&version);
+                is_known.then_some(Self::RaiseVersion(version))
+            }
+            SETTLE => Some(Self::Settle),
+            REFUSE_REMOVAL => {
+                Some(Self::RefuseRemoval { member: MemberId(from.u64()?), reason: from.text()? })
+            }
+            REPLACE => Some(Self::Replace(MemberId(from.u64()?))),
+            KEEP => Some(Self::Keep(MemberId(from.u64()?))),
+            _ => None,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_decision_is_read_back_and_a_cut_one_is_not() {
+        let member = MemberId(7);
+        for decision in [
+            Decision::RaiseVersion(Version::TWO),
+            Decision::Settle,
+            Decision::RefuseRemoval { member, reason: "a reason".to_owned() },
+            Decision::Replace(member),
+            Decision::Keep(member),
+        ] {
+            let entry = decision.encode();
+            assert!((0..entry.len()).all(|len| Decision::decode(&entry[..len]).is_none()));
+            assert_eq!(Decision::decode(&entry), Some(decision));
+        }
+    }
+
+    #[test]
+    fn a_version_of_a_later_release_is_not_read() {
+        let later = Decision::RaiseVersion(Version(Version::LATEST.0 + 1));
+        assert_eq!(Decision::decode(&later.encode()), None);
+    }
+}

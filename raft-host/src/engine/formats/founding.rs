@@ -1,0 +1,101 @@
+//! The answer to a host that asks about a group before it is a member.
+
+use super::records::Founders;
+use super::{put_text, take_text};
+use crate::codec::{Put, Take};
+use crate::engine::ids::{GroupIdentity, MemberId};
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Answer {
+    /// For version 1: why the receiver cannot be a founder; `None` confirms its folder.
+    pub(crate) refusal: Option<String>,
+    /// Version 1 does not send this.
+    pub(crate) view: Option<View>,
+}
+
+/// What a host knows of a group.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum View {
+    /// Nothing yet: its program has not opened the group.
+    NotOpen,
+    /// It is no founder, and waits to be added.
+    Joining,
+    /// It waits for the first start with these founders. It is refused if an earlier group has
+    /// objected to that start.
+    Founding { founders: Founders, is_refused: bool },
+    /// It is a member. `founders` is empty if it joined later.
+    Started { identity: GroupIdentity, founders: Founders, standing: Standing },
+}
+
+/// What a group that has started knows of the host that asks.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Standing {
+    /// Its folder is that of this member.
+    Member(MemberId),
+    /// The group knows the host under another folder.
+    AnotherFolder,
+    /// The host is no member.
+    NoFounder,
+}
+
+impl Answer {
+    pub(super) fn put(&self, out: &mut impl Put) {
+        put_text(out, self.refusal.as_deref());
+        match &self.view {
+            None => {}
+            Some(View::NotOpen) => out.put_u8(1),
+            Some(View::Joining) => out.put_u8(2),
+            Some(View::Founding { founders, is_refused }) => {
+                out.put_u8(3);
+                out.put_bytes(&founders.encode());
+                out.put_u8((*is_refused).into());
+            }
+            Some(View::Started { identity, founders, standing }) => {
+                out.put_u8(4);
+                out.put_u64(identity.0);
+                out.put_bytes(&founders.encode());
+                standing.put(out);
+            }
+        }
+    }
+
+    pub(super) fn take(from: &mut Take<'_>) -> Option<Self> {
+        let refusal = take_text(from)?;
+        let Some(kind) = from.u8() else { return Some(Self { refusal, view: None }) };
+        let view = match kind {
+            2 => View::Joining,
+            3 => View::Founding {
+                founders: Founders::decode(from.bytes()?),
+                is_refused: from.u8()? != 0,
+            },
+            4 => View::Started {
+                identity: GroupIdentity(from.u64()?),
+                founders: Founders::decode(from.bytes()?),
+                standing: Standing::take(from)?,
+            },
+            _ => View::NotOpen,
+        };
+        Some(Self { refusal, view: Some(view) })
+    }
+}
+
+impl Standing {
+    fn put(self, out: &mut impl Put) {
+        match self {
+            Self::Member(member) => {
+                out.put_u8(1);
+                out.put_u64(member.0);
+            }
+            Self::AnotherFolder => out.put_u8(2),
+            Self::NoFounder => out.put_u8(3),
+        }
+    }
+
+    fn take(from: &mut Take<'_>) -> Option<Self> {
+        Some(match from.u8()? {
+            1 => Self::Member(MemberId(from.u64()?)),
+            2 => Self::AnotherFolder,
+            _ => Self::NoFounder,
+        })
+    }
+}

@@ -1,0 +1,483 @@
+//! The frames that hosts send to each other.
+//!
+//! A frame is a length, its complement, a checksum, a kind and a body. Without the complement, a
+//! damaged length would keep the receiver waiting for bytes that never come.
+//!
+//! Neighbouring versions understand each other: a receiver skips frames of an unknown kind, and new
+//! fields come at the end of a body. Fields that version 1 does not send are options here.
+
+use bytes::{Buf, Bytes, BytesMut};
+use raftcore::{Message, wire};
+
+use super::command::Origin;
+use super::founding::Answer;
+use super::hello::Hello;
+use super::records::Incarnation;
+use super::{put_text, take_text};
+use crate::codec::{Put, Take};
+use crate::engine::ids::{GroupId, GroupTag, MemberId};
+
+/// The length, its complement and the checksum.
+const HEADER: usize = 12;
+/// Frame size limit: a batch, or one command of the greatest length, and some room.
+pub(crate) const MAX_FRAME_BYTES: usize = 16 << 20;
+/// Frame size limit before the handshake.
+pub(crate) const MAX_FIRST_FRAME_BYTES: usize = 4096;
+
+/// Why a host does not talk to another one. The numbers go over the wire.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[repr(u8)]
+pub(crate) enum RefusalKind {
+    /// The connection is for somebody else, or of another version.
+    WrongPeer = 1,
+    /// The folder is an older copy of itself.
+    OldCopy = 2,
+    OtherCluster = 3,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) enum Frame {
+    Hello(Hello),
+    /// The sender has stored the receiver's incarnation, and accepts its frames.
+    Welcome,
+    Refused {
+        kind: RefusalKind,
+        reason: String,
+    },
+    /// Keeps a connection alive. `time` is the sender's wall clock, in microseconds since 1970.
+    /// It is the one heartbeat for all groups that rest. A host that balances leaders says how many
+    /// groups it `leads`.
+    Ping {
+        time: Option<u64>,
+        leads: Option<u64>,
+    },
+    /// The sender's folder has reached a new epoch.
+    Epoch(Incarnation),
+    /// Asks what the receiver knows of a group, on behalf of a host that is no member yet.
+    FoundingQuery {
+        group: GroupId,
+    },
+    FoundingAnswer {
+        group: GroupId,
+        answer: Answer,
+    },
+    /// A frame about a group that has started.
+    Group(GroupTag, GroupFrame),
+    /// The receiver of a snapshot asks for the chunk at this offset.
+    SnapshotFrom {
+        offset: u64,
+    },
+    SnapshotChunk {
+        offset: u64,
+        bytes: Bytes,
+    },
+    /// The receiver has all of the snapshot, or cannot take it.
+    SnapshotDone {
+        is_stored: bool,
+    },
+    /// A frame of a later version.
+    Unknown,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) enum GroupFrame {
+    /// A message of the consensus core.
+    Raft(Bytes),
+    /// Commands for the leader of this term, and of no other.
+    Forward {
+        term: u64,
+        part: Bytes,
+    },
+    /// The leader has not proposed a forwarded part, and never will. With a reason, the callers get
+    /// an error; without one, the sender forwards the commands again.
+    NotProposed {
+        first: u64,
+        reason: Option<String>,
+        origin: Option<Origin>,
+    },
+    /// A leader asks whether the receiver's folder would join the group.
+    Invite {
+        member: MemberId,
+    },
+    InviteAnswer {
+        member: MemberId,
+        refusal: Option<String>,
+    },
+    /// A member that hears no leader asks whether it was removed.
+    MemberQuery {
+        member: MemberId,
+    },
+    /// The sender's folder was this member's, and no longer has its data.
+    Left {
+        member: MemberId,
+    },
+    /// The removal of this member is settled.
+    Removed {
+        member: Option<MemberId>,
+    },
+    /// A snapshot of this size begins. The message is the core's, without the contents.
+    Snapshot {
+        bytes: u64,
+        message: Bytes,
+    },
+    /// The sender has a snapshot for the receiver, but cannot connect to it.
+    DialForSnapshot,
+    /// The first frame on a connection that was dialed because of that.
+    SnapshotWanted,
+    /// The leader of this term sends no more heartbeats. The log is committed up to its end here.
+    Rest {
+        term: u64,
+        index: u64,
+    },
+    /// The sender needs the leader's heartbeats, or no longer plays the part that it rested in.
+    Wake,
+    /// Asks how far the receiver has applied. The answer repeats `asked`.
+    AppliedQuery {
+        asked: u64,
+    },
+    Applied {
+        asked: u64,
+        index: u64,
+    },
+}
+
+const HELLO: u8 = 1;
+const WELCOME: u8 = 2;
+const REFUSED: u8 = 3;
+const PING: u8 = 4;
+const RAFT: u8 = 5;
+const FORWARD: u8 = 6;
+const NOT_PROPOSED: u8 = 7;
+const FOUNDING_QUERY: u8 = 8;
+const FOUNDING_ANSWER: u8 = 9;
+const REMOVED: u8 = 10;
+const SNAPSHOT: u8 = 11;
+const SNAPSHOT_FROM: u8 = 12;
+const SNAPSHOT_CHUNK: u8 = 13;
+const SNAPSHOT_DONE: u8 = 14;
+const EPOCH: u8 = 15;
+const INVITE: u8 = 16;
+const INVITE_ANSWER: u8 = 17;
+const MEMBER_QUERY: u8 = 18;
+const DIAL_FOR_SNAPSHOT: u8 = 19;
+const SNAPSHOT_WANTED: u8 = 20;
+const LEFT: u8 = 21;
+const REST: u8 = 22;
+const WAKE: u8 = 23;
+const APPLIED_QUERY: u8 = 24;
+const APPLIED: u8 = 25;
+
+/// Appends a frame with the body that `put` writes.
+fn put_frame(out: &mut BytesMut, kind: u8, put: impl FnOnce(&mut BytesMut)) {
+    let start = out.len();
+    out.put_raw(&[0; HEADER]);
+    out.put_u8(kind);
+    put(out);
+    let len = (out.len() - start - HEADER) as u32;
+    let checksum = crc32c::crc32c(&out[start + HEADER..]);
+    let header = [len, !len, checksum].map(u32::to_le_bytes);
+    out[start..start + HEADER].copy_from_slice(header.as_flattened());
+}
+
+/// Appends a message of the core without copying it first. Most frames are of this kind.
+pub(crate) fn put_raft(out: &mut BytesMut, tag: GroupTag, message: &Message) {
+    put_frame(out, RAFT, |out| {
+        tag.put(out);
+        wire::encode_into(message, out);
+    });
+}
+
+/// What is left of a body.
+fn rest(body: &Bytes, from: Take<'_>) -> Bytes {
+    body.slice(body.len() - from.0.len()..)
+}
+
+impl Frame {
+    pub(crate) fn put(&self, out: &mut BytesMut) {
+        match self {
+            Self::Hello(hello) => put_frame(out, HELLO, |out| hello.put(out)),
+            Self::Welcome => put_frame(out, WELCOME, |_| {}),
+            Self::Refused { kind, reason } => put_frame(out, REFUSED, |out| {
+                out.put_u8(*kind as u8);
+                out.put_bytes(reason.as_bytes());
+            }),
+            Self::Ping { time, leads } => put_frame(out, PING, |out| {
+                time.iter().chain(leads).for_each(|number| out.put_u64(*number));
+            }),
+            Self::Epoch(incarnation) => put_frame(out, EPOCH, |out| incarnation.put(out)),
+            Self::FoundingQuery { group } => {
+                put_frame(out, FOUNDING_QUERY, |out| out.put_u64(group.0));
+            }
+            Self::FoundingAnswer { group, answer } => put_frame(out, FOUNDING_ANSWER, |out| {
+                out.put_u64(group.0);
+                answer.put(out);
+            }),
+            Self::Group(tag, frame) => put_frame(out, frame.kind(), |out| {
+                tag.put(out);
+                frame.put(out);
+            }),
+            Self::SnapshotFrom { offset } => {
+                put_frame(out, SNAPSHOT_FROM, |out| out.put_u64(*offset));
+            }
+            Self::SnapshotChunk { offset, bytes } => put_frame(out, SNAPSHOT_CHUNK, |out| {
+                out.put_u64(*offset);
+                out.put_raw(bytes);
+            }),
+            Self::SnapshotDone { is_stored } => {
+                put_frame(out, SNAPSHOT_DONE, |out| out.put_u8(u8::from(*is_stored)));
+            }
+            Self::Unknown => {}
+        }
+    }
+
+    /// Takes a frame off what was received; `None` while it is not complete.
+    pub(crate) fn take(input: &mut BytesMut, max_bytes: usize) -> Result<Option<Self>, String> {
+        let mut header = Take(input);
+        let [Some(len), Some(complement), Some(checksum)] = [(); 3].map(|()| header.u32()) else {
+            return Ok(None);
+        };
+        if len != !complement {
+            return Err("a frame with a damaged length".to_owned());
+        }
+        let len = len as usize;
+        if len == 0 || len > max_bytes {
+            return Err(format!("a frame of {len} bytes"));
+        }
+        if input.len() < HEADER + len {
+            input.reserve(HEADER + len - input.len());
+            return Ok(None);
+        }
+        let mut frame = input.split_to(HEADER + len).freeze();
+        frame.advance(HEADER);
+        if crc32c::crc32c(&frame) != checksum {
+            return Err("a frame with a wrong checksum".to_owned());
+        }
+        let kind = frame.get_u8();
+        Self::decode(kind, &frame)
+            .map(Some)
+            .ok_or_else(|| format!("a malformed frame, kind {kind}"))
+    }
+
+    fn decode(kind: u8, body: &Bytes) -> Option<Self> {
+        let mut from = Take(body);
+        Some(match kind {
+            HELLO => Self::Hello(Hello::take(&mut from)?),
+            WELCOME => Self::Welcome,
+            REFUSED => {
+                let (number, kinds) =
+                    (from.u8()?, [RefusalKind::OldCopy, RefusalKind::OtherCluster]);
+                let kind = kinds.into_iter().find(|kind| *kind as u8 == number);
+                Self::Refused { kind: kind.unwrap_or(RefusalKind::WrongPeer), reason: from.text()? }
+            }
+            PING => Self::Ping { time: from.u64(), leads: from.u64() },
+            EPOCH => Self::Epoch(Incarnation::take(&mut from)?),
+            FOUNDING_QUERY => Self::FoundingQuery { group: GroupId(from.u64()?) },
+            FOUNDING_ANSWER => {
+                let group = GroupId(from.u64()?);
+                Self::FoundingAnswer { group, answer: Answer::take(&mut from)? }
+            }
+            SNAPSHOT_FROM => Self::SnapshotFrom { offset: from.u64()? },
+            SNAPSHOT_CHUNK => {
+                let offset = from.u64()?;
+                Self::SnapshotChunk { offset, bytes: rest(body, from) }
+            }
+            SNAPSHOT_DONE => Self::SnapshotDone { is_stored: from.u8()? == 1 },
+            RAFT..=NOT_PROPOSED | REMOVED | SNAPSHOT | INVITE..=APPLIED => {
+                let tag = GroupTag::take(&mut from)?;
+                Self::Group(tag, GroupFrame::decode(kind, body, from)?)
+            }
+            _ => Self::Unknown,
+        })
+    }
+}
+
+impl GroupFrame {
+    const fn kind(&self) -> u8 {
+        match self {
+            Self::Raft(_) => RAFT,
+            Self::Forward { .. } => FORWARD,
+            Self::NotProposed { .. } => NOT_PROPOSED,
+            Self::Invite { .. } => INVITE,
+            Self::InviteAnswer { .. } => INVITE_ANSWER,
+            Self::MemberQuery { .. } => MEMBER_QUERY,
+            Self::Left { .. } => LEFT,
+            Self::Removed { .. } => REMOVED,
+            Self::Snapshot { .. } => SNAPSHOT,
+            Self::DialForSnapshot => DIAL_FOR_SNAPSHOT,
+            Self::SnapshotWanted => SNAPSHOT_WANTED,
+            Self::Rest { .. } => REST,
+            Self::Wake => WAKE,
+            Self::AppliedQuery { .. } => APPLIED_QUERY,
+            Self::Applied { .. } => APPLIED,
+        }
+    }
+
+    fn put(&self, out: &mut BytesMut) {
+        match self {
+            Self::Raft(message) => out.put_raw(message),
+            Self::Forward { term: number, part: bytes }
+            | Self::Snapshot { bytes: number, message: bytes } => {
+                out.put_u64(*number);
+                out.put_raw(bytes);
+            }
+            Self::NotProposed { first, reason, origin } => {
+                out.put_u64(*first);
+                put_text(out, reason.as_deref());
+                origin.iter().for_each(|origin| out.put_u64(origin.0));
+            }
+            Self::Invite { member } | Self::MemberQuery { member } | Self::Left { member } => {
+                out.put_u64(member.0);
+            }
+            Self::InviteAnswer { member, refusal } => {
+                out.put_u64(member.0);
+                put_text(out, refusal.as_deref());
+            }
+            Self::Removed { member } => member.iter().for_each(|member| out.put_u64(member.0)),
+            Self::Rest { term: number, index } | Self::Applied { asked: number, index } => {
+                out.put_u64(*number);
+                out.put_u64(*index);
+            }
+            Self::AppliedQuery { asked } => out.put_u64(*asked),
+            Self::DialForSnapshot | Self::SnapshotWanted | Self::Wake => {}
+        }
+    }
+
+    fn decode(kind: u8, body: &Bytes, mut from: Take<'_>) -> Option<Self> {
+        Some(match kind {
+            RAFT => Self::Raft(rest(body, from)),
+            FORWARD => Self::Forward { term: from.u64()?, part: rest(body, from) },
+            NOT_PROPOSED => {
+                let (first, reason) = (from.u64()?, take_text(&mut from)?);
+                Self::NotProposed { first, reason, origin: from.u64().map(Origin) }
+            }
+            INVITE => Self::Invite { member: MemberId(from.u64()?) },
+            INVITE_ANSWER => {
+                Self::InviteAnswer { member: MemberId(from.u64()?), refusal: take_text(&mut from)? }
+            }
+            MEMBER_QUERY => Self::MemberQuery { member: MemberId(from.u64()?) },
+            LEFT => Self::Left { member: MemberId(from.u64()?) },
+            REMOVED => Self::Removed { member: from.u64().map(MemberId) },
+            SNAPSHOT => Self::Snapshot { bytes: from.u64()?, message: rest(body, from) },
+            DIAL_FOR_SNAPSHOT => Self::DialForSnapshot,
+            SNAPSHOT_WANTED => Self::SnapshotWanted,
+            REST => Self::Rest { term: from.u64()?, index: from.u64()? },
+            WAKE => Self::Wake,
+            APPLIED_QUERY => Self::AppliedQuery { asked: from.u64()? },
+            APPLIED => Self::Applied { asked: from.u64()?, index: from.u64()? },
+            _ => return None,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::engine::formats::founding::{Standing, View};
+    use crate::engine::formats::records::Founders;
+    use crate::engine::ids::{FolderId, GroupIdentity, HostId};
+
+    fn all() -> Vec<Frame> {
+        let (group, identity, member) = (GroupId(6), GroupIdentity(7), MemberId(13));
+        let tag = GroupTag { group, identity };
+        let hello = Hello { time: Some(5), groups: vec![tag], ..Hello::example() };
+        let incarnation = hello.incarnation;
+        let founders = Founders(vec![(HostId(1), None), (HostId(2), Some(FolderId(3)))]);
+        let started = |standing| View::Started { identity, founders: founders.clone(), standing };
+        let views = [
+            None,
+            Some(View::NotOpen),
+            Some(View::Joining),
+            Some(View::Founding { founders: founders.clone(), is_refused: true }),
+            Some(started(Standing::Member(member))),
+            Some(started(Standing::AnotherFolder)),
+            Some(started(Standing::NoFounder)),
+        ];
+        let bytes = || Bytes::from_static(b"some bytes");
+        let reason = || Some("a reason".to_owned());
+        let answers = views.map(|view| Answer { refusal: reason(), view });
+        let of_group = [
+            GroupFrame::Raft(bytes()),
+            GroupFrame::Forward { term: 8, part: bytes() },
+            GroupFrame::NotProposed { first: 9, reason: reason(), origin: Some(Origin(1)) },
+            GroupFrame::NotProposed { first: 9, reason: None, origin: None },
+            GroupFrame::Invite { member },
+            GroupFrame::InviteAnswer { member, refusal: reason() },
+            GroupFrame::MemberQuery { member },
+            GroupFrame::Left { member },
+            GroupFrame::Removed { member: Some(member) },
+            GroupFrame::Removed { member: None },
+            GroupFrame::Snapshot { bytes: 10, message: bytes() },
+            GroupFrame::DialForSnapshot,
+            GroupFrame::SnapshotWanted,
+            GroupFrame::Rest { term: 14, index: 15 },
+            GroupFrame::Wake,
+            GroupFrame::AppliedQuery { asked: 16 },
+            GroupFrame::Applied { asked: 16, index: 17 },
+        ];
+        let mut all = vec![
+            Frame::Hello(hello),
+            Frame::Welcome,
+            Frame::Refused { kind: RefusalKind::OldCopy, reason: "a reason".to_owned() },
+            Frame::Ping { time: Some(5), leads: None },
+            Frame::Ping { time: Some(5), leads: Some(6) },
+            Frame::Epoch(incarnation),
+            Frame::FoundingQuery { group },
+            Frame::SnapshotFrom { offset: 11 },
+            Frame::SnapshotChunk { offset: 12, bytes: bytes() },
+            Frame::SnapshotDone { is_stored: true },
+        ];
+        all.extend(answers.map(|answer| Frame::FoundingAnswer { group, answer }));
+        all.extend(of_group.map(|frame| Frame::Group(tag, frame)));
+        all
+    }
+
+    #[test]
+    fn frames_arrive_in_pieces_of_any_size() {
+        let mut bytes = BytesMut::new();
+        all().iter().for_each(|frame| frame.put(&mut bytes));
+        for size in [1, 7, bytes.len()] {
+            let (mut input, mut got) = (BytesMut::new(), Vec::new());
+            for piece in bytes.chunks(size) {
+                input.extend_from_slice(piece);
+                while let Some(frame) = Frame::take(&mut input, MAX_FRAME_BYTES).unwrap() {
+                    got.push(frame);
+                }
+            }
+            assert_eq!(got, all());
+        }
+    }
+
+    #[test]
+    fn a_flipped_bit_is_noticed() {
+        for frame in all() {
+            let mut bytes = BytesMut::new();
+            frame.put(&mut bytes);
+            for at in 0..bytes.len() {
+                let mut flipped = bytes.clone();
+                flipped[at] ^= 1;
+                assert!(
+                    Frame::take(&mut flipped, MAX_FRAME_BYTES).is_err(),
+                    "{frame:?}, byte {at}"
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn a_frame_above_the_limit_is_refused_before_it_has_arrived() {
+        let mut bytes = BytesMut::from(&5000u32.to_le_bytes()[..]);
+        bytes.put_u32(!5000);
+        bytes.put_u32(0);
+        assert_eq!(Frame::take(&mut bytes, MAX_FRAME_BYTES), Ok(None));
+        assert!(Frame::take(&mut bytes, MAX_FIRST_FRAME_BYTES).is_err());
+    }
+
+    #[test]
+    fn frames_of_a_later_version_are_passed_over() {
+        let mut bytes = BytesMut::new();
+        put_frame(&mut bytes, 200, |out| out.put_raw(b"?"));
+        Frame::Welcome.put(&mut bytes);
+        assert_eq!(Frame::take(&mut bytes, MAX_FRAME_BYTES), Ok(Some(Frame::Unknown)));
+        assert_eq!(Frame::take(&mut bytes, MAX_FRAME_BYTES), Ok(Some(Frame::Welcome)));
+    }
+}

@@ -1,0 +1,85 @@
+//! The first frame on a connection, which both sides send.
+
+use super::records::Incarnation;
+use super::{Version, put_text, take_text};
+use crate::codec::{Put, Take};
+use crate::engine::ids::{GroupTag, HostId};
+
+const MAGIC: u64 = u64::from_le_bytes(*b"raftcore");
+/// Limit for the groups in a hello, which keeps it below the size limit for the first frame.
+pub(crate) const MAX_GROUPS: usize = 64;
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Hello {
+    /// The latest version that the sender supports, and the oldest.
+    pub(crate) version: Version,
+    pub(crate) oldest_version: Version,
+    pub(crate) host: HostId,
+    /// The host that the sender wants to reach.
+    pub(crate) to: HostId,
+    pub(crate) incarnation: Incarnation,
+    /// Whether the connection carries a snapshot.
+    pub(crate) is_for_snapshot: bool,
+    /// The sender's wall clock, in microseconds since 1970. Version 1 ends before this field.
+    pub(crate) time: Option<u64>,
+    /// The name of the sender's cluster, if the program gave one.
+    pub(crate) cluster: Option<String>,
+    /// The first groups that the sender is a member of.
+    pub(crate) groups: Vec<GroupTag>,
+}
+
+impl Hello {
+    pub(super) fn put(&self, out: &mut impl Put) {
+        out.put_u64(MAGIC);
+        out.put_u32(self.version.0);
+        out.put_u32(self.oldest_version.0);
+        out.put_u64(self.host.0);
+        out.put_u64(self.to.0);
+        self.incarnation.put(out);
+        out.put_u8(u8::from(self.is_for_snapshot));
+        let Some(time) = self.time else { return };
+        out.put_u64(time);
+        put_text(out, self.cluster.as_deref());
+        out.put_u32(self.groups.len() as u32);
+        self.groups.iter().for_each(|tag| tag.put(out));
+    }
+
+    pub(super) fn take(from: &mut Take<'_>) -> Option<Self> {
+        if from.u64()? != MAGIC {
+            return None;
+        }
+        let mut hello = Self {
+            version: Version(from.u32()?),
+            oldest_version: Version(from.u32()?),
+            host: HostId(from.u64()?),
+            to: HostId(from.u64()?),
+            incarnation: Incarnation::take(from)?,
+            is_for_snapshot: from.u8()? == 1,
+            time: from.u64(),
+            cluster: None,
+            groups: Vec::new(),
+        };
+        if hello.time.is_some() {
+            hello.cluster = take_text(from)?;
+            hello.groups = (0..from.u32()?).map(|_| GroupTag::take(from)).collect::<Option<_>>()?;
+        }
+        Some(hello)
+    }
+
+    /// A hello from host 1 to host 2.
+    #[cfg(test)]
+    pub(crate) const fn example() -> Self {
+        let folder = crate::engine::ids::FolderId(1);
+        Self {
+            version: Version::LATEST,
+            oldest_version: Version::ONE,
+            host: HostId(1),
+            to: HostId(2),
+            incarnation: Incarnation { folder, start: 2, nonce: 3, epoch: 4 },
+            is_for_snapshot: false,
+            time: None,
+            cluster: None,
+            groups: Vec::new(),
+        }
+    }
+}

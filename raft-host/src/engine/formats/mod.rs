@@ -1,0 +1,57 @@
+//! The bytes that hosts store and send. Nothing here decides anything.
+
+pub(crate) mod command;
+pub(crate) mod decision;
+pub(crate) mod founding;
+pub(crate) mod frame;
+pub(crate) mod hello;
+pub(crate) mod records;
+
+use super::ids::{FolderId, GroupId, GroupIdentity, GroupTag};
+use crate::codec::{Put, Take};
+
+/// A version of what hosts send and replicate.
+///
+/// A host announces the latest one that it supports. A group begins with [`ONE`](Self::ONE), and
+/// its leader raises the version by a log entry once every member supports a later one. Earlier
+/// entries keep their meaning.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) struct Version(pub(crate) u32);
+
+impl Version {
+    pub(crate) const ONE: Self = Self(1);
+    /// Adds invitations, the leader's decisions, settled changes of members, and clocks.
+    pub(crate) const TWO: Self = Self(2);
+    pub(crate) const LATEST: Self = Self::TWO;
+}
+
+impl GroupTag {
+    fn put(self, out: &mut impl Put) {
+        out.put_u64(self.group.0);
+        out.put_u64(self.identity.0);
+    }
+
+    fn take(from: &mut Take<'_>) -> Option<Self> {
+        Some(Self { group: GroupId(from.u64()?), identity: GroupIdentity(from.u64()?) })
+    }
+}
+
+/// Writes a folder that may be unknown, which is stored as zero.
+pub(crate) fn put_folder(out: &mut impl Put, folder: Option<FolderId>) {
+    out.put_u128(folder.map_or(0, |folder| folder.0));
+}
+
+/// Reads what [`put_folder`] wrote.
+pub(crate) fn take_folder(from: &mut Take<'_>) -> Option<Option<FolderId>> {
+    from.u128().map(|folder| (folder != 0).then_some(FolderId(folder)))
+}
+
+/// Writes a text that may be absent, which is stored as an empty one.
+pub(crate) fn put_text(out: &mut impl Put, text: Option<&str>) {
+    out.put_bytes(text.unwrap_or_default().as_bytes());
+}
+
+/// Reads what [`put_text`] wrote.
+pub(crate) fn take_text(from: &mut Take<'_>) -> Option<Option<String>> {
+    from.text().map(|text| (!text.is_empty()).then_some(text))
+}

@@ -1,0 +1,295 @@
+//! The small records that a host keeps in its log, beside the entries.
+//!
+//! A reader ignores keys that it does not know, and bytes at the end of a record.
+
+use std::collections::BTreeMap;
+
+use raftcore::{ConfState, Ready};
+use raftcore_log::{Error, Folder, GroupStorage};
+
+use super::{put_folder, take_folder};
+use crate::codec::{Put, Take};
+use crate::engine::ids::{Endpoint, FolderId, GroupId, GroupIdentity, HostId, MemberId, mix};
+
+/// The group of the log that holds the records of the host itself.
+pub(crate) const HOST_GROUP: GroupId = GroupId(0);
+
+/// Keys in [`HOST_GROUP`]. The key of another host's known incarnations is its id.
+const OWN_INCARNATION: u64 = 0;
+const OWN_ID: u64 = 1 << 63;
+const REFUSAL: u64 = OWN_ID + 1;
+
+/// Keys in every other group.
+const SEAT: u64 = 1;
+const FOUNDERS: u64 = 2;
+const TOMBSTONES: u64 = 3;
+const IS_NEW: u64 = 4;
+const OBJECTION: u64 = 5;
+
+/// One run of a process on a folder, and the folder's epoch.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Incarnation {
+    pub(crate) folder: FolderId,
+    /// How often a host was started on this folder.
+    pub(crate) start: u64,
+    /// A random number of this run. A run on a copy of the folder has another one.
+    pub(crate) nonce: u64,
+    /// Rises with every sync that stores a promise to another host, such as a vote or an entry.
+    /// Restarts and time do not raise it, so an old copy cannot catch up by itself.
+    pub(crate) epoch: u64,
+}
+
+impl Incarnation {
+    pub(crate) fn put(&self, out: &mut impl Put) {
+        out.put_u128(self.folder.0);
+        out.put_u64(self.start);
+        out.put_u64(self.nonce);
+        out.put_u64(self.epoch);
+    }
+
+    pub(crate) fn take(from: &mut Take<'_>) -> Option<Self> {
+        let (folder, start) = (FolderId(from.u128()?), from.u64()?);
+        Some(Self { folder, start, nonce: from.u64()?, epoch: from.u64()? })
+    }
+}
+
+/// The records of the host itself.
+#[derive(Debug, Default)]
+pub(crate) struct HostRecords {
+    /// The host that the folder belongs to. Version 1 did not record it.
+    pub(crate) owner: Option<HostId>,
+    /// The last run on this folder.
+    pub(crate) own: Option<Incarnation>,
+    /// Why another host has refused this folder as an old copy.
+    pub(crate) refusal: Option<String>,
+    /// For each other host, the latest incarnation of each of its folders; the last seen first.
+    pub(crate) others: BTreeMap<HostId, Vec<Incarnation>>,
+}
+
+impl HostRecords {
+    pub(crate) fn read(storage: &GroupStorage) -> Result<Self, Error> {
+        let mut records = Self::default();
+        for (key, record) in storage.records()? {
+            let mut from = Take(&record);
+            match key {
+                OWN_INCARNATION => records.own = Incarnation::take(&mut from),
+                OWN_ID => records.owner = from.u64().map(HostId),
+                REFUSAL => records.refusal = from.text(),
+                host if HostId(host).is_valid() => {
+                    let known = std::iter::from_fn(|| Incarnation::take(&mut from));
+                    records.others.insert(HostId(host), known.collect());
+                }
+                _ => {}
+            }
+        }
+        Ok(records)
+    }
+
+    pub(crate) fn write_owner(storage: &GroupStorage, owner: HostId) -> Result<(), Error> {
+        storage.write_records(&[(OWN_ID, &owner.0.to_le_bytes())])
+    }
+
+    pub(crate) fn write_own(storage: &GroupStorage, own: Incarnation) -> Result<(), Error> {
+        Self::write_other(storage, HostId(OWN_INCARNATION), &[own])
+    }
+
+    pub(crate) fn write_other(
+        storage: &GroupStorage,
+        host: HostId,
+        known: &[Incarnation],
+    ) -> Result<(), Error> {
+        let mut record = Vec::with_capacity(size_of_val(known));
+        known.iter().for_each(|incarnation| incarnation.put(&mut record));
+        storage.write_records(&[(host.0, &record)])
+    }
+
+    pub(crate) fn write_refusal(storage: &GroupStorage, reason: &str) -> Result<(), Error> {
+        let mut record = Vec::new();
+        record.put_bytes(reason.as_bytes());
+        storage.write_records(&[(REFUSAL, &record)])
+    }
+
+    /// Makes a refused folder the current one, after a recovery has accepted its loss. Its start
+    /// and epoch jump past any that other hosts can know.
+    pub(crate) fn lift_refusal(storage: &GroupStorage) -> Result<(), Error> {
+        const JUMP: u64 = 1 << 48;
+        if let Some(own) = Self::read(storage)?.own {
+            let (start, epoch) = (own.start.saturating_add(JUMP), own.epoch.saturating_add(JUMP));
+            Self::write_own(storage, Incarnation { start, epoch, ..own })?;
+        }
+        storage.write_records(&[(REFUSAL, &[])])
+    }
+}
+
+/// A member number in a certain group. One folder takes it, once.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Seat {
+    pub(crate) member: MemberId,
+    pub(crate) identity: GroupIdentity,
+}
+
+impl Seat {
+    fn put(self, out: &mut Vec<u8>) {
+        out.put_u64(self.member.0);
+        out.put_u64(self.identity.0);
+    }
+
+    fn take(from: &mut Take<'_>) -> Option<Self> {
+        Some(Self { member: MemberId(from.u64()?), identity: GroupIdentity(from.u64()?) })
+    }
+
+    /// Writes it in one piece with a Ready.
+    pub(crate) fn write_with(self, storage: &GroupStorage, ready: &Ready) -> Result<(), Error> {
+        let mut record = Vec::new();
+        self.put(&mut record);
+        storage.write_with(ready, &[(SEAT, &record)])
+    }
+}
+
+/// The first members of a group, sorted, each with its folder once that is known.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) struct Founders(pub(crate) Vec<(HostId, Option<FolderId>)>);
+
+impl Founders {
+    pub(crate) fn hosts(&self) -> impl Iterator<Item = HostId> + Clone + '_ {
+        self.0.iter().map(|(host, _)| *host)
+    }
+
+    pub(crate) fn contains(&self, host: HostId) -> bool {
+        self.hosts().any(|founder| founder == host)
+    }
+
+    pub(crate) fn folder_of(&self, host: HostId) -> Option<FolderId> {
+        self.0.iter().find(|(founder, _)| *founder == host)?.1
+    }
+
+    /// The founder that had this folder.
+    pub(crate) fn owner_of(&self, folder: FolderId) -> Option<HostId> {
+        self.0.iter().find(|(_, known)| *known == Some(folder)).map(|(host, _)| *host)
+    }
+
+    pub(crate) fn set_folder(&mut self, endpoint: Endpoint) {
+        if let Some((_, folder)) = self.0.iter_mut().find(|(host, _)| *host == endpoint.host) {
+            *folder = Some(endpoint.folder);
+        }
+    }
+
+    /// Whether the folder of every founder is known.
+    pub(crate) fn is_complete(&self) -> bool {
+        self.0.iter().all(|(_, folder)| folder.is_some())
+    }
+
+    /// The identity of the group that these hosts found on these folders.
+    pub(crate) fn identity(&self) -> GroupIdentity {
+        let mut identity = 0u64;
+        for (host, folder) in &self.0 {
+            let folder = folder.map_or(0, |folder| folder.0);
+            for part in [host.0, folder as u64, (folder >> 64) as u64] {
+                identity = mix(identity ^ part);
+            }
+        }
+        GroupIdentity(identity.max(1))
+    }
+
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        let mut record = Vec::new();
+        for (host, folder) in &self.0 {
+            record.put_u64(host.0);
+            put_folder(&mut record, *folder);
+        }
+        record
+    }
+
+    pub(crate) fn decode(record: &[u8]) -> Self {
+        let mut from = Take(record);
+        let all = std::iter::from_fn(|| Some((HostId(from.u64()?), take_folder(&mut from)?)));
+        Self(all.collect())
+    }
+}
+
+/// A host of an earlier group has objected to a first start.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct StoredObjection {
+    /// A hash of the `members` option. The objection ends when the operator changes that.
+    pub(crate) members_hash: u64,
+    pub(crate) reason: String,
+}
+
+/// The records of one group.
+#[derive(Debug, Default)]
+pub(crate) struct GroupRecords {
+    /// `None` while this host is no member.
+    pub(crate) seat: Option<Seat>,
+    /// Empty on a host that is no founder.
+    pub(crate) founders: Founders,
+    /// The seats from which this folder was removed.
+    pub(crate) tombstones: Vec<Seat>,
+    /// Whether this folder has never been a member, so that it may still found the group.
+    pub(crate) is_new: bool,
+    pub(crate) objection: Option<StoredObjection>,
+}
+
+impl GroupRecords {
+    pub(crate) fn read(storage: &GroupStorage) -> Result<Self, Error> {
+        let mut records = Self::default();
+        for (key, record) in storage.records()? {
+            let mut from = Take(&record);
+            match key {
+                SEAT => records.seat = Seat::take(&mut from),
+                FOUNDERS => records.founders = Founders::decode(&record),
+                TOMBSTONES => {
+                    records.tombstones = std::iter::from_fn(|| Seat::take(&mut from)).collect();
+                }
+                IS_NEW => records.is_new = true,
+                OBJECTION => {
+                    let fields = from.u64().zip(from.text());
+                    records.objection = fields
+                        .map(|(members_hash, reason)| StoredObjection { members_hash, reason });
+                }
+                _ => {}
+            }
+        }
+        // Version 1 has no such record, but names founders only on a host that was never removed.
+        records.is_new |= !records.founders.0.is_empty();
+        records.is_new &= records.seat.is_none();
+        Ok(records)
+    }
+
+    /// Replaces all records of the group.
+    pub(crate) fn write(&self, storage: &GroupStorage) -> Result<(), Error> {
+        let (mut seat, mut tombstones, mut objection) = (Vec::new(), Vec::new(), Vec::new());
+        self.seat.iter().for_each(|own| own.put(&mut seat));
+        self.tombstones.iter().for_each(|old| old.put(&mut tombstones));
+        if let Some(stored) = &self.objection {
+            objection.put_u64(stored.members_hash);
+            objection.put_bytes(stored.reason.as_bytes());
+        }
+        // An empty record removes its key.
+        let is_new: &[u8] = if self.is_new { &[1] } else { &[] };
+        storage.write_records(&[
+            (SEAT, &seat),
+            (FOUNDERS, &self.founders.encode()),
+            (TOMBSTONES, &tombstones),
+            (IS_NEW, is_new),
+            (OBJECTION, &objection),
+        ])
+    }
+
+    /// Whether this folder has had this seat or a later one. It must never take it again: it has
+    /// forgotten the votes and entries of that member.
+    pub(crate) fn has_left(&self, seat: Seat) -> bool {
+        self.tombstones.iter().any(|old| old.identity == seat.identity && old.member >= seat.member)
+    }
+
+    /// Deletes a group's data and leaves a tombstone for its seat. The next sync stores both.
+    pub(crate) fn leave(folder: &Folder, group: GroupId) -> Result<(), Error> {
+        let Self { seat, mut tombstones, .. } = Self::read(&folder.group(group.0)?)?;
+        if let Some(seat) = seat {
+            tombstones.retain(|old| old.identity != seat.identity);
+            tombstones.push(seat);
+        }
+        folder.delete_group(group.0)?;
+        let storage = folder.create_group(group.0, ConfState::default())?;
+        Self { tombstones, ..Self::default() }.write(&storage)
+    }
+}

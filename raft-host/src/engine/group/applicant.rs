@@ -1,0 +1,259 @@
+//! A group that this host is no member of yet: the calls that wait for that, and invitations.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use raftcore::{Body, Message};
+use raftcore_log::GroupStorage;
+
+use super::running::Running;
+use crate::engine::commands::Calls;
+use crate::engine::context::Context;
+use crate::engine::failure::Failure;
+use crate::engine::formats::Version;
+use crate::engine::formats::founding::{Answer, View};
+use crate::engine::formats::frame::{Frame, GroupFrame};
+use crate::engine::formats::records::{Founders, GroupRecords, Seat};
+use crate::engine::ids::{Endpoint, GroupId, GroupTag, HostId, MemberId, Route};
+use crate::engine::machine::Machine;
+use crate::engine::membership::joining::{self, Reference, Reply};
+use crate::engine::peers::Sender;
+use crate::engine::peers::directory::Listing;
+use crate::options::FirstStart;
+
+/// Limit for an invitation's wait for the hosts in `members`, in election timeouts.
+const REFERENCE_ELECTION_TIMEOUTS: u32 = 2;
+
+/// The admission of this host as a member.
+pub(super) struct Admission {
+    pub(super) seat: Seat,
+    /// The log begins with these founders. Without them, it comes from the leader.
+    pub(super) founders: Founders,
+    /// Whether this host has completed the first start, and so tells the other founders.
+    pub(super) is_first: bool,
+}
+
+pub(super) struct Applicant {
+    pub(super) storage: GroupStorage,
+    pub(super) records: GroupRecords,
+    pub(super) calls: Calls,
+    /// `None` once the running group has it.
+    machine: Option<Machine>,
+    /// The other first members, if the group has its own.
+    first_members: Option<Vec<Listing>>,
+    /// What the hosts in `members` have said about the group.
+    references: BTreeMap<Endpoint, Reference>,
+    first_invited: Option<Duration>,
+    /// The invitation that this host has accepted last.
+    accepted: Option<Seat>,
+}
+
+impl Applicant {
+    pub(super) fn new(
+        storage: GroupStorage,
+        records: GroupRecords,
+        machine: Option<Machine>,
+        calls: Calls,
+    ) -> Self {
+        Self {
+            storage,
+            records,
+            calls,
+            machine,
+            first_members: None,
+            references: BTreeMap::new(),
+            first_invited: None,
+            accepted: None,
+        }
+    }
+
+    /// Notes the group's own first members, so that they are dialed.
+    pub(super) fn list(&mut self, members: &BTreeMap<u64, String>, context: &mut Context) {
+        let own = context.host();
+        let others = members.iter().filter(|(host, _)| **host != own.0);
+        let listed = others.map(|(host, address)| {
+            let route = Route { host: HostId(*host), folder: None };
+            context.peers.directory.list(route, Some(address))
+        });
+        self.first_members = Some(listed.collect());
+        context.have_members_changed = true;
+    }
+
+    pub(super) const fn group(&self) -> GroupId {
+        GroupId(self.storage.id())
+    }
+
+    pub(super) fn into_parts(self) -> (Calls, Option<Machine>) {
+        (self.calls, self.machine)
+    }
+
+    /// Stores that this host waits to be added. An earlier start may have named it as a founder.
+    pub(super) fn forget_founders(&mut self) -> Result<(), Failure> {
+        (self.records.founders, self.records.objection) = (Founders::default(), None);
+        Ok(self.records.write(&self.storage)?)
+    }
+
+    /// A tick of a host that waits to be added.
+    pub(super) fn tick(&mut self, context: &mut Context) {
+        let has_failed = |host: &HostId| context.peers.directory.last_error(*host).is_some();
+        let silent: Vec<u64> =
+            context.named_hosts().filter(has_failed).map(|host| host.0).collect();
+        let reason = match context.settings.options.first_start {
+            _ if !self.records.tombstones.is_empty() => {
+                "no leader: this host has left or deleted the group, and never founds it again. \
+                 Add it with add_member on a member, or give a new group a new id"
+            }
+            FirstStart::Join => {
+                "no leader: this host is no member yet. Add it with add_member on a member. If the \
+                 group is new, its founders need another `first_start` than join"
+            }
+            _ => "no leader: this host is no member yet. Add it with add_member on a member",
+        };
+        let Context { peers, out, clocks, .. } = context;
+        self.calls.expire(clocks.now, peers, out, |kind| {
+            peers.timeout_error(kind, reason, silent.clone())
+        });
+    }
+
+    pub(super) fn on_reference(&mut self, sender: Endpoint, answer: &Answer) {
+        let reference = match answer.view {
+            Some(View::Started { identity, .. }) => Reference::Member(identity),
+            Some(View::Founding { is_refused: false, .. }) => Reference::Founding,
+            _ => Reference::Silent,
+        };
+        self.references.insert(sender, reference);
+    }
+
+    /// A leader asks whether this folder would join its group.
+    pub(super) fn on_invite(
+        &mut self,
+        sender: Sender,
+        tag: GroupTag,
+        member: MemberId,
+        context: &mut Context,
+    ) {
+        self.references.insert(sender.endpoint, Reference::Member(tag.identity));
+        let waits_until = *self.first_invited.get_or_insert(context.now())
+            + context.election_timeout() * REFERENCE_ELECTION_TIMEOUTS;
+        let hosts: Vec<HostId> = context.named_hosts().collect();
+        let ask = |host| match self.ask_reference(host, context) {
+            Reference::Pending if context.now() >= waits_until => (host, Reference::Silent),
+            reference => (host, reference),
+        };
+        let references: Vec<_> = hosts.into_iter().map(ask).collect();
+        let refusal = match joining::reply(tag.identity, &references) {
+            Reply::Wait => return,
+            Reply::Accept => {
+                self.accepted = Some(Seat { member, identity: tag.identity });
+                None
+            }
+            Reply::OtherCluster(named) => {
+                let (own, inviter) = (context.host(), sender.endpoint.host);
+                let reason = format!(
+                    "host {own} names host {named} in its `members`, which belongs to another \
+                     cluster than host {inviter}, which has added it, or is founding one. Correct \
+                     `members`, or the address in add_member"
+                );
+                context.warn(tag.group, reason.clone());
+                Some(reason)
+            }
+        };
+        context.peers.send_to_group(
+            sender.endpoint,
+            tag,
+            GroupFrame::InviteAnswer { member, refusal },
+        );
+    }
+
+    /// Returns what a host in `members` has said so far, and asks it again.
+    fn ask_reference(&self, host: HostId, context: &mut Context) -> Reference {
+        let directory = &context.peers.directory;
+        match directory.named(host).copied() {
+            Some(link) if link.version >= Version::TWO => {
+                let endpoint = Endpoint { host, folder: link.folder };
+                context.peers.send(endpoint, &Frame::FoundingQuery { group: self.group() });
+                self.references.get(&endpoint).copied().unwrap_or(Reference::Pending)
+            }
+            None if !directory.was_tried(Route { host, folder: None }) => Reference::Pending,
+            _ => Reference::Silent,
+        }
+    }
+
+    /// The first message of a leader gives this host its seat. A leader sends a member's messages
+    /// only to the folder that it has bound, after an invitation.
+    pub(super) fn on_message(
+        &self,
+        tag: GroupTag,
+        message: &Message,
+        is_founding: bool,
+        own: HostId,
+    ) -> Option<Admission> {
+        let seat = Seat { member: message.to.into(), identity: tag.identity };
+        let is_from_leader =
+            matches!(message.body, Body::Append(_) | Body::Heartbeat(_) | Body::Snapshot(_));
+        // A leader of version 1 binds nothing. It may mean the founder that this host was on a
+        // folder that is lost.
+        let may_be_lost =
+            is_founding && seat.member == own.as_founder() && self.accepted != Some(seat);
+        let is_admitted = is_from_leader && !may_be_lost && !self.records.has_left(seat);
+        is_admitted.then(|| Admission { seat, founders: Founders::default(), is_first: false })
+    }
+
+    /// Tells a leader that it addresses a member whose data this folder has deleted. The recovery
+    /// of a lost quorum does that to an old copy: the member is lost, but its folder stays.
+    pub(super) fn tell_if_left(
+        &self,
+        sender: Sender,
+        tag: GroupTag,
+        message: &Message,
+        context: &mut Context,
+    ) {
+        let member = message.to.into();
+        let has_left = self.records.has_left(Seat { member, identity: tag.identity });
+        if has_left && sender.version >= Version::TWO {
+            context.peers.send_to_group(sender.endpoint, tag, GroupFrame::Left { member });
+        }
+    }
+
+    /// Stores the seat and starts. The first sync of the node makes the seat durable.
+    pub(super) fn take_seat(
+        &mut self,
+        admission: Admission,
+        context: &mut Context,
+    ) -> Result<Box<Running>, Failure> {
+        let Admission { seat, founders, is_first } = admission;
+        let records = &mut self.records;
+        (records.seat, records.founders) = (Some(seat), founders);
+        (records.is_new, records.objection) = (false, None);
+        records.write(&self.storage)?;
+        // A lone founder promises nothing to another host.
+        if records.founders.0.len() == 1 {
+            context.disk.request_sync();
+        } else {
+            context.disk.request_sync_for_promise();
+        }
+        context.peers.local.groups.insert(self.group(), seat.identity);
+        let mut running = self.start(seat, context)?;
+        running.on_founded();
+        if is_first {
+            running.announce_first_start(context);
+        }
+        Ok(running)
+    }
+
+    /// Starts the node of this seat from what is stored. It takes over the calls.
+    pub(super) fn start(
+        &mut self,
+        seat: Seat,
+        context: &mut Context,
+    ) -> Result<Box<Running>, Failure> {
+        let founders = self.records.founders.clone();
+        let mut running =
+            Running::start(self.storage.clone(), seat, founders, &mut self.machine, context)?;
+        std::mem::swap(&mut running.calls, &mut self.calls);
+        if let Some(first_members) = self.first_members.take() {
+            running.keep_first_members(first_members, context);
+        }
+        Ok(running)
+    }
+}

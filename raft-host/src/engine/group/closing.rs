@@ -1,0 +1,119 @@
+//! Closing a group: it hands over, persists, drops its state machine, and syncs. Only then can it
+//! be opened again, because a new node takes all that is in the log for durable.
+
+use std::time::Duration;
+
+use super::{Group, Phase};
+use crate::calls::Answer;
+use crate::engine::context::Context;
+use crate::engine::failure::Failure;
+use crate::engine::formats::records::GroupRecords;
+use crate::engine::ids::Caller;
+use crate::engine::jobs::Work;
+use crate::error::{Error, ErrorKind};
+
+/// Limit for the wait for a successor, in election timeouts.
+const HAND_OVER_ELECTION_TIMEOUTS: u32 = 2;
+
+pub(super) struct Closing {
+    /// The calls that wait, with their deadlines, and the answers that they get in the end.
+    waiters: Vec<(Caller, Duration, Answer)>,
+    /// Whether the data is still to be deleted.
+    deletes: bool,
+    /// Until when a leader waits for its successor.
+    hand_over_until: Duration,
+}
+
+impl Group {
+    /// Begins to close the group. The caller gets this answer when it is closed.
+    pub(crate) fn close(
+        &mut self,
+        waiter: (Caller, Duration, Answer),
+        deletes: bool,
+        context: &mut Context,
+    ) {
+        let mut hand_over_until = Duration::ZERO;
+        if let Phase::Running(running) = &mut self.phase
+            && running.begin_closing(context)
+        {
+            let patience = context.election_timeout() * HAND_OVER_ELECTION_TIMEOUTS;
+            hand_over_until = context.now() + patience;
+        }
+        let new = || Box::new(Closing { waiters: Vec::new(), deletes, hand_over_until });
+        let closing = self.closing.get_or_insert_with(new);
+        closing.waiters.push(waiter);
+        closing.deletes |= deletes;
+    }
+
+    /// Whether closing has a step to take that waits for nothing.
+    pub(super) fn can_continue_closing(&self, context: &Context) -> bool {
+        let is_free = !context.out.has_jobs(self.id);
+        self.closing.is_some()
+            && match &self.phase {
+                Phase::Running(running) => running.is_halted() && running.has_persisted(),
+                Phase::Ended(ended) => is_free && !ended.is_closed,
+                _ => true,
+            }
+    }
+
+    /// Takes the next step of closing.
+    pub(super) fn continue_closing(&mut self, context: &mut Context) {
+        let Some(closing) = &mut self.closing else { return };
+        if let Phase::Running(running) = &mut self.phase {
+            let has_handed_over = running.is_halted()
+                || running.has_successor()
+                || context.now() >= closing.hand_over_until;
+            if !has_handed_over || !closing.deletes && !running.halt() {
+                return;
+            }
+        }
+        self.end(&Failure::Closed, context);
+        let (Some(closing), Phase::Ended(ended)) = (&mut self.closing, &mut self.phase) else {
+            return;
+        };
+        if let Some(machine) = ended.machine.take() {
+            context.out.run(Work::Drop { group: self.id, machine });
+        }
+        if context.out.has_jobs(self.id) {
+            return;
+        }
+        if std::mem::take(&mut closing.deletes) && context.disk.folder.group(self.id.0).is_ok() {
+            context.peers.local.groups.remove(&self.id);
+            context.disk.request_sync_for_promise();
+            if let Err(error) = GroupRecords::leave(&context.disk.folder, self.id) {
+                let error = Error::from(error);
+                closing.waiters.iter_mut().for_each(|(.., answer)| *answer = Err(error.clone()));
+            }
+        }
+        if !std::mem::replace(&mut ended.is_closed, true) {
+            context.disk.request_sync();
+        }
+    }
+
+    /// Answers the callers if the group is closed, and returns whether it is.
+    pub(crate) fn finish_closing(&mut self, is_host_stopped: bool, context: &mut Context) -> bool {
+        let is_closed = matches!(&self.phase, Phase::Ended(ended) if ended.is_closed);
+        let is_done = |closing: &mut Box<Closing>| {
+            is_host_stopped || is_closed && !closing.deletes && !context.disk.needs_sync()
+        };
+        let Some(closing) = self.closing.take_if(is_done) else { return false };
+        for (caller, _, answer) in closing.waiters {
+            let unknown = || Error::new(ErrorKind::OutcomeUnknown, "this host has stopped");
+            let answer =
+                answer.and_then(|it| if is_host_stopped { Err(unknown()) } else { Ok(it) });
+            context.out.answer(caller, answer);
+        }
+        !is_host_stopped
+    }
+
+    /// Answers the callers whose time is over. The group closes nevertheless.
+    pub(super) fn tick_closing(&mut self, context: &mut Context) {
+        let Some(closing) = &mut self.closing else { return };
+        let now = context.now();
+        for (caller, ..) in closing.waiters.extract_if(.., |(_, deadline, _)| *deadline <= now) {
+            let reason = "the group is not closed yet: it waits for a successor, its state machine \
+                          or the disk";
+            context.out.answer(caller, Err(Error::new(ErrorKind::OutcomeUnknown, reason)));
+        }
+    }
+}

@@ -1,0 +1,212 @@
+//! A founder before the first start: it asks the other hosts, stores what it learns, and reports
+//! for whom it waits. The rules are in `membership::founding`.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::applicant::{Admission, Applicant};
+use crate::engine::context::Context;
+use crate::engine::failure::Failure;
+use crate::engine::formats::Version;
+use crate::engine::formats::founding::{Answer, View};
+use crate::engine::formats::frame::Frame;
+use crate::engine::formats::records::{Founders, StoredObjection};
+use crate::engine::ids::{Endpoint, HostId, Route, mix};
+use crate::engine::membership::founding::{Founding, Objection, Verdict};
+use crate::event::Event;
+
+pub(super) struct Founder {
+    founding: Founding,
+    /// The connected hosts that are no founders, with the time until which each may still object.
+    /// Only a host of version 1 may stay silent, so the others have no limit until they answer.
+    bystanders: BTreeMap<Endpoint, Duration>,
+    /// Identifies the first members and their addresses.
+    members_hash: u64,
+    next_query: Duration,
+    reported_missing: Vec<u64>,
+}
+
+fn hash_of(members: &BTreeMap<u64, String>) -> u64 {
+    let numbers =
+        members.iter().flat_map(|(host, address)| address.bytes().map(u64::from).chain([*host]));
+    numbers.fold(0, |hash, number| mix(hash ^ number))
+}
+
+/// Whether a frame comes from the endpoint that represents its host in a first start. Another
+/// endpoint with a founder's id belongs to another cluster.
+fn is_current(sender: Endpoint, context: &Context) -> bool {
+    let link = context.peers.directory.link(Route { host: sender.host, folder: None });
+    link.is_some_and(|link| link.folder == sender.folder)
+}
+
+impl Founder {
+    /// Begins with the founders in `members`. They may differ from those of an earlier start.
+    pub(super) fn new(
+        applicant: &mut Applicant,
+        members: &BTreeMap<u64, String>,
+        context: &Context,
+    ) -> Result<Self, Failure> {
+        let (members_hash, records) = (hash_of(members), &mut applicant.records);
+        let hosts = members.keys().copied().map(HostId);
+        let founding = Founding::new(context.endpoint(), hosts, &records.founders);
+        records.founders = founding.founders().clone();
+        records.objection.take_if(|objection| objection.members_hash != members_hash);
+        records.write(&applicant.storage)?;
+        let (bystanders, reported_missing) = (BTreeMap::new(), Vec::new());
+        Ok(Self {
+            founding,
+            bystanders,
+            members_hash,
+            next_query: Duration::ZERO,
+            reported_missing,
+        })
+    }
+
+    pub(super) fn missing(&self) -> Vec<u64> {
+        self.founding.missing()
+    }
+
+    /// Why this host cannot found the group, if another host has objected.
+    pub(super) fn objection(&self, applicant: &Applicant) -> Option<String> {
+        let stored = applicant.records.objection.as_ref().map(|stored| stored.reason.clone());
+        stored.or_else(|| self.founding.objection().map(ToString::to_string))
+    }
+
+    /// The same, unless the mistake may be the other host's: different lists of founders are fixed
+    /// by restarting either side.
+    pub(super) fn final_objection(&self, applicant: &Applicant) -> Option<String> {
+        let is_about_lists =
+            matches!(self.founding.objection(), Some(Objection::OtherFounders { .. }));
+        self.objection(applicant)
+            .filter(|_| !is_about_lists || applicant.records.objection.is_some())
+    }
+
+    pub(super) fn tick(
+        &mut self,
+        applicant: &mut Applicant,
+        context: &mut Context,
+    ) -> Option<Admission> {
+        self.ask(applicant, context);
+        let missing = self.missing();
+        if missing != self.reported_missing && !missing.is_empty() {
+            let (group, hosts) = (applicant.group().0, missing.clone());
+            context.out.event(Event::WaitsForFounders { group, hosts });
+        }
+        self.reported_missing = missing;
+        let objection = self.objection(applicant);
+        let reason = objection.as_deref().unwrap_or(if self.reported_missing.is_empty() {
+            "no leader: the first start waits for hosts of an earlier group to connect"
+        } else {
+            "the group waits for its founders"
+        });
+        let Context { peers, out, clocks, .. } = context;
+        let explain = |kind| peers.timeout_error(kind, reason, self.reported_missing.clone());
+        applicant.calls.expire(clocks.now, peers, out, explain);
+        self.complete(applicant, context)
+    }
+
+    /// Asks the founders that have not confirmed, and each other connected host until it answers.
+    fn ask(&mut self, applicant: &Applicant, context: &mut Context) {
+        let (now, timeout) = (context.now(), context.election_timeout());
+        let query = Frame::FoundingQuery { group: applicant.group() };
+        let directory = &context.peers.directory;
+        self.bystanders.retain(|other, _| directory.is_connected((*other).into()));
+        let connected = directory.links().map(|(endpoint, link)| (endpoint, link.version));
+        let others = connected.filter(|(other, _)| !self.founding.founders().contains(other.host));
+        for (other, version) in others.collect::<Vec<_>>() {
+            let limit = if version < Version::TWO { now + timeout } else { Duration::MAX };
+            if *self.bystanders.entry(other).or_insert(limit) > now {
+                context.peers.send(other, &query);
+            }
+        }
+        if now >= self.next_query {
+            // With many groups the answers take a while. Repeating would only add to that.
+            let has_left =
+                |host| context.peers.directory.is_connected(Route { host, folder: None });
+            let is_delivered = self.founding.unconfirmed().all(has_left);
+            self.next_query = now + if is_delivered { timeout } else { timeout / 5 };
+            for host in self.founding.unconfirmed() {
+                context.peers.send(Route { host, folder: None }, &query);
+            }
+        }
+    }
+
+    /// Completes the first start, if all founders have confirmed and nobody may still object.
+    fn complete(&mut self, applicant: &Applicant, context: &Context) -> Option<Admission> {
+        let seat = self.founding.seat().filter(|_| applicant.records.objection.is_none())?;
+        let founders = self.founding.founders();
+        if let Some(wait_ends) = context.settings.founding_wait_ends {
+            let is_heard = |(other, _): (Endpoint, _)| {
+                founders.contains(other.host)
+                    || self.bystanders.get(&other).is_some_and(|until| *until <= context.now())
+            };
+            if context.now() < wait_ends || !context.peers.directory.links().all(is_heard) {
+                return None;
+            }
+        }
+        Some(Admission { seat, founders: founders.clone(), is_first: true })
+    }
+
+    /// Stores the founders' folders, if one has changed. Answers wait for the sync.
+    fn store(&mut self, applicant: &mut Applicant, context: &mut Context) -> Result<(), Failure> {
+        if applicant.records.founders != *self.founding.founders() {
+            applicant.records.founders = self.founding.founders().clone();
+            applicant.records.write(&applicant.storage)?;
+            context.disk.request_sync_for_promise();
+            self.next_query = Duration::ZERO;
+        }
+        Ok(())
+    }
+
+    pub(super) fn on_query(
+        &mut self,
+        sender: Endpoint,
+        applicant: &mut Applicant,
+        context: &mut Context,
+    ) -> Result<Answer, Failure> {
+        if is_current(sender, context) {
+            self.founding.meet(sender);
+            self.next_query = self.next_query.min(context.now() + context.tick());
+            self.store(applicant, context)?;
+        }
+        let is_refused = self.final_objection(applicant).is_some();
+        Ok(self.founding.answer(sender, applicant.group(), is_refused))
+    }
+
+    pub(super) fn on_answer(
+        &mut self,
+        sender: Endpoint,
+        answer: Answer,
+        applicant: &mut Applicant,
+        context: &mut Context,
+    ) -> Result<Option<Admission>, Failure> {
+        if !self.founding.founders().contains(sender.host) {
+            self.bystanders.insert(sender, Duration::ZERO);
+        } else if !is_current(sender, context) {
+            return Ok(None);
+        }
+        if answer.view != Some(View::NotOpen) {
+            self.next_query = self.next_query.min(context.now() + context.tick());
+        }
+        match self.founding.on_answer(sender, answer) {
+            Verdict::Seated(seat, founders) => {
+                let is_founder = founders.folder_of(context.host()) == Some(context.disk.id())
+                    && seat.member == context.host().as_founder();
+                let founders = if is_founder { founders } else { Founders::default() };
+                return Ok(Some(Admission { seat, founders, is_first: false }));
+            }
+            Verdict::EarlierGroup(objection) if applicant.records.objection.is_none() => {
+                let members_hash = self.members_hash;
+                applicant.records.objection =
+                    Some(StoredObjection { members_hash, reason: objection.to_string() });
+                applicant.records.write(&applicant.storage)?;
+                context.disk.request_sync();
+            }
+            _ => self.store(applicant, context)?,
+        }
+        if let Some(objection) = self.objection(applicant) {
+            context.warn(applicant.group(), objection);
+        }
+        Ok(self.complete(applicant, context))
+    }
+}

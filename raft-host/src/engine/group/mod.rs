@@ -1,0 +1,372 @@
+//! One group on this host, and the phases of its life here.
+//!
+//! ```text
+//! opening ──▶ founding ──▶ running ──▶ ended: stopped, removed or closed
+//!         ──▶ joining  ──▶
+//! ```
+
+mod applicant;
+mod closing;
+mod founder;
+mod opening;
+mod running;
+
+use std::time::Duration;
+
+use raftcore_log::GroupStorage;
+
+use super::commands::Calls;
+use super::context::Context;
+use super::failure::Failure;
+use super::formats::founding::{Answer, Standing, View};
+use super::formats::frame::{Frame, GroupFrame};
+use super::formats::records::{Founders, GroupRecords, Seat};
+use super::ids::{Endpoint, GroupId, GroupTag};
+use super::machine::{Machine, Output};
+use super::membership::founding;
+use super::peers::Sender;
+use super::state::members::Members;
+use crate::error::Error;
+use crate::event::Event;
+use crate::status::Status;
+use applicant::{Admission, Applicant};
+use closing::Closing;
+use founder::Founder;
+use opening::Opening;
+pub(crate) use running::Running;
+
+/// A group on this host.
+pub(crate) struct Group {
+    id: GroupId,
+    phase: Phase,
+    closing: Option<Box<Closing>>,
+}
+
+enum Phase {
+    Opening(Box<Opening>),
+    /// This host waits for the other founders. It can also be invited.
+    Founding(Box<Applicant>, Box<Founder>),
+    /// This host waits to be invited.
+    Joining(Box<Applicant>),
+    Running(Box<Running>),
+    /// This host cannot continue in the group, was removed from it, or closes it.
+    Ended(Box<Ended>),
+}
+
+/// What is left of a group that has ended on this host.
+#[derive(Default)]
+struct Ended {
+    reason: String,
+    /// The program may rely on its state machine until it closes the group or the host.
+    machine: Option<Machine>,
+    /// Whether closing only waits for a sync.
+    is_closed: bool,
+}
+
+impl Phase {
+    fn calls(&mut self) -> Result<&mut Calls, Error> {
+        match self {
+            Self::Opening(opening) => Ok(&mut opening.calls),
+            Self::Founding(applicant, _) | Self::Joining(applicant) => Ok(&mut applicant.calls),
+            Self::Running(running) => Ok(&mut running.calls),
+            Self::Ended(ended) => Err(Error::stopped(&*ended.reason)),
+        }
+    }
+}
+
+impl Group {
+    fn take_phase(&mut self) -> Phase {
+        std::mem::replace(&mut self.phase, Phase::Ended(Box::default()))
+    }
+
+    pub(crate) fn running(&self) -> Option<&Running> {
+        match &self.phase {
+            Phase::Running(running) => Some(running),
+            _ => None,
+        }
+    }
+
+    /// Calls a function if the group runs. If it fails, the group stops here.
+    pub(crate) fn with_running(
+        &mut self,
+        context: &mut Context,
+        act: impl FnOnce(&mut Running, &mut Context) -> Result<(), Failure>,
+    ) {
+        if let Phase::Running(running) = &mut self.phase
+            && let Err(failure) = act(running, context)
+        {
+            self.end(&failure, context);
+        }
+    }
+
+    /// The calls that wait in this group.
+    ///
+    /// # Errors
+    /// Why the group takes none.
+    pub(crate) fn calls(&mut self) -> Result<&mut Calls, Error> {
+        match self.closing {
+            Some(_) => Err(Error::misuse(format!("group {} is being closed", self.id))),
+            None => self.phase.calls(),
+        }
+    }
+
+    /// Takes the steps of opening and closing that are possible.
+    pub(crate) fn advance(&mut self, context: &mut Context) {
+        if let Err(failure) = self.continue_opening(context) {
+            self.end(&failure, context);
+        }
+        self.continue_closing(context);
+    }
+
+    /// A job has brought the state machine back. Returns whether the group waits to be opened.
+    pub(crate) fn on_called(
+        &mut self,
+        machine: Machine,
+        output: Result<Output, Failure>,
+        context: &mut Context,
+    ) -> bool {
+        match &mut self.phase {
+            Phase::Opening(opening) => {
+                opening.machine = Some(machine);
+                output.err().iter().for_each(|failure| self.end(failure, context));
+            }
+            Phase::Ended(ended) => ended.machine = Some(machine),
+            _ => self
+                .with_running(context, |group, context| group.on_called(machine, output, context)),
+        }
+        matches!(self.phase, Phase::Opening(_))
+    }
+
+    /// Whether there is something to do without waiting for anything.
+    pub(crate) fn has_work(&self, context: &Context) -> bool {
+        self.running().is_some_and(Running::has_work) || self.can_continue_closing(context)
+    }
+
+    pub(crate) fn needs_ticks(&self) -> bool {
+        self.closing.is_some()
+            || match &self.phase {
+                Phase::Founding(..) => true,
+                Phase::Joining(applicant) => !applicant.calls.is_empty(),
+                Phase::Running(running) => running.needs_ticks(),
+                Phase::Opening(_) | Phase::Ended(_) => false,
+            }
+    }
+
+    /// When the group needs a turn, also without ticks.
+    pub(crate) fn alarm(&self, is_ticked: bool) -> Option<Duration> {
+        self.running()?.alarm(is_ticked)
+    }
+
+    pub(crate) fn tick(&mut self, context: &mut Context) {
+        self.tick_closing(context);
+        let admission = match &mut self.phase {
+            Phase::Founding(applicant, founder) => founder.tick(applicant, context),
+            Phase::Joining(applicant) => {
+                applicant.tick(context);
+                None
+            }
+            _ => return self.with_running(context, Running::tick),
+        };
+        self.admit(Ok(admission), context);
+        self.publish(context);
+    }
+
+    /// Publishes the status, unless the group has ended: then its last status stays.
+    pub(crate) fn publish(&self, context: &mut Context) {
+        if let Some(status) = self.status(context) {
+            context.publish(status);
+        }
+    }
+
+    fn status(&self, context: &Context) -> Option<Status> {
+        let empty = Status { group: self.id.0, host: context.host().0, ..Status::default() };
+        match &self.phase {
+            Phase::Founding(applicant, founder) => Some(Status {
+                waits_for: founder.missing(),
+                stopped: founder.final_objection(applicant),
+                ..empty
+            }),
+            Phase::Opening(_) | Phase::Joining(_) => Some(empty),
+            Phase::Running(running) => Some(running.status(context)),
+            Phase::Ended(_) => None,
+        }
+    }
+
+    /// A frame about the group with this tag.
+    ///
+    /// # Errors
+    /// Why the connection must be closed.
+    pub(crate) fn on_frame(
+        &mut self,
+        sender: Sender,
+        tag: GroupTag,
+        frame: GroupFrame,
+        context: &mut Context,
+    ) -> Result<(), String> {
+        let is_founding = matches!(self.phase, Phase::Founding(..));
+        match (&mut self.phase, frame) {
+            (
+                Phase::Founding(applicant, _) | Phase::Joining(applicant),
+                GroupFrame::Invite { member },
+            ) => {
+                applicant.on_invite(sender, tag, member, context);
+            }
+            (Phase::Ended(ended), GroupFrame::Invite { member }) if self.closing.is_none() => {
+                let refusal = Some(format!("it must be restarted ({})", ended.reason));
+                let answer = GroupFrame::InviteAnswer { member, refusal };
+                context.peers.send_to_group(sender.endpoint, tag, answer);
+            }
+            (phase, GroupFrame::Raft(message)) => {
+                let message =
+                    raftcore::wire::decode(message).map_err(|refusal| refusal.to_string())?;
+                if let Phase::Founding(applicant, _) | Phase::Joining(applicant) = phase {
+                    applicant.tell_if_left(sender, tag, &message, context);
+                    let admission =
+                        applicant.on_message(tag, &message, is_founding, context.host());
+                    self.admit(Ok(admission), context);
+                }
+                self.with_running(context, |running, context| {
+                    running.on_message(sender, tag, message, context)
+                });
+            }
+            (_, frame) => {
+                self.with_running(context, |running, context| {
+                    running.on_frame(sender, tag, frame, context)
+                });
+            }
+        }
+        Ok(())
+    }
+
+    /// A host that is no member asks what this one knows of the group.
+    pub(crate) fn on_founding_query(&mut self, sender: Sender, context: &mut Context) {
+        let answer = match &mut self.phase {
+            Phase::Founding(applicant, founder) => {
+                match founder.on_query(sender.endpoint, applicant, context) {
+                    Ok(answer) => answer,
+                    Err(failure) => return self.end(&failure, context),
+                }
+            }
+            Phase::Joining(_) => {
+                let refusal = founding::refusal_for_version_one(
+                    Standing::NoFounder,
+                    sender.endpoint.host,
+                    self.id,
+                );
+                Answer { refusal, view: Some(View::Joining) }
+            }
+            Phase::Running(running) => running.answer_founding_query(sender.endpoint),
+            Phase::Opening(_) | Phase::Ended(_) => {
+                return answer_from_records(self.id, sender, context);
+            }
+        };
+        context.send_after_sync(sender.endpoint, Frame::FoundingAnswer { group: self.id, answer });
+    }
+
+    pub(crate) fn on_founding_answer(
+        &mut self,
+        sender: Endpoint,
+        answer: Answer,
+        context: &mut Context,
+    ) {
+        let admission = match &mut self.phase {
+            Phase::Founding(applicant, founder) => {
+                applicant.on_reference(sender, &answer);
+                founder.on_answer(sender, answer, applicant, context)
+            }
+            Phase::Joining(applicant) => return applicant.on_reference(sender, &answer),
+            _ => return,
+        };
+        self.admit(admission, context);
+    }
+
+    /// Makes this host a member, if it was admitted.
+    fn admit(&mut self, admission: Result<Option<Admission>, Failure>, context: &mut Context) {
+        let (Phase::Founding(applicant, _) | Phase::Joining(applicant)) = &mut self.phase else {
+            return;
+        };
+        let started = admission.and_then(|admission| {
+            admission.map(|admission| applicant.take_seat(admission, context)).transpose()
+        });
+        match started {
+            Ok(Some(running)) => self.phase = Phase::Running(running),
+            Ok(None) => {}
+            Err(failure) => self.end(&failure, context),
+        }
+    }
+
+    /// Ends this host's part in the group. After a removal it deletes the group's data.
+    pub(crate) fn end(&mut self, failure: &Failure, context: &mut Context) {
+        let Some(mut status) = self.status(context) else { return };
+        let mut reason = failure.to_string();
+        let is_removed = matches!(failure, Failure::Removed);
+        if is_removed {
+            context.peers.local.groups.remove(&self.id);
+            context.disk.request_sync_for_promise();
+            if let Err(error) = GroupRecords::leave(&context.disk.folder, self.id) {
+                reason = error.to_string();
+            }
+        }
+        let opener = self.take_opener();
+        let (mut calls, machine) = match self.take_phase() {
+            Phase::Opening(opening) => (opening.calls, opening.machine),
+            Phase::Founding(applicant, _) | Phase::Joining(applicant) => applicant.into_parts(),
+            Phase::Running(running) => running.into_parts(is_removed, context),
+            Phase::Ended(_) => return,
+        };
+        let error = Error::stopped(&*reason);
+        calls.fail(&error, &mut context.out);
+        (status.leader, status.waits_for, status.stopped) =
+            (None, Vec::new(), Some(reason.clone()));
+        (status.is_ready, status.is_resting) = (false, false);
+        status.members.iter_mut().for_each(|member| member.lag = None);
+        context.publish(status);
+        context.saves.end(self.id);
+        context.restores.end(self.id);
+        context.have_members_changed = true;
+        let ended = Ended { reason: reason.clone(), machine, is_closed: false };
+        self.phase = Phase::Ended(Box::new(ended));
+        if let Some(opener) = opener {
+            // A group that has failed to open can be opened again.
+            self.close((opener, Duration::MAX, Err(error)), false, context);
+        } else if !matches!(failure, Failure::Closed) {
+            context.out.event(Event::Stopped { group: self.id.0, reason });
+        }
+    }
+}
+
+/// The answer to a founding query from a group that has started.
+fn started_answer(
+    group: GroupId,
+    seat: Seat,
+    asker: Endpoint,
+    members: &Members,
+    founders: &Founders,
+) -> Answer {
+    let standing = founding::standing(asker, members, founders);
+    let view = View::Started { identity: seat.identity, founders: founders.clone(), standing };
+    // A founder of version 1 would count the seat of a later member as a confirmation.
+    let as_founder = match standing {
+        Standing::Member(_) if founders.folder_of(asker.host).is_none() => Standing::NoFounder,
+        standing => standing,
+    };
+    Answer {
+        refusal: founding::refusal_for_version_one(as_founder, asker.host, group),
+        view: Some(view),
+    }
+}
+
+/// Answers a founding query about a group that does not run here, from what the folder holds.
+pub(crate) fn answer_from_records(group: GroupId, sender: Sender, context: &mut Context) {
+    let read = |storage: GroupStorage| GroupRecords::read(&storage);
+    let records = context.disk.folder.group(group.0).and_then(read).unwrap_or_default();
+    let answer = match records.seat {
+        Some(seat) => {
+            started_answer(group, seat, sender.endpoint, &Members::default(), &records.founders)
+        }
+        // Version 1 would take any answer for a confirmation or a refusal.
+        None if sender.version < super::formats::Version::TWO => return,
+        None => Answer { refusal: None, view: Some(View::NotOpen) },
+    };
+    context.send_after_sync(sender.endpoint, Frame::FoundingAnswer { group, answer });
+}

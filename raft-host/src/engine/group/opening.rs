@@ -1,0 +1,123 @@
+//! Opening a group: a job asks the state machine what it has stored, and then the records in the
+//! folder decide whether the group runs, is founded, or waits to be added.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use raftcore::Storage;
+
+use super::applicant::Applicant;
+use super::founder::Founder;
+use super::{Ended, Group, Phase};
+use crate::engine::commands::{Calls, Until, Wait};
+use crate::engine::context::Context;
+use crate::engine::disk::open_group;
+use crate::engine::failure::Failure;
+use crate::engine::formats::Version;
+use crate::engine::formats::command::Origin;
+use crate::engine::formats::records::GroupRecords;
+use crate::engine::ids::{Caller, GroupId};
+use crate::engine::jobs::Work;
+use crate::engine::machine::{Machine, Task};
+use crate::options::FirstStart;
+use crate::state_machine::StateMachine;
+
+pub(super) struct Opening {
+    /// The call that opens the group waits here, too.
+    pub(super) calls: Calls,
+    /// `None` while a job has it.
+    pub(super) machine: Option<Machine>,
+    /// The first members, if they are not those of the options.
+    members: Option<BTreeMap<u64, String>>,
+    /// Whether the host has time for it. Many groups open a few at a time.
+    is_admitted: bool,
+}
+
+impl Group {
+    /// Begins to open a group. `caller` is answered when the state is restored.
+    pub(crate) fn open(
+        id: GroupId,
+        (machine, members): (Box<dyn StateMachine>, Option<BTreeMap<u64, String>>),
+        caller: Caller,
+        context: &mut Context,
+    ) -> Self {
+        let mut calls = Calls::new(Origin(context.random()));
+        calls.waits.push(Wait { caller, deadline: Duration::MAX, until: Until::Restored });
+        let (machine, version) = (Machine::new(machine), Version::ONE);
+        context.out.run(Work::Call { group: id, machine, version, task: Task::Recall });
+        let opening = Opening { calls, machine: None, members, is_admitted: false };
+        Self { id, phase: Phase::Opening(Box::new(opening)), closing: None }
+    }
+
+    /// A group that is not open, so that it can be deleted.
+    pub(crate) fn closed(id: GroupId) -> Self {
+        let ended = Ended { reason: Failure::Closed.to_string(), ..Ended::default() };
+        Self { id, phase: Phase::Ended(Box::new(ended)), closing: None }
+    }
+
+    pub(crate) fn admit_opening(&mut self) {
+        if let Phase::Opening(opening) = &mut self.phase {
+            opening.is_admitted = true;
+        }
+    }
+
+    /// Opens the group that is stored, or creates it, unless it must wait for its turn to restore.
+    pub(super) fn continue_opening(&mut self, context: &mut Context) -> Result<(), Failure> {
+        let Phase::Opening(opening) = &mut self.phase else { return Ok(()) };
+        if !opening.is_admitted || opening.machine.is_none() {
+            return Ok(());
+        }
+        let (storage, is_created) = open_group(&context.disk.folder, self.id)?;
+        if !storage.snapshot()?.is_empty() && !context.restores.begin(self.id) {
+            return Ok(());
+        }
+        let mut records = GroupRecords::read(&storage)?;
+        records.is_new |= is_created;
+        let calls = std::mem::replace(&mut opening.calls, Calls::new(Origin(0)));
+        let applicant = Applicant::new(storage, records, opening.machine.take(), calls);
+        let members = opening.members.take();
+        self.phase = Phase::Joining(Box::new(applicant));
+        self.choose_phase(members, context)?;
+        self.publish(context);
+        if !self.running().is_some_and(|running| running.is_restoring()) {
+            context.restores.end(self.id);
+            if let Some(caller) = self.take_opener() {
+                context.out.answer(caller, Ok(Vec::new()));
+            }
+        }
+        Ok(())
+    }
+
+    fn choose_phase(
+        &mut self,
+        members: Option<BTreeMap<u64, String>>,
+        context: &mut Context,
+    ) -> Result<(), Failure> {
+        let Phase::Joining(applicant) = &mut self.phase else { return Ok(()) };
+        // A member needs them too, if it has stopped before the addresses were replicated.
+        members.iter().for_each(|members| applicant.list(members, context));
+        if let Some(seat) = applicant.records.seat {
+            self.phase = Phase::Running(applicant.start(seat, context)?);
+            return Ok(());
+        }
+        let options = &context.settings.options;
+        let members = members.as_ref().unwrap_or(&options.members);
+        let is_founder =
+            members.contains_key(&options.id) && options.first_start != FirstStart::Join;
+        if !applicant.records.is_new || !is_founder {
+            return applicant.forget_founders();
+        }
+        let founder = Box::new(Founder::new(applicant, members, context)?);
+        if let Phase::Joining(applicant) = self.take_phase() {
+            self.phase = Phase::Founding(applicant, founder);
+        }
+        Ok(())
+    }
+
+    /// The call that opens the group, if it still waits.
+    pub(super) fn take_opener(&mut self) -> Option<Caller> {
+        let waits = &mut self.phase.calls().ok()?.waits;
+        let place = waits.iter().position(|wait| wait.until == Until::Restored)?;
+        Some(waits.remove(place).caller)
+    }
+}

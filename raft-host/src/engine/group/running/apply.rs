@@ -1,0 +1,224 @@
+//! Applying committed entries to the members and the configuration, and answering their callers.
+//! A job has given their commands to the state machine before, in `machine::apply`.
+
+use raftcore::{Entry, EntryKind, StorageApply};
+
+use super::Running;
+use super::log::configuration_after;
+use crate::calls::Answer;
+use crate::engine::commands::proposals::Proposal;
+use crate::engine::commands::{Until, Wait};
+use crate::engine::context::Context;
+use crate::engine::failure::Failure;
+use crate::engine::formats::Version;
+use crate::engine::formats::command::{self, Command, Kind, MemberRequest, Part};
+use crate::engine::formats::decision::Decision;
+use crate::engine::formats::frame::GroupFrame;
+use crate::engine::ids::MemberId;
+use crate::engine::machine::apply::Application;
+use crate::error::{Error, ErrorKind};
+
+/// The results of an [`Application`], as they are handed out.
+struct Results {
+    rest: std::vec::IntoIter<Answer>,
+    has_member_requests: bool,
+    /// The answer after a failure. The other members may apply what this one could not.
+    unknown: Option<Error>,
+}
+
+impl Running {
+    /// A job has given these entries to the state machine.
+    pub(super) fn on_applied(
+        &mut self,
+        mut application: Application,
+        context: &mut Context,
+    ) -> Result<(), Failure> {
+        application.give_back(&mut self.applied.state);
+        let Application { batches, results, has_member_requests, mut failure, .. } = application;
+        let unknown =
+            |(_, it): &(_, Failure)| Error::new(ErrorKind::OutcomeUnknown, it.to_string());
+        let unknown = failure.as_ref().map(unknown);
+        let mut results = Results { rest: results.into_iter(), has_member_requests, unknown };
+        for StorageApply { entries, reply, .. } in batches {
+            for entry in entries.iter() {
+                // A snapshot may contain the first of them.
+                if entry.index <= self.applied.position.index {
+                    continue;
+                }
+                let applied = match failure.take_if(|(index, _)| *index == entry.index) {
+                    Some((_, failure)) => {
+                        let _ = self.apply_commands(entry, &mut results, context);
+                        Err(failure)
+                    }
+                    None => self.apply_entry(entry, &mut results, context),
+                };
+                applied.map_err(|failure| Failure::InEntry(entry.index, Box::new(failure)))?;
+            }
+            self.node.storage_response(reply)?;
+        }
+        let (applied, commands) = (self.applied.position.index.0, self.applied.state.commands);
+        context.out.publish_applied(self.tag.group, applied, commands);
+        Ok(())
+    }
+
+    fn apply_entry(
+        &mut self,
+        entry: &Entry,
+        results: &mut Results,
+        context: &mut Context,
+    ) -> Result<(), Failure> {
+        let changes_members = if entry.kind != EntryKind::Normal {
+            self.apply_configuration(entry)?;
+            true
+        } else if Decision::is_in(&entry.data) {
+            let decision = Decision::decode(&entry.data).ok_or(Failure::UnknownFormat)?;
+            self.apply_decision(decision, context);
+            true
+        } else {
+            !entry.data.is_empty() && self.apply_commands(entry, results, context)?
+        };
+        let is_new_term = entry.term > self.applied.position.term;
+        self.applied.position = entry.position();
+        self.snapshots.on_applied(entry.data.len());
+        if is_new_term {
+            self.calls.proposals.on_term_applied(entry.term.0);
+            self.report_leader(context);
+        }
+        if changes_members {
+            self.on_members_changed(context);
+        }
+        if changes_members || is_new_term {
+            self.plan_again();
+        }
+        Ok(())
+    }
+
+    fn apply_configuration(&mut self, entry: &Entry) -> Result<(), Failure> {
+        // The node may have this change already, from a stored configuration. The table may not.
+        self.node.apply_conf_change_entry(entry)?;
+        let applied = &mut self.applied;
+        if let Some(new) = configuration_after(entry, &applied.configuration) {
+            applied.state.members.on_configuration(
+                applied.state.version,
+                &applied.configuration,
+                &new,
+            );
+            applied.configuration = new;
+        }
+        self.drop_departed_in_version_one();
+        Ok(())
+    }
+
+    /// Version 1 does not wait until a removal is settled.
+    fn drop_departed_in_version_one(&mut self) {
+        if self.applied.state.version < Version::TWO {
+            self.applied.state.members.drop_departed(&self.applied.configuration);
+        }
+    }
+
+    fn apply_decision(&mut self, decision: Decision, context: &mut Context) {
+        let state = &mut self.applied.state;
+        match decision {
+            Decision::RaiseVersion(version) => {
+                state.version = state.version.max(version);
+                state.members.settle(&self.applied.configuration);
+                // The new version may store the state more exactly.
+                if self.snapshots.has_any() {
+                    self.snapshots.request();
+                }
+            }
+            Decision::Settle => {
+                for member in state.members.settle(&self.applied.configuration) {
+                    let notice = GroupFrame::Removed { member: Some(member.id) };
+                    context.peers.send_to_group(member.route(), self.tag, notice);
+                }
+            }
+            Decision::RefuseRemoval { member, reason } => {
+                state.members.cancel_removal(member);
+                let refusal = || Err(Error::rejected(reason.clone().into_bytes()));
+                self.calls.finish_waits(&mut context.out, |until| {
+                    (until == Until::Removed(member)).then(refusal)
+                });
+            }
+            Decision::Replace(member) => state.members.replace(member),
+            Decision::Keep(member) => state.members.keep(member),
+        }
+    }
+
+    /// Answers the callers of an entry. Returns whether it has requests about members.
+    fn apply_commands(
+        &mut self,
+        entry: &Entry,
+        results: &mut Results,
+        context: &mut Context,
+    ) -> Result<bool, Failure> {
+        let (time, mut parts) = command::read_entry(&entry.data).ok_or(Failure::UnknownFormat)?;
+        self.applied.clock.observe(time, context.now());
+        let mut changes_members = false;
+        while !parts.is_empty() {
+            let mut part = Part::take(&mut parts).ok_or(Failure::UnknownFormat)?;
+            let proposals = self.calls.proposals.take_callers(&part).unwrap_or_default();
+            for place in 0..part.count as usize {
+                let mut result = results.rest.next();
+                if results.has_member_requests
+                    && let Some((kind, body)) = part.next().filter(|_| result.is_some())
+                    && let Some(Command::Members(request)) = Command::read(kind, body)
+                {
+                    (result, changes_members) = (Some(self.apply_member_request(request)), true);
+                }
+                let result = result.or_else(|| results.unknown.clone().map(Err));
+                if let Some((proposal, result)) = proposals.get(place).zip(result) {
+                    self.answer(proposal, result, context);
+                }
+            }
+        }
+        Ok(changes_members)
+    }
+
+    /// Answers a caller. A removal is answered when it is settled.
+    fn answer(&mut self, proposal: &Proposal, result: Answer, context: &mut Context) {
+        if proposal.kind == Kind::RemoveMember
+            && self.applied.state.version >= Version::TWO
+            && let Ok(Ok(number)) = result.as_deref().map(<[u8; 8]>::try_from)
+        {
+            let until = Until::Removed(MemberId(u64::from_le_bytes(number)));
+            self.calls.waits.push(Wait {
+                caller: proposal.caller,
+                deadline: proposal.deadline,
+                until,
+            });
+        } else {
+            proposal.answer(result, &mut context.out);
+        }
+    }
+
+    fn apply_member_request(&mut self, request: MemberRequest<'_>) -> Answer {
+        let number = |member: MemberId| member.0.to_le_bytes().to_vec();
+        let state = &mut self.applied.state;
+        match request {
+            MemberRequest::Add { host, address } => {
+                Ok(number(state.members.add(state.version, host, address)))
+            }
+            MemberRequest::AddLearner { host, address } => {
+                state.members.add_learner(host, address).map(number).ok_or_else(|| {
+                    let reason = format!("host {host} was added as a voter: remove it first");
+                    Error::rejected(reason.into_bytes())
+                })
+            }
+            MemberRequest::Remove { host } => {
+                let removed = state.members.remove(state.version, host);
+                self.drop_departed_in_version_one();
+                removed
+                    .map(number)
+                    .map_err(|reason| Error::rejected(reason.to_string().into_bytes()))
+            }
+            MemberRequest::Register { member, folder, address, metadata } => {
+                state.members.register(member, folder, address);
+                if let Some(metadata) = metadata.filter(|_| state.version >= Version::TWO) {
+                    state.members.set_metadata(member, folder, metadata);
+                }
+                Ok(Vec::new())
+            }
+        }
+    }
+}

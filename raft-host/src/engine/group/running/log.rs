@@ -1,0 +1,140 @@
+//! The log as a node reads it. A leader must not wait for the disk: what it lacks for a member that
+//! is far behind is read by a job, and heartbeats go on meanwhile.
+
+use std::cell::Cell;
+
+use raftcore::{
+    ConfState, Entries, Entry, HardState, Index, Membership, Snapshot, Storage, StorageError, Term,
+    wire,
+};
+use raftcore_log::GroupStorage;
+
+use crate::engine::failure::Failure;
+
+/// The size of one read in the search for configuration changes.
+const PAGE_BYTES: u64 = 1 << 20;
+
+/// The log of a group for its node.
+#[derive(Debug)]
+pub(super) struct NodeLog {
+    log: GroupStorage,
+    /// The same log, which answers "not yet" instead of waiting.
+    non_blocking: GroupStorage,
+    /// Whether the node may wait: it does on a follower, after a restart.
+    pub(super) may_wait: Cell<bool>,
+    /// Whether a job must read what the node did not get.
+    pub(super) needs_fetch: Cell<bool>,
+}
+
+impl NodeLog {
+    pub(super) fn new(log: &GroupStorage) -> Self {
+        let (log, non_blocking) = (log.clone(), log.clone().with_blocking_reads(false));
+        Self { log, non_blocking, may_wait: Cell::new(true), needs_fetch: Cell::new(false) }
+    }
+}
+
+impl Storage for NodeLog {
+    fn initial_state(&self) -> Result<(HardState, ConfState), StorageError> {
+        self.log.initial_state()
+    }
+
+    fn membership_index(&self) -> Result<Option<Index>, StorageError> {
+        Storage::membership_index(&self.log)
+    }
+
+    fn entries(&self, low: Index, high: Index, max_bytes: u64) -> Result<Entries, StorageError> {
+        if self.may_wait.get() {
+            return self.log.entries(low, high, max_bytes);
+        }
+        let entries = self.non_blocking.entries(low, high, max_bytes);
+        if entries == Err(StorageError::TemporarilyUnavailable) {
+            self.needs_fetch.set(true);
+        }
+        entries
+    }
+
+    fn term(&self, index: Index) -> Result<Term, StorageError> {
+        self.log.term(index)
+    }
+
+    fn first_index(&self) -> Result<Index, StorageError> {
+        self.log.first_index()
+    }
+
+    fn last_index(&self) -> Result<Index, StorageError> {
+        self.log.last_index()
+    }
+
+    fn snapshot(&self) -> Result<Snapshot, StorageError> {
+        self.log.snapshot()
+    }
+}
+
+/// A stored configuration in the core's checked form.
+pub(super) fn configuration_of(stored: &ConfState) -> Result<Membership, Failure> {
+    Membership::from_conf_state(stored).map_err(|_| Failure::UnknownFormat)
+}
+
+/// The configuration after an entry. Like every node, it skips a change that cannot be applied.
+pub(super) fn configuration_after(entry: &Entry, before: &Membership) -> Option<Membership> {
+    before.apply(&wire::decode_conf_change(entry).ok()??.into()).ok()
+}
+
+/// The configuration after the entry at `index`, which is not before the snapshot.
+///
+/// The stored configuration may be later than that, if a durable state machine was put back from a
+/// backup. The changes are then taken from the snapshot on.
+pub(super) fn configuration_at(
+    storage: &GroupStorage,
+    snapshot: &Snapshot,
+    index: Index,
+) -> Result<Membership, Failure> {
+    let (mut at, mut configuration) = match storage.membership_index()? {
+        at if at <= index => (at, configuration_of(&storage.initial_state()?.1)?),
+        _ => (snapshot.index(), configuration_of(&snapshot.conf_state)?),
+    };
+    let log = storage.clone().with_blocking_reads(true);
+    while at < index {
+        for entry in log.entries(at.next(), index.next(), PAGE_BYTES)?.iter() {
+            configuration = configuration_after(entry, &configuration).unwrap_or(configuration);
+            at = entry.index;
+        }
+    }
+    Ok(configuration)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use bytes::Bytes;
+    use raftcore::{EntryKind, Ready};
+    use raftcore_log::{Folder, Options, SimDisk};
+
+    use super::*;
+
+    #[test]
+    fn a_leader_does_not_wait_for_old_entries() {
+        let mut options = Options::default();
+        (options.memory_bytes, options.segment_bytes) = (4096, 32 << 10);
+        let folder = Folder::open_on(Arc::new(SimDisk::new(1)), &options).unwrap();
+        let storage = folder.create_group(1, ConfState::with_voters([1])).unwrap();
+        for index in 1..=50 {
+            let data = Bytes::from(vec![0; 400]);
+            let entry = Entry { term: Term(1), index: Index(index), kind: EntryKind::Normal, data };
+            let mut ready = Ready::default();
+            ready.entries = vec![entry].into();
+            ready.must_sync = true;
+            storage.persist(&ready).unwrap();
+        }
+        let log = NodeLog::new(&storage);
+        let read = || log.entries(Index(1), Index(9), u64::MAX).map(|entries| entries.len());
+        assert_eq!(read(), Ok(8));
+        log.may_wait.set(false);
+        assert_eq!(read(), Err(StorageError::TemporarilyUnavailable));
+        assert!(log.needs_fetch.take());
+        storage.fetch().unwrap();
+        assert_eq!(read(), Ok(8));
+        assert!(!log.needs_fetch.get());
+    }
+}

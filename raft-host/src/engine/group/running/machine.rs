@@ -1,0 +1,155 @@
+//! What the state machine does next. A job takes it for one task, and brings it back.
+
+use std::time::Duration;
+
+use raftcore::Index;
+
+use super::Running;
+use crate::engine::commands::Until;
+use crate::engine::context::Context;
+use crate::engine::failure::Failure;
+use crate::engine::jobs::Work;
+use crate::engine::machine::apply::Application;
+use crate::engine::machine::{Machine, Output, Task};
+
+#[derive(Default)]
+pub(super) struct MachineWork {
+    /// Set while a job applies: its last entry.
+    pub(super) applying: Option<Index>,
+    pub(super) is_restoring: bool,
+    /// Reads and commands take turns.
+    has_read_last: bool,
+    /// When the state must be persisted, because of `persist_interval` or because it is closed.
+    pub(super) persist_at: Option<Duration>,
+    /// Whether `persist` has said that the state machine keeps nothing.
+    is_volatile: bool,
+    /// The group is being closed: after a last `persist`, the state machine is not called again.
+    is_halted: bool,
+}
+
+impl Running {
+    /// Answers the reads that need no state machine, and starts its next task if it has none.
+    pub(crate) fn use_machine(&mut self, context: &mut Context) -> Result<(), Failure> {
+        self.restore_new_snapshot(context)?;
+        self.report_members(context);
+        if !self.work.is_restoring {
+            let (applied, commands) = (self.applied.position.index, self.applied.state.commands);
+            self.calls.reads.on_applied(applied, commands, &mut context.out);
+        }
+        if self.machine.is_some()
+            && let Some(task) = self.next_task(context)
+        {
+            self.start_task(task, context);
+        }
+        Ok(())
+    }
+
+    /// Whether committed entries wait for a state machine that is free to apply them.
+    pub(super) fn may_apply(&self) -> bool {
+        self.machine.is_some()
+            && !self.to_apply.is_empty()
+            && !self.replication.has_new_snapshot
+            && !self.work.is_halted
+    }
+
+    fn next_task(&mut self, context: &mut Context) -> Option<Task> {
+        if self.work.persist_at.is_some_and(|at| at <= context.now()) {
+            return Some(Task::Persist { mark: self.mark(context), freezes: false });
+        }
+        if self.work.is_halted {
+            return None;
+        }
+        if self.is_save_due(context) && context.saves.begin(self.tag.group) {
+            return Some(Task::Persist { mark: self.mark(context), freezes: true });
+        }
+        if !(self.work.has_read_last && self.may_apply())
+            && let Some(batch) = self.calls.reads.next_batch()
+        {
+            self.work.has_read_last = true;
+            return Some(Task::Read(batch));
+        }
+        if !self.may_apply() {
+            return None;
+        }
+        let (batches, after) = (std::mem::take(&mut self.to_apply), self.applied.position.index);
+        let last = batches.last().and_then(|batch| batch.entries.last()).map(|entry| entry.index);
+        (self.work.applying, self.work.has_read_last) = (last, false);
+        Some(Task::Apply(Box::new(Application::new(batches, after, &mut self.applied.state))))
+    }
+
+    pub(super) fn start_task(&mut self, task: Task, context: &mut Context) {
+        if let Some(machine) = self.machine.take() {
+            let (group, version) = (self.tag.group, self.applied.state.version);
+            context.out.run(Work::Call { group, machine, version, task });
+        }
+    }
+
+    /// A job has brought the state machine back.
+    pub(crate) fn on_called(
+        &mut self,
+        machine: Machine,
+        output: Result<Output, Failure>,
+        context: &mut Context,
+    ) -> Result<(), Failure> {
+        self.set_deadline(machine.deadline);
+        self.machine = Some(machine);
+        match output? {
+            Output::Recalled => {}
+            Output::Read => self.calls.reads.on_batch_done(&mut context.out),
+            Output::Applied(application) => {
+                self.work.applying = None;
+                self.on_applied(*application, context)?;
+                let interval = context.settings.options.persist_interval;
+                if let Some(interval) = interval.filter(|_| !self.work.is_volatile) {
+                    self.work.persist_at.get_or_insert(context.now().saturating_add(interval));
+                }
+            }
+            Output::Persisted { is_durable } => self.on_persisted(is_durable)?,
+            Output::Frozen { is_durable, copy } => {
+                self.on_persisted(is_durable)?;
+                self.save(copy, context);
+            }
+            Output::Saved(saved) => self.on_saved(saved, context)?,
+            Output::Restored => {
+                self.work.is_restoring = false;
+                context.restores.end(self.tag.group);
+                context.publish(self.status(context));
+                self.calls.finish_waits(&mut context.out, |until| {
+                    (until == Until::Restored).then(|| Ok(Vec::new()))
+                });
+            }
+        }
+        self.use_machine(context)
+    }
+
+    fn on_persisted(&mut self, is_durable: bool) -> Result<(), Failure> {
+        (self.work.persist_at, self.work.is_volatile) = (None, !is_durable);
+        // A restart then need not search the log for the configuration. A later one may be stored.
+        let index = self.applied.position.index;
+        if is_durable && index > self.storage.membership_index()? {
+            self.storage.set_conf_state(index, self.applied.configuration.to_conf_state())?;
+        }
+        Ok(())
+    }
+
+    /// Lets a durable state machine store its state, as soon as it is free.
+    pub(crate) const fn request_persist(&mut self) {
+        self.work.persist_at = Some(Duration::ZERO);
+    }
+
+    pub(crate) fn has_persisted(&self) -> bool {
+        self.work.persist_at != Some(Duration::ZERO)
+    }
+
+    pub(in crate::engine::group) const fn is_halted(&self) -> bool {
+        self.work.is_halted
+    }
+
+    /// Ends the calls of the state machine. Returns whether its last `persist` is done.
+    pub(in crate::engine::group) fn halt(&mut self) -> bool {
+        if !std::mem::replace(&mut self.work.is_halted, true) {
+            self.request_persist();
+        }
+        self.has_persisted()
+    }
+}

@@ -1,0 +1,337 @@
+//! A group that this host is a member of. This file has its parts and its tick.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `start` | making the node and the state from what is stored |
+//! | `receive` | frames and messages from other hosts |
+//! | `propose` | commands and reads on their way to the leader |
+//! | `ready` | what the node wants sent and written |
+//! | `machine` | the next task of the state machine |
+//! | `apply` | committed entries |
+//! | `timer` | the state machine's deadline |
+//! | `lead` | the leader's own work: members, handing over, the agreed time |
+//! | `invitations` | the leader's search for the folders of new and lost members |
+//! | `snapshots` | saving, restoring and sending the state |
+//! | `rest` | resting and waking |
+//! | `progress` | how far the members have applied |
+//! | `report` | status and events |
+//! | `waits` | calls that wait for a state of the group |
+
+mod apply;
+mod invitations;
+mod lead;
+mod log;
+mod machine;
+mod progress;
+mod propose;
+mod ready;
+mod receive;
+mod report;
+mod rest;
+mod snapshots;
+mod start;
+mod timer;
+mod waits;
+
+use std::time::Duration;
+
+use raftcore::{Index, Membership, Node, Position, RoleKind, StorageApply};
+use raftcore_log::GroupStorage;
+
+use crate::engine::commands::clock::GroupClock;
+use crate::engine::commands::{Calls, Until};
+use crate::engine::context::Context;
+use crate::engine::failure::Failure;
+use crate::engine::formats::command::Kind;
+use crate::engine::formats::frame::GroupFrame;
+use crate::engine::formats::records::Founders;
+use crate::engine::ids::{Endpoint, GroupTag, HostId, MemberId, Route};
+use crate::engine::machine::Machine;
+use crate::engine::peers::directory::Listing;
+use crate::engine::snapshots::schedule::Schedule;
+use crate::engine::state::State;
+use crate::engine::state::members::Member;
+use crate::status::Status;
+use lead::Leadership;
+use log::NodeLog;
+use machine::MachineWork;
+use progress::{Readiness, Report};
+use ready::Replication;
+use report::Reported;
+use rest::Rest;
+use timer::Timer;
+
+pub(crate) struct Running {
+    tag: GroupTag,
+    /// The number of this host as a member.
+    own: MemberId,
+    storage: GroupStorage,
+    node: Node<NodeLog>,
+    routes: Routes,
+    replication: Replication,
+    /// `None` unless this host leads.
+    leadership: Option<Box<Leadership>>,
+    /// `None` while a job has it.
+    machine: Option<Machine>,
+    work: MachineWork,
+    applied: Applied,
+    /// The core hands out about 1 MiB of them at most. The others wait in the log.
+    to_apply: Vec<StorageApply>,
+    pub(super) calls: Calls,
+    snapshots: Schedule,
+    timers: Timers,
+    timer: Timer,
+    rest: Rest,
+    readiness: Readiness,
+    reports: Vec<Report>,
+    reported: Reported,
+    /// Whether the program is closing the group.
+    is_closing: bool,
+}
+
+/// The state that results from the applied entries.
+#[derive(Default)]
+struct Applied {
+    /// The last entry.
+    position: Position,
+    state: State,
+    /// The core's configuration after that entry. The node's own may be ahead of it.
+    configuration: Membership,
+    clock: GroupClock,
+}
+
+/// Routes to members whose folder is not in the table yet.
+struct Routes {
+    founders: Founders,
+    /// Members whose addition is not applied here, and the endpoints that spoke for them.
+    newer: Vec<(MemberId, Route)>,
+    /// The other members, as the host's directory has them.
+    listed: Vec<Listing>,
+    /// The group's own first members, until all members have registered their addresses.
+    first_members: Vec<Listing>,
+}
+
+#[derive(Default)]
+struct Timers {
+    /// After a restart the node neither sends nor receives until this moment, or until all members
+    /// have checked the folder. An old copy must be refused before it votes.
+    muted_until: Option<Duration>,
+    /// The founders take turns to call the first election: this one after so many ticks.
+    first_election: Option<u32>,
+    /// Proposals pause until this moment, because the last one was refused.
+    propose_after: Duration,
+    register_after: Duration,
+    is_registered: bool,
+    /// If no leader is heard until this moment, this member asks whether it was removed.
+    query_after: Duration,
+}
+
+impl Running {
+    pub(crate) const fn tag(&self) -> GroupTag {
+        self.tag
+    }
+
+    pub(crate) const fn storage(&self) -> &GroupStorage {
+        &self.storage
+    }
+
+    /// Whether there is something to do without waiting for anything.
+    pub(crate) fn has_work(&self) -> bool {
+        self.may_apply() || self.node.has_ready()
+    }
+
+    /// Whether the group needs ticks although nothing has happened to it.
+    pub(super) fn needs_ticks(&self) -> bool {
+        !self.rest.is_resting
+            || self.calls.needs_ticks()
+            || self.snapshots.is_pending()
+            || !self.timers.is_registered
+            || !self.readiness.is_caught_up
+            || self.applied.position.index < self.node.hard_state().commit
+    }
+
+    pub(super) fn alarm(&self, is_ticked: bool) -> Option<Duration> {
+        // A tick ends the calls that are late. Their alarm only makes the ticks begin again.
+        let first_deadline = if is_ticked { None } else { self.calls.first_deadline() };
+        // A state machine that is busy persists when it is back.
+        let persist = self.work.persist_at.filter(|_| self.machine.is_some());
+        [self.timer.alarm, persist, first_deadline].into_iter().flatten().min()
+    }
+
+    pub(crate) fn is_leader(&self) -> bool {
+        self.node.soft_state().role == RoleKind::Leader
+    }
+
+    pub(super) const fn is_restoring(&self) -> bool {
+        self.work.is_restoring
+    }
+
+    /// Whether this host can be closed without leaving the group without a leader.
+    pub(crate) fn has_successor(&self) -> bool {
+        let is_only_voter = self.applied.configuration.voters().len() == 1;
+        self.node.soft_state().leader.is_some() && (!self.is_leader() || is_only_voter)
+    }
+
+    /// Lets the group hand over from now on. Returns whether it leads.
+    pub(super) fn begin_closing(&mut self, context: &Context) -> bool {
+        self.is_closing = true;
+        self.wake(context);
+        self.is_leader()
+    }
+
+    /// The term if this member leads and its state is current, and else zero.
+    fn leading_term(&self) -> u64 {
+        let is_current = self.applied.position.term.0 == self.term() && !self.work.is_restoring;
+        if self.is_leader() && is_current { self.term() } else { 0 }
+    }
+
+    fn voters(&self) -> impl Iterator<Item = &Member> {
+        let members = self.applied.state.members.iter();
+        members.filter(|member| member.votes_in(&self.applied.configuration))
+    }
+
+    /// The member of the table that runs at this endpoint.
+    fn member_at(&self, endpoint: Endpoint) -> Option<MemberId> {
+        let mut members = self.applied.state.members.iter();
+        members.find(|member| self.route_of(member).leads_to(endpoint)).map(|member| member.id)
+    }
+
+    const fn term(&self) -> u64 {
+        self.node.hard_state().term.0
+    }
+
+    fn leader(&self) -> Option<Route> {
+        self.route_to(self.node.soft_state().leader?.into())
+    }
+
+    /// The route to a member of the table. A founder that has not registered has its first folder.
+    fn route_of(&self, member: &Member) -> Route {
+        let is_founder = member.id == member.host.as_founder();
+        let first = || self.routes.founders.folder_of(member.host).filter(|_| is_founder);
+        Route { host: member.host, folder: member.folder.or_else(first) }
+    }
+
+    fn route_to(&self, id: MemberId) -> Option<Route> {
+        if let Some(member) = self.applied.state.members.get(id) {
+            return Some(self.route_of(member));
+        }
+        let newer = self.routes.newer.iter().find(|(member, _)| *member == id);
+        let (host, founders) = (HostId(id.0), &self.routes.founders);
+        let founder =
+            || founders.contains(host).then(|| Route { host, folder: founders.folder_of(host) });
+        newer.map(|(_, route)| *route).or_else(founder)
+    }
+
+    /// The other members, with their replicated addresses.
+    fn others(&self) -> impl Iterator<Item = (Route, Option<&str>)> {
+        let own_host = self.applied.state.members.get(self.own).map(|own| own.host);
+        let others = self.applied.state.members.iter();
+        let others =
+            others.filter(move |member| member.id != self.own && Some(member.host) != own_host);
+        others.map(|member| (self.route_of(member), member.address.as_deref()))
+    }
+
+    pub(super) fn tick(&mut self, context: &mut Context) -> Result<(), Failure> {
+        self.check_own_member(context)?;
+        self.tick_readiness(context);
+        self.register(context);
+        if self.calls.needs_leader() || self.is_leader() && self.is_handing_over(context) {
+            self.wake(context);
+        }
+        if !self.tick_rest(context) {
+            self.node.tick()?;
+            self.call_first_election(context)?;
+            self.ask_whether_removed(context);
+            self.tick_leader(context)?;
+        }
+        self.tick_calls(context);
+        let status = self.status(context);
+        self.release_memory(&status);
+        context.publish(status);
+        Ok(())
+    }
+
+    fn call_first_election(&mut self, context: &Context) -> Result<(), Failure> {
+        let Some(ticks) = self.timers.first_election else { return Ok(()) };
+        if self.applied.position.index >= self.node.hard_state().commit && !self.is_muted(context) {
+            self.timers.first_election = ticks.checked_sub(1);
+            if ticks == 0 && self.node.soft_state().leader.is_none() && self.term() <= 1 {
+                self.node.campaign()?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that the table has this member, and for this host.
+    fn check_own_member(&self, context: &mut Context) -> Result<(), Failure> {
+        let (members, opener) = (&self.applied.state.members, context.host());
+        match members.get(self.own) {
+            Some(own) if own.host != opener => Err(Failure::WrongHost { owner: own.host, opener }),
+            Some(_) => Ok(context.disk.record_owner(opener)?),
+            None if members.was_removed(self.own) => Err(Failure::Removed),
+            None => Ok(()),
+        }
+    }
+
+    /// Whether the node is still cut off after a restart.
+    fn is_muted(&mut self, context: &Context) -> bool {
+        let Some(until) = self.timers.muted_until else { return false };
+        let knows_members = self.applied.position.index >= self.node.hard_state().commit;
+        let were_all_tried =
+            || self.others().all(|(route, _)| context.peers.directory.was_tried(route));
+        if context.now() >= until
+            || knows_members && !context.have_members_changed && were_all_tried()
+        {
+            self.timers.muted_until = None;
+        }
+        self.timers.muted_until.is_some()
+    }
+
+    /// A removed member hears no leader, and may have missed the notice.
+    fn ask_whether_removed(&mut self, context: &mut Context) {
+        if self.is_leader() || context.now() < self.timers.query_after {
+            return;
+        }
+        self.timers.query_after = context.now() + context.election_timeout();
+        let newer = self.routes.newer.iter().map(|(_, route)| *route);
+        for route in self.others().map(|(route, _)| route).chain(newer) {
+            context.peers.send_to_group(
+                route,
+                self.tag,
+                GroupFrame::MemberQuery { member: self.own },
+            );
+        }
+    }
+
+    /// Frees the entries that no member needs, and the buffers that a group at rest does not.
+    fn release_memory(&mut self, status: &Status) {
+        let lag = status.members.iter().filter_map(|member| member.lag).max().unwrap_or(0);
+        self.storage.release_memory(Index(status.applied.min(status.last.saturating_sub(lag))));
+        self.calls.proposals.shrink();
+        self.calls.reads.shrink();
+        self.calls.waits.shrink_to_fit();
+        self.to_apply.shrink_to_fit();
+        self.replication.shrink();
+        drop(self.node.give_back());
+    }
+
+    /// Ends the node. If this member was removed, its own calls for that have succeeded.
+    pub(super) fn into_parts(
+        mut self,
+        is_removed: bool,
+        context: &mut Context,
+    ) -> (Calls, Option<Machine>) {
+        context.led.remove(&self.tag.group);
+        self.wake_others(context);
+        if is_removed {
+            let (own, host) = (self.own, context.host().0.to_le_bytes());
+            let answer = Ok(own.0.to_le_bytes().to_vec());
+            let Self { calls, .. } = &mut self;
+            calls.proposals.answer_in_flight(Kind::RemoveMember, &host, &answer, &mut context.out);
+            calls.finish_waits(&mut context.out, |until| {
+                (until == Until::Removed(own)).then(|| answer.clone())
+            });
+        }
+        (self.calls, self.machine)
+    }
+}

@@ -1,0 +1,122 @@
+//! Commands and reads on their way to the leader, which may be this host.
+
+use bytes::Bytes;
+
+use super::Running;
+use crate::engine::commands::proposals::Proposal;
+use crate::engine::context::Context;
+use crate::engine::failure::Failure;
+use crate::engine::formats::Version;
+use crate::engine::formats::command::{Kind, register};
+use crate::engine::formats::frame::GroupFrame;
+use crate::engine::ids::Endpoint;
+use crate::error::{Error, ErrorKind};
+
+const DISK_IS_FULL: &str = "the disk of the leader is full";
+
+impl Running {
+    /// Appends or forwards the commands that wait, and asks for a read index.
+    pub(crate) fn propose(&mut self, context: &mut Context) -> Result<(), Failure> {
+        let term = self.term();
+        self.calls.proposals.forget_forwarded(self.is_leader().then_some(term));
+        self.calls.proposals.has_version_two = self.applied.state.version >= Version::TWO;
+        if !self.calls.proposals.has_version_two && self.is_staying_in_version_one() {
+            self.calls.proposals.refuse_version_two(&mut context.out);
+        }
+        self.check_deadline(context);
+        if self.calls.needs_leader() {
+            self.wake(context);
+        }
+        self.lead(context)?;
+        if context.now() < self.timers.propose_after {
+            return Ok(());
+        }
+        if self.is_leader() {
+            self.append_commands(context);
+        } else if self.calls.proposals.is_waiting()
+            && let Some(leader) = self.leader()
+            && context.peers.directory.is_connected(leader)
+        {
+            while let Some(part) = self.calls.proposals.next_to_forward(term) {
+                context.peers.send_to_group(leader, self.tag, GroupFrame::Forward { term, part });
+            }
+        }
+        if let Some(request) =
+            self.calls.reads.next_request(context.now(), context.election_timeout() / 2)
+            && self.node.read_index(request).is_ok()
+        {
+            self.calls.reads.on_asked(context.now());
+        }
+        Ok(())
+    }
+
+    /// Whether version 1 is in force in the group now, and not only in its first entries.
+    fn is_staying_in_version_one(&self) -> bool {
+        self.readiness.is_caught_up && !self.awaits_first_version()
+    }
+
+    /// On the leader: appends what waits here and what others have forwarded.
+    fn append_commands(&mut self, context: &mut Context) {
+        if !self.calls.proposals.is_waiting() {
+            return;
+        }
+        self.wake(context);
+        let (term, time) = (self.term(), self.next_time(context));
+        let refusal = context.disk.is_space_short.then_some(DISK_IS_FULL);
+        let proposals = &mut self.calls.proposals;
+        while let Some(batch) = proposals.next_batch(time) {
+            if refusal.is_none() && self.node.propose(batch.entry.clone()).is_ok() {
+                proposals.on_appended(batch, term);
+                continue;
+            }
+            for forwarded in proposals.on_not_appended(batch) {
+                let (first, origin) = (forwarded.first, Some(forwarded.origin));
+                let frame =
+                    GroupFrame::NotProposed { first, reason: refusal.map(str::to_owned), origin };
+                context.peers.send_to_group(forwarded.sender, self.tag, frame);
+            }
+            match refusal {
+                Some(reason) => proposals
+                    .refuse_queue(&Error::new(ErrorKind::NotAccepted, reason), &mut context.out),
+                None => self.timers.propose_after = context.now() + context.tick(),
+            }
+            return;
+        }
+    }
+
+    /// Handles commands that another host forwards to the leader of this term. If the term is over,
+    /// it sends no refusal: the part may have arrived by another connection, and be in the log.
+    pub(super) fn on_forward(&mut self, sender: Endpoint, term: u64, part: Bytes) {
+        if self.is_leader() && self.term() == term {
+            self.calls.proposals.on_forward(sender, term, part);
+        }
+    }
+
+    /// Tells the group this member's folder, address and metadata, if the table has others.
+    pub(super) fn register(&mut self, context: &Context) {
+        let Some(own) = self.applied.state.members.get(self.own) else { return };
+        let address = &context.settings.address;
+        let has_metadata = self.applied.state.version < Version::TWO
+            || *own.metadata == *context.settings.options.metadata;
+        let is_known =
+            own.folder.is_some() && (address.is_none() || own.address == *address) && has_metadata;
+        self.timers.is_registered = is_known;
+        if is_known
+            || self.leader().is_none()
+            || context.now() < self.timers.register_after
+            || self.calls.proposals.has(Kind::Register)
+        {
+            return;
+        }
+        self.timers.register_after = context.now() + context.election_timeout();
+        self.propose_registration(context);
+    }
+
+    /// This command is idempotent.
+    pub(super) fn propose_registration(&mut self, context: &Context) {
+        let (address, options) = (context.settings.address.as_deref(), &context.settings.options);
+        let command = register(self.own, context.disk.id(), address, Some(&options.metadata));
+        let deadline = context.now().saturating_add(context.settings.options.timeout);
+        self.calls.proposals.push(Proposal::new(None, Kind::Register, command, deadline));
+    }
+}

@@ -1,0 +1,175 @@
+//! What the node asks for in a Ready: messages are sent at once, entries are written, and the
+//! replies that depend on them wait for the sync.
+
+use raftcore::{Body, Entry, Membership, Message, Ready, Reply, StorageError};
+
+use super::Running;
+use crate::engine::commands::Until;
+use crate::engine::context::Context;
+use crate::engine::failure::Failure;
+use crate::engine::ids::MemberId;
+use crate::engine::jobs::Work;
+
+/// The work between a Ready and its completion.
+#[derive(Default)]
+pub(super) struct Replication {
+    /// Replies that wait for the next sync.
+    replies: Vec<Reply>,
+    /// Appends that only carry the commit index. New entries make them unnecessary.
+    commit_notices: Vec<Message>,
+    /// Whether a job reads entries for a member that is far behind.
+    is_fetching: bool,
+    /// Whether the log holds a snapshot from the leader that the state has not taken yet.
+    pub(super) has_new_snapshot: bool,
+}
+
+impl Replication {
+    /// Whether everything that the node has asked to write is durable.
+    pub(super) const fn is_synced(&self) -> bool {
+        self.replies.is_empty()
+    }
+
+    pub(super) fn shrink(&mut self) {
+        self.commit_notices.shrink_to_fit();
+        self.replies.shrink_to_fit();
+    }
+}
+
+impl Running {
+    /// Takes all Readies.
+    pub(crate) fn drain(&mut self, context: &mut Context) -> Result<(), Failure> {
+        while let Some(mut ready) = self.next_ready()? {
+            self.handle(&mut ready, context)?;
+            self.node.lend(ready);
+        }
+        if self.node.storage().needs_fetch.take() && !self.replication.is_fetching {
+            self.replication.is_fetching = true;
+            context.out.run(Work::Fetch { storage: self.storage.clone() });
+        }
+        Ok(())
+    }
+
+    /// The same, and then tells the members how far the log is committed.
+    pub(crate) fn flush(&mut self, context: &mut Context) -> Result<(), Failure> {
+        self.drain(context)?;
+        while let Some(notice) = self.replication.commit_notices.pop() {
+            self.send(&notice, context)?;
+        }
+        Ok(())
+    }
+
+    fn next_ready(&mut self) -> Result<Option<Ready>, Failure> {
+        if !self.node.has_ready() {
+            return Ok(None);
+        }
+        let mut ready = self.node.ready();
+        if matches!(ready, Err(raftcore::Error::Storage(StorageError::TemporarilyUnavailable))) {
+            // A new leader still applies what it found in the log at its start.
+            self.node.storage().may_wait.set(true);
+            ready = self.node.ready();
+            self.node.storage().may_wait.set(false);
+        }
+        Ok(ready?)
+    }
+
+    /// A job has read the entries that a member needs.
+    pub(crate) fn on_fetched(
+        &mut self,
+        result: Result<(), Failure>,
+        context: &mut Context,
+    ) -> Result<(), Failure> {
+        self.replication.is_fetching = false;
+        match result {
+            Ok(()) => self.node.retry_appends()?,
+            // The member asks again with its next heartbeat.
+            Err(failure) => context.warn(
+                self.tag.group,
+                format!("entries for another member cannot be read: {failure}"),
+            ),
+        }
+        Ok(())
+    }
+
+    fn handle(&mut self, ready: &mut Ready, context: &mut Context) -> Result<(), Failure> {
+        self.follow_role(context);
+        for message in ready.messages.drain(..) {
+            if let Body::Append(append) = &message.body {
+                self.replication.commit_notices.retain(|notice| notice.to != message.to);
+                if append.entries.is_empty() {
+                    self.replication.commit_notices.push(message);
+                    continue;
+                }
+            }
+            self.send(&message, context)?;
+        }
+        for state in ready.read_states.drain(..) {
+            self.calls.reads.on_confirmed(&state);
+        }
+        if let Some(apply) = ready.apply.take() {
+            // A member that forgets this commit restarts with the old members, which may be gone.
+            if apply.entries.iter().any(Entry::is_conf_change) {
+                context.disk.request_sync();
+            }
+            self.to_apply.push(apply);
+        }
+        if ready.soft_state.is_some() {
+            self.node.storage().may_wait.set(!self.is_leader());
+            self.report_leader(context);
+        }
+        let Some(mut append) = ready.append.take() else { return Ok(()) };
+        self.storage.write_append(&append)?;
+        self.replication.has_new_snapshot |= append.snapshot.is_some();
+        self.replication.replies.append(&mut append.replies);
+        if append.must_sync {
+            self.request_sync(context);
+        }
+        // What was written before may still wait for the disk.
+        if context.disk.needs_sync() { Ok(()) } else { self.on_synced(context) }
+    }
+
+    /// Asks for a sync. The only voter of a group promises nothing while no learner is connected.
+    /// If its writes raised the epoch, an old copy of the folder could catch up by itself.
+    fn request_sync(&self, context: &mut Context) {
+        let is_only_voter = |configuration: &Membership| {
+            configuration.voters().iter().all(|voter| MemberId::from(*voter) == self.own)
+        };
+        // The node's configuration may be ahead, but it costs more to get.
+        let is_alone = is_only_voter(&self.applied.configuration)
+            && !self.others().any(|(route, _)| context.peers.directory.is_connected(route))
+            && !self.replication.replies.iter().any(|reply| matches!(reply, Reply::Peer(_)))
+            && is_only_voter(&self.node.status().membership);
+        if is_alone {
+            context.disk.request_sync();
+        } else {
+            context.disk.request_sync_for_promise();
+        }
+    }
+
+    /// Called after a sync: notifies the node, and sends the replies that waited.
+    pub(crate) fn on_synced(&mut self, context: &mut Context) -> Result<(), Failure> {
+        for reply in std::mem::take(&mut self.replication.replies) {
+            match reply {
+                Reply::Peer(message) => self.send(&message, context)?,
+                Reply::Local(response) => self.node.storage_response(response)?,
+            }
+        }
+        if self.calls.waits.iter().any(|wait| matches!(wait.until, Until::Saved(_))) {
+            self.finish_waits(context);
+        }
+        Ok(())
+    }
+
+    fn send(&mut self, message: &Message, context: &mut Context) -> Result<(), Failure> {
+        let route = self.route_to(message.to.into()).filter(|_| !self.is_muted(context));
+        // Only a founder may be sent its messages before its folder is known.
+        let route = route.filter(|route| {
+            route.folder.is_some() || !self.applied.configuration.is_learner(message.to)
+        });
+        match (&message.body, route) {
+            (Body::Snapshot(_), _) => self.order_snapshot(route, message.to, context)?,
+            (_, Some(route)) => context.peers.send_raft(route, self.tag, message),
+            (_, None) => {}
+        }
+        Ok(())
+    }
+}

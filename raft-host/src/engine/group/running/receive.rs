@@ -1,0 +1,204 @@
+//! Frames and messages from other hosts: who may speak for a member, and who has been removed.
+
+use raftcore::{Body, Message};
+
+use super::Running;
+use crate::engine::context::Context;
+use crate::engine::failure::Failure;
+use crate::engine::formats::Version;
+use crate::engine::formats::frame::GroupFrame;
+use crate::engine::ids::{Endpoint, GroupTag, MemberId};
+use crate::engine::peers::Sender;
+
+/// Limit for the routes to members whose addition is not applied here.
+const MAX_NEWER_ROUTES: usize = 16;
+
+impl Running {
+    /// A frame other than a message of the core.
+    pub(in crate::engine::group) fn on_frame(
+        &mut self,
+        sender: Sender,
+        tag: GroupTag,
+        frame: GroupFrame,
+        context: &mut Context,
+    ) -> Result<(), Failure> {
+        match frame {
+            GroupFrame::Invite { member } => self.on_invite(sender.endpoint, tag, member, context),
+            _ if tag != self.tag => {}
+            GroupFrame::Forward { term, part } => self.on_forward(sender.endpoint, term, part),
+            // A refusal of version 1 does not say for which run of this host it is.
+            GroupFrame::NotProposed { origin: None, .. } => {}
+            GroupFrame::NotProposed { first, reason, origin: Some(origin) } => {
+                self.calls.proposals.on_not_proposed(origin, first, reason, &mut context.out);
+                self.timers.propose_after = context.now() + context.tick();
+            }
+            GroupFrame::InviteAnswer { member, refusal } => {
+                self.on_invite_answer(sender.endpoint, member, refusal, context);
+            }
+            GroupFrame::Left { member } => self.on_left(sender.endpoint, member, context),
+            GroupFrame::MemberQuery { member } => {
+                self.tell_if_removed(sender.endpoint, member, context);
+                self.on_wake(sender.endpoint, context);
+            }
+            GroupFrame::Rest { term, index } => self.on_rest(sender.endpoint, term, index, context),
+            GroupFrame::Wake => self.on_wake(sender.endpoint, context),
+            GroupFrame::AppliedQuery { asked } => {
+                self.on_applied_query(sender.endpoint, asked, context);
+            }
+            GroupFrame::Applied { asked, index } => {
+                self.on_report(sender.endpoint, asked, index);
+                self.finish_waits(context);
+            }
+            GroupFrame::Removed { member: Some(member) } if member == self.own => {
+                return Err(Failure::Removed);
+            }
+            GroupFrame::Removed { member: None } if self.trusts_version_one(sender, context) => {
+                return Err(Failure::Removed);
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// Whether a host of version 1 may declare this member removed. It does not name the member, so
+    /// this host must be sure that it runs on its own folder.
+    fn trusts_version_one(&self, sender: Sender, context: &Context) -> bool {
+        let state = &self.applied.state;
+        let is_own_folder =
+            state.members.get(self.own).is_none_or(|own| own.host == context.host());
+        sender.version < Version::TWO && state.version < Version::TWO && is_own_folder
+    }
+
+    fn tell_if_removed(&self, sender: Endpoint, member: MemberId, context: &mut Context) {
+        if self.applied.state.members.was_removed(member) {
+            context.peers.send_to_group(
+                sender,
+                self.tag,
+                GroupFrame::Removed { member: Some(member) },
+            );
+        }
+    }
+
+    /// A leader invites this host, which is a member already.
+    fn on_invite(&self, sender: Endpoint, tag: GroupTag, member: MemberId, context: &mut Context) {
+        let refusal = if tag != self.tag {
+            let reason = format!(
+                "host {} is a member of another cluster's group {}. If it has founded that by \
+                 mistake, empty its folder, and start it with `members` that do not name it",
+                context.host(),
+                tag.group
+            );
+            context.warn(tag.group, reason.clone());
+            Some(reason)
+        } else if member != self.own {
+            // The leader knows whether the number that this host runs under is gone.
+            let query = GroupFrame::MemberQuery { member: self.own };
+            return context.peers.send_to_group(sender, tag, query);
+        } else {
+            None
+        };
+        context.peers.send_to_group(sender, tag, GroupFrame::InviteAnswer { member, refusal });
+    }
+
+    /// A message of the core.
+    pub(crate) fn on_message(
+        &mut self,
+        sender: Sender,
+        tag: GroupTag,
+        message: Message,
+        context: &mut Context,
+    ) -> Result<(), Failure> {
+        let (from, to) = (MemberId::from(message.from), MemberId::from(message.to));
+        if tag != self.tag {
+            let host = sender.endpoint.host;
+            let reason = format!(
+                "host {host} is a member of another cluster's group with this id: its messages \
+                 are ignored"
+            );
+            context.warn(tag.group, reason);
+            return Ok(());
+        }
+        let is_from_leader =
+            matches!(message.body, Body::Append(_) | Body::Heartbeat(_) | Body::Snapshot(_));
+        if to != self.own {
+            // A leader of version 1 has no other way to tell a host that it was added again.
+            let is_replaced =
+                is_from_leader && to > self.own && self.trusts_version_one(sender, context);
+            return if is_replaced { Err(Failure::Removed) } else { Ok(()) };
+        }
+        if self.is_muted(context) {
+            return Ok(());
+        }
+        match message.body {
+            // Hosts forward commands in a frame of their own, which is checked.
+            Body::Propose(_) => return Ok(()),
+            // These two are passed on in the name of other members.
+            Body::TransferLeader if self.is_leader() && !self.may_transfer_to(from, context) => {
+                self.wake(context);
+                return Ok(());
+            }
+            Body::TransferLeader | Body::ReadIndex { .. } => {}
+            _ if !self.may_speak_for(sender.endpoint, from, context) => return Ok(()),
+            Body::AppendResponse(_) | Body::HeartbeatResponse { .. } => {
+                self.on_response(from, context.now());
+            }
+            _ if is_from_leader => {
+                self.timers.query_after = context.now() + context.election_timeout();
+            }
+            _ => {}
+        }
+        self.wake_for(from, &message.body, context);
+        if let Body::Append(append) = &message.body {
+            self.readiness.leader_commit = self.readiness.leader_commit.max(append.commit);
+        }
+        // The node counts what it refuses. That needs no answer.
+        match self.node.step(message) {
+            Err(error @ raftcore::Error::Faulted(_)) => Err(error.into()),
+            _ => Ok(()),
+        }
+    }
+
+    /// Only the member's own folder has its votes and entries.
+    fn may_speak_for(&mut self, sender: Endpoint, id: MemberId, context: &mut Context) -> bool {
+        let members = &self.applied.state.members;
+        if let Some(member) = members.get(id) {
+            let is_member = self.route_of(member).leads_to(sender);
+            if !is_member {
+                let host = sender.host;
+                let reason = format!(
+                    "host {host} speaks as member {id} with a folder that is not that member's. If \
+                     its disk was lost, empty the folder and add the host again"
+                );
+                context.warn(self.tag.group, reason);
+            }
+            return is_member;
+        }
+        if members.was_removed(id) {
+            self.tell_if_removed(sender, id, context);
+            return false;
+        }
+        let newer = &mut self.routes.newer;
+        newer.retain(|(member, _)| *member != id);
+        newer.truncate(MAX_NEWER_ROUTES - 1);
+        newer.insert(0, (id, sender.into()));
+        true
+    }
+
+    /// Frames for an endpoint leave by another connection than before.
+    pub(crate) fn on_connected(&mut self, endpoint: Endpoint, context: &mut Context) {
+        if self.leader().is_some_and(|leader| leader.leads_to(endpoint)) {
+            let term = self.term();
+            for part in self.calls.proposals.to_send_again(term) {
+                context.peers.send_to_group(endpoint, self.tag, GroupFrame::Forward { term, part });
+            }
+        }
+    }
+
+    /// The connection to an endpoint is gone, and with it what was in flight.
+    pub(crate) fn on_disconnected(&mut self, endpoint: Endpoint) -> Result<(), Failure> {
+        match self.member_at(endpoint).and_then(MemberId::node) {
+            Some(node) => Ok(self.node.report_unreachable(node)?),
+            None => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,142 @@
+//! What the program learns of a group: its status and events.
+
+use raftcore::Term;
+
+use super::Running;
+use crate::engine::context::Context;
+use crate::engine::formats::Version;
+use crate::engine::ids::{HostId, MemberId, Route};
+use crate::engine::state::members::Member;
+use crate::event::Event;
+use crate::status::{MemberStatus, Status};
+
+/// The values that were last reported in events.
+#[derive(Default)]
+pub(super) struct Reported {
+    /// The leader and the term.
+    leader: Option<(Option<HostId>, u64)>,
+    /// The hosts of voters and of learners.
+    members: (Vec<u64>, Vec<u64>),
+    are_members_outdated: bool,
+}
+
+impl Running {
+    pub(in crate::engine::group) fn status(&self, context: &Context) -> Status {
+        let node = self.node.status();
+        let status_of = |member: &Member| {
+            let (route, is_lost) = (self.route_of(member), self.is_lost(member, context));
+            let peer = node.progress.iter().find(|peer| MemberId::from(peer.id) == member.id);
+            let link = context.peers.directory.link(route);
+            MemberStatus {
+                host: member.host.0,
+                member: member.id.0,
+                address: member.address.clone().unwrap_or_default(),
+                is_voter: self.is_shown_as_voter(member),
+                is_lost,
+                lag: peer
+                    .filter(|_| !is_lost)
+                    .map(|peer| node.last_index.since(peer.progress.match_index())),
+                last_contact: link.map(|link| context.now().saturating_sub(link.last_heard)),
+                never_votes: member.never_votes,
+                metadata: member.metadata.to_vec(),
+            }
+        };
+        Status {
+            group: self.tag.group.0,
+            host: context.host().0,
+            member: self.own.0,
+            leader: self.leader().map(|leader| leader.host.0),
+            term: self.term(),
+            commit: node.hard_state.commit.0,
+            applied: self.applied.position.index.0,
+            last: node.last_index.0,
+            commands: self.applied.state.commands,
+            members: self.applied.state.members.iter().map(status_of).collect(),
+            is_ready: self.readiness.is_caught_up
+                && self.leader().is_some()
+                && !self.work.is_restoring,
+            is_resting: self.rest.is_resting,
+            ..Status::default()
+        }
+    }
+
+    fn is_shown_as_voter(&self, member: &Member) -> bool {
+        self.applied.state.members.is_shown_as_voter(member, &self.applied.configuration)
+    }
+
+    /// Whether the member's host runs, but without the member's data.
+    pub(super) fn is_lost(&self, member: &Member, context: &Context) -> bool {
+        let (route, directory) = (self.route_of(member), &context.peers.directory);
+        self.is_emptied(member.id)
+            || route.folder.is_some()
+                && !directory.is_connected(route)
+                && directory.is_connected(Route { folder: None, ..route })
+    }
+
+    /// Tells the program who leads: on the leader itself once its state is current.
+    pub(super) fn report_leader(&mut self, context: &mut Context) {
+        let (host, term) = (self.leader().map(|leader| leader.host), self.term());
+        let is_behind = self.is_leader() && self.applied.position.term != Term(term);
+        if !is_behind && self.reported.leader.replace((host, term)) != Some((host, term)) {
+            context.out.event(Event::Leader {
+                group: self.tag.group.0,
+                host: host.map(|host| host.0),
+                term,
+            });
+        }
+        if !self.calls.waits.is_empty() {
+            context.publish(self.status(context));
+            self.finish_waits(context);
+        }
+    }
+
+    /// The table or the configuration has changed.
+    pub(super) fn on_members_changed(&mut self, context: &mut Context) {
+        self.list_members(context);
+        self.calls.proposals.has_version_two = self.applied.state.version >= Version::TWO;
+        let members = &self.applied.state.members;
+        self.routes.newer.retain(|(id, _)| members.get(*id).is_none() && !members.was_removed(*id));
+        self.reported.are_members_outdated = true;
+    }
+
+    /// Tells the host whom to dial.
+    pub(super) fn list_members(&mut self, context: &mut Context) {
+        let own = context.host();
+        let others = self.others().filter(|(route, _)| route.host != own);
+        let listed: Vec<_> =
+            others.map(|(route, address)| context.peers.directory.list(route, address)).collect();
+        let has_address =
+            |host| listed.iter().any(|listing| listing.0.host == host && listing.1.is_some());
+        let first_members = &mut self.routes.first_members;
+        let (members, before) = (&self.applied.state.members, first_members.len());
+        first_members.retain(|first| {
+            !has_address(first.0.host) && !members.was_removed(first.0.host.as_founder())
+        });
+        first_members.shrink_to_fit();
+        context.have_members_changed |=
+            listed != self.routes.listed || first_members.len() < before;
+        self.routes.listed = listed;
+    }
+
+    /// Reports the members after a batch of entries, and answers the calls that waited for them.
+    pub(super) fn report_members(&mut self, context: &mut Context) {
+        if !std::mem::take(&mut self.reported.are_members_outdated) {
+            return;
+        }
+        let hosts = |votes: bool| {
+            let members = self.applied.state.members.iter();
+            members
+                .filter(|member| self.is_shown_as_voter(member) == votes)
+                .map(|member| member.host.0)
+                .collect()
+        };
+        let members = (hosts(true), hosts(false));
+        if self.reported.members != members {
+            self.reported.members.clone_from(&members);
+            let (voters, learners) = members;
+            context.out.event(Event::Members { group: self.tag.group.0, voters, learners });
+        }
+        context.publish(self.status(context));
+        self.finish_waits(context);
+    }
+}

@@ -1,0 +1,235 @@
+//! A group at rest. Its node gets no ticks, so it sends no heartbeats and calls no election. The
+//! pings between hosts take their place.
+//!
+//! The leader decides, and tells its followers. Resting is always safe: no read or vote relies on
+//! it. For progress, every follower must wake when its leader is gone:
+//!
+//! * If the leader's process ends, restarts, or hangs in its disk, the connection ends or falls
+//!   silent. Every change of a connection wakes the groups that rely on it.
+//! * If only the leader's group ends or steps down, it sends `Wake`. That frame is lost only
+//!   together with its connection.
+//! * A follower that is awake and hears nothing sends `Wake` with each tick, so it may miss `Rest`.
+
+use std::time::Duration;
+
+use raftcore::progress::State as ProgressState;
+use raftcore::{Body, Index, Status};
+
+use super::Running;
+use crate::engine::context::{Context, TICKS_PER_ELECTION};
+use crate::engine::formats::Version;
+use crate::engine::formats::frame::GroupFrame;
+use crate::engine::ids::{Endpoint, MemberId, Route, mix};
+use crate::engine::state::members::Member;
+
+/// A leader rests after this many ticks without work. A follower asks for heartbeats after as many.
+const QUIET_TICKS: u32 = 3;
+/// The ticks between the election timeouts of followers that have lost their leader together.
+const TICKS_BETWEEN_CANDIDATES: u32 = 4;
+
+#[derive(Default)]
+pub(super) struct Rest {
+    pub(super) is_resting: bool,
+    /// At rest: since when. Otherwise: when the leader last had work, or a follower last heard it.
+    pub(super) since: Duration,
+}
+
+impl Running {
+    /// Ends the rest. On a leader it also postpones the next one.
+    pub(super) fn wake(&mut self, context: &Context) {
+        if std::mem::take(&mut self.rest.is_resting) {
+            self.timers.query_after = context.now() + context.election_timeout();
+        } else if !self.is_leader() {
+            return;
+        }
+        self.rest.since = context.now();
+    }
+
+    /// Wakes for a message of the core, unless it can be handled at rest.
+    pub(super) fn wake_for(&mut self, from: MemberId, body: &Body, context: &Context) {
+        match body {
+            // They may answer what the leader has sent before it rested.
+            Body::AppendResponse(_) | Body::HeartbeatResponse { .. } => {}
+            // A member that is cut off from the leader asks again and again.
+            Body::PreVote(_) if !self.is_leader() && !self.is_led_by(from) => {}
+            Body::Append(_) | Body::Heartbeat(_) | Body::Snapshot(_) => {
+                self.wake(context);
+                self.rest.since = context.now();
+            }
+            _ => self.wake(context),
+        }
+    }
+
+    fn is_led_by(&self, member: MemberId) -> bool {
+        self.node.soft_state().leader.map(MemberId::from) == Some(member)
+    }
+
+    /// A member has started, has ended, or misses the leader.
+    pub(super) fn on_wake(&mut self, sender: Endpoint, context: &Context) {
+        match self.member_at(sender) {
+            Some(_) if self.is_leader() => self.wake(context),
+            Some(member) if self.rest.is_resting && self.is_led_by(member) => {
+                self.wake_without_leader(context);
+            }
+            _ => {}
+        }
+    }
+
+    /// Tells the other members that this one no longer leads, or no longer takes part.
+    pub(super) fn wake_others(&self, context: &mut Context) {
+        self.others().for_each(|(route, _)| context.peers.send_wake(route, self.tag));
+    }
+
+    pub(super) fn on_rest(&mut self, sender: Endpoint, term: u64, index: u64, context: &Context) {
+        let node = self.node.basic_status();
+        let agrees = self.term() == term
+            && node.hard_state.commit == Index(index)
+            && node.last_index == Index(index);
+        let is_from_leader = self.member_at(sender).is_some_and(|member| self.is_led_by(member));
+        if agrees && is_from_leader && !self.is_leader() && !self.rest.is_resting {
+            self.rest = Rest { is_resting: true, since: context.now() };
+        }
+    }
+
+    /// Wakes if a connection calls for it, or begins to rest. Returns whether the group rests.
+    pub(super) fn tick_rest(&mut self, context: &mut Context) -> bool {
+        match (self.rest.is_resting, self.is_leader()) {
+            (true, true) => self.check_followers(context),
+            (true, false) => self.check_leader(context),
+            (false, true) => self.rest_if_idle(context),
+            (false, false) => self.miss_leader(context),
+        }
+        self.rest.is_resting
+    }
+
+    /// A follower that is awake asks a quiet leader for heartbeats. A learner calls no election, so
+    /// it must give up a silent leader by itself.
+    fn miss_leader(&mut self, context: &mut Context) {
+        let quiet = context.now().saturating_sub(self.rest.since);
+        let Some(leader) = self.leader().filter(|_| quiet >= context.tick() * QUIET_TICKS) else {
+            return;
+        };
+        if context.peers.directory.is_live(leader) {
+            context.peers.send_to_group(leader, self.tag, GroupFrame::Wake);
+        }
+        if quiet >= context.election_timeout() * 2 && self.voters().all(|it| it.id != self.own) {
+            // A fault of the node shows in its tick.
+            let _ = self.node.forget_leader();
+        }
+    }
+
+    /// A resting leader wakes for a member that returns, and when it loses its majority.
+    fn check_followers(&mut self, context: &Context) {
+        let directory = &context.peers.directory;
+        let has_returned = |(route, _): (Route, _)| {
+            directory.has_changed_since(route.host, self.rest.since) && is_host_live(route, context)
+        };
+        // A host may be live, although its member has not answered since before the rest.
+        let is_recent = |last| last + context.election_timeout() > self.rest.since;
+        let is_live = |member: &Member| {
+            directory.is_live(self.route_of(member))
+                && self.last_response(member.id).is_some_and(is_recent)
+        };
+        if self.others().any(has_returned) || !self.is_majority_with_others(is_live) {
+            self.wake(context);
+        }
+    }
+
+    /// Whether this member and the other voters that pass the test are a majority.
+    fn is_majority_with_others(&self, counts: impl Fn(&Member) -> bool) -> bool {
+        let voters = self.voters().filter(|member| member.id == self.own || counts(member));
+        voters.count() > self.applied.configuration.voters().len() / 2
+    }
+
+    /// A resting follower wakes when the connection to its leader changes.
+    fn check_leader(&mut self, context: &Context) {
+        let directory = &context.peers.directory;
+        let is_steady = |leader: Route| {
+            directory.is_live(leader) && !directory.has_changed_since(leader.host, self.rest.since)
+        };
+        if !self.leader().is_some_and(is_steady) {
+            self.wake_without_leader(context);
+        }
+    }
+
+    /// Lets the election timeout run. Many groups lose their leader at once, and a tenth of them
+    /// would split their votes with random timeouts. So the voters take turns.
+    fn wake_without_leader(&mut self, context: &Context) {
+        self.wake(context);
+        let link = self.leader().and_then(|leader| context.peers.directory.link(leader));
+        if link.is_some_and(|link| link.is_silent) {
+            (1..TICKS_PER_ELECTION).for_each(|_| self.node.tick_quiesced());
+        }
+        let rank = |member: MemberId| mix(self.tag.group.0 ^ mix(member.0));
+        let is_earlier = |it: &&Member| !self.is_led_by(it.id) && rank(it.id) < rank(self.own);
+        let place = self.voters().filter(is_earlier).count() as u32;
+        let ticks = TICKS_PER_ELECTION + 2 + place * TICKS_BETWEEN_CANDIDATES;
+        self.node.set_randomized_election_timeout(ticks);
+    }
+
+    fn rest_if_idle(&mut self, context: &mut Context) {
+        let is_quiet = context.now() >= self.rest.since + context.tick() * QUIET_TICKS;
+        let is_free = !self.is_handing_over(context) && !self.calls.needs_leader();
+        if !is_quiet || !is_free || self.applied.state.version < Version::TWO {
+            return;
+        }
+        let status = self.node.status();
+        let is_idle = status.last_index == self.applied.position.index
+            && status.transferring_to.is_none()
+            && status.pending_reads == 0
+            && !self.node.has_ready();
+        let is_live = |member: &Member| context.peers.directory.is_live(self.route_of(member));
+        let agrees = |member: &Member| is_live(member) && self.has_whole_log(member, &status);
+        let is_done = |member: &Member| {
+            !self.needs_step(member, context)
+                && (member.id == self.own || agrees(member) || self.is_down(member, context))
+        };
+        if !is_idle
+            || !self.applied.state.members.iter().all(is_done)
+            || !self.is_majority_with_others(agrees)
+            || self.with_situation(&status, context, |situation| situation.next_step()).is_some()
+        {
+            return;
+        }
+        let rest = GroupFrame::Rest { term: self.term(), index: status.last_index.0 };
+        for (route, _) in self.others() {
+            context.peers.send_to_group(route, self.tag, rest.clone());
+        }
+        self.rest = Rest { is_resting: true, since: context.now() };
+        self.forget_agreed_time();
+    }
+
+    /// Whether the member has answered since the leader last had work, and has its log.
+    fn has_whole_log(&self, member: &Member, status: &Status) -> bool {
+        let peer = status.progress.iter().find(|peer| MemberId::from(peer.id) == member.id);
+        self.last_response(member.id).is_some_and(|at| at > self.rest.since)
+            && peer.is_some_and(|peer| peer.progress.match_index() == status.last_index)
+    }
+
+    /// Whether the member's host is down, or does not run the group. It wakes the leader when it
+    /// is back.
+    fn is_down(&self, member: &Member, context: &Context) -> bool {
+        let last = self.last_response(member.id).unwrap_or_default().max(self.rest.since);
+        let is_loading = self.node.status().progress.iter().any(|peer| {
+            MemberId::from(peer.id) == member.id
+                && matches!(peer.progress.state(), ProgressState::Snapshot { .. })
+        });
+        !context.peers.directory.is_live(self.route_of(member))
+            || context.now() >= last + context.election_timeout() && !is_loading
+    }
+
+    /// Whether the leader must keep looking at the member, to invite, promote or remove it.
+    fn needs_step(&self, member: &Member, context: &Context) -> bool {
+        let configuration = &self.applied.configuration;
+        let has_role =
+            member.votes_in(configuration) || member.never_votes && member.is_in(configuration);
+        let is_in_place = has_role && member.folder.is_some() && !member.may_be_replaced;
+        member.leaving.is_some() || !is_in_place && is_host_live(member.route(), context)
+    }
+}
+
+/// Whether the host of a route is live, on any folder.
+fn is_host_live(route: Route, context: &Context) -> bool {
+    let directory = &context.peers.directory;
+    directory.is_live(route) || directory.is_live(Route { folder: None, ..route })
+}

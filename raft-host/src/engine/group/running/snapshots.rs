@@ -1,0 +1,220 @@
+//! Saving, restoring and sending the state of a member.
+
+use std::sync::Arc;
+
+use raftcore::{Body, Message, NodeId, Snapshot, SnapshotStatus, Storage, Term};
+use raftcore_log::SnapshotReader;
+
+use super::log::configuration_of;
+use super::{Applied, Running};
+use crate::engine::commands::Until;
+use crate::engine::context::Context;
+use crate::engine::failure::Failure;
+use crate::engine::formats::Version;
+use crate::engine::ids::Route;
+use crate::engine::jobs::Work;
+use crate::engine::machine::{Save, Saved, Task};
+use crate::engine::snapshots::header::{self, Mark, Owner};
+use crate::engine::snapshots::outgoing::{Order, Stream};
+use crate::error::{Error, ErrorKind};
+use crate::event::Event;
+use crate::state_machine::Frozen;
+
+/// A group with fewer entries than this, and no command, counts as new.
+const NEW_GROUP_ENTRIES: u64 = 100;
+
+impl Running {
+    pub(super) fn mark(&self, context: &Context) -> Vec<u8> {
+        let owner = Owner::new(context.disk.id(), self.own);
+        let Applied { position, state, .. } = &self.applied;
+        Mark::encode(owner, *position, state, self.snapshots.log_bytes(), self.tag.group)
+    }
+
+    /// Loads a snapshot, and starts the job that restores the state machine. Returns its size.
+    pub(super) fn restore(
+        &mut self,
+        snapshot: &Snapshot,
+        context: &mut Context,
+    ) -> Result<u64, Failure> {
+        let mut reader = self.storage.open_snapshot(snapshot)?;
+        let bytes = SnapshotReader::bytes(&reader);
+        self.snapshots.on_loaded(snapshot.index(), bytes, 0, 0);
+        self.applied.state = header::read(&mut reader)?;
+        self.applied.position = snapshot.position;
+        self.applied.configuration = configuration_of(&snapshot.conf_state)?;
+        self.applied.clock.observe(self.applied.state.time, context.now());
+        self.on_members_changed(context);
+        self.snapshots.last_command = Some(self.applied.state.commands);
+        self.work.is_restoring = true;
+        let task = Task::Restore { reader: Box::new(reader), mark: self.mark(context) };
+        self.start_task(task, context);
+        Ok(bytes)
+    }
+
+    /// Restores a snapshot that the leader has sent, once no job has the state machine.
+    pub(super) fn restore_new_snapshot(&mut self, context: &mut Context) -> Result<(), Failure> {
+        // A durable state machine must not get ahead of the log, so the snapshot is synced first.
+        let is_due = self.replication.has_new_snapshot
+            && self.replication.is_synced()
+            && self.machine.is_some();
+        if !is_due || !context.restores.begin(self.tag.group) {
+            return Ok(());
+        }
+        self.replication.has_new_snapshot = false;
+        let snapshot = self.storage.snapshot()?;
+        self.calls.proposals.on_snapshot(snapshot.term().0, &mut context.out);
+        let what = format!("received, {} bytes", self.restore(&snapshot, context)?);
+        context.out.event(Event::Snapshot {
+            group: self.tag.group.0,
+            index: snapshot.index().0,
+            what,
+        });
+        Ok(())
+    }
+
+    /// Whether the group is new, and about to raise its version. A snapshot would free next to
+    /// nothing, and the old version may store the state less exactly.
+    pub(super) fn awaits_first_version(&self) -> bool {
+        let Applied { position, state, .. } = &self.applied;
+        state.version < Version::LATEST
+            && state.commands == 0
+            && position.index.0 < NEW_GROUP_ENTRIES
+    }
+
+    /// Whether the log has grown enough since the last snapshot, or one is wanted.
+    pub(super) fn is_save_due(&self, context: &Context) -> bool {
+        let (options, is_space_short) = (&context.settings.options, context.disk.is_space_short);
+        let is_needed = self.snapshots.is_wanted() || is_space_short;
+        self.snapshots.is_due(options, is_space_short, context.now())
+            && (is_needed || !self.awaits_first_version())
+            && !self.replication.has_new_snapshot
+    }
+
+    /// Starts the job that writes a snapshot: from the copy, or else from the state machine.
+    pub(super) fn save(&mut self, copy: Option<Frozen>, context: &mut Context) {
+        self.snapshots.on_begun(self.applied.state.commands);
+        let save = Box::new(Save {
+            storage: self.storage.clone(),
+            position: self.applied.position,
+            conf_state: self.applied.configuration.to_conf_state(),
+            header: header::encode(&self.applied.state),
+        });
+        match copy {
+            Some(copy) => context.out.run(Work::SaveCopy { save, copy }),
+            None => self.start_task(Task::Save(save), context),
+        }
+    }
+
+    /// Handles the result of a job that wrote a snapshot.
+    pub(crate) fn on_saved(&mut self, saved: Saved, context: &mut Context) -> Result<(), Failure> {
+        context.saves.end(self.tag.group);
+        let (group, stored) = (self.tag.group, self.storage.snapshot()?.index());
+        if saved.as_ref().is_ok_and(|(snapshot, _)| snapshot.index() <= stored) {
+            self.snapshots.on_overtaken();
+            return Ok(());
+        }
+        let stored = saved.and_then(|(snapshot, bytes)| {
+            self.storage.store_snapshot(&snapshot)?;
+            Ok((snapshot.index(), bytes))
+        });
+        match stored {
+            Ok((index, bytes)) => {
+                let peers = self.node.status().progress;
+                let last_dropped =
+                    self.snapshots.on_stored(index, bytes, context.disk.is_space_short, &peers);
+                // There may be nothing to drop.
+                let _ = self.storage.compact(last_dropped);
+                let what = format!("made, {bytes} bytes");
+                context.out.event(Event::Snapshot { group: group.0, index: index.0, what });
+                // The caller may rely on the snapshot after a crash. It is answered after the sync.
+                if self.calls.waits.iter().any(|wait| matches!(wait.until, Until::Saved(_))) {
+                    context.disk.request_sync();
+                }
+            }
+            Err(failure) => {
+                self.snapshots
+                    .on_failed(context.now().saturating_add(context.settings.options.timeout));
+                let reason = format!("no snapshot was made: {failure}");
+                let error = Error::new(ErrorKind::NotAccepted, &*reason);
+                self.calls.finish_waits(&mut context.out, |until| {
+                    matches!(until, Until::Saved(_)).then(|| Err(error.clone()))
+                });
+                context.warn(group, reason);
+            }
+        }
+        Ok(())
+    }
+
+    /// The stored snapshot cannot be sent. The state is still here, so a new one replaces it.
+    pub(crate) fn on_unreadable_snapshot(&mut self, failure: &Failure, context: &mut Context) {
+        if self.snapshots.request_replacement(context.now(), context.settings.options.timeout) {
+            context.warn(
+                self.tag.group,
+                format!("the snapshot cannot be read, and is made again: {failure}"),
+            );
+            // A snapshot must have a later entry than the one that it replaces.
+            self.propose_registration(context);
+        }
+    }
+
+    /// The node wants a snapshot sent. It waits for its turn.
+    pub(super) fn order_snapshot(
+        &mut self,
+        route: Option<Route>,
+        member: NodeId,
+        context: &mut Context,
+    ) -> Result<(), Failure> {
+        let Some(route) = route else {
+            return self.report_snapshot(member, SnapshotStatus::Failed);
+        };
+        let order = Order { group: self.tag.group, member, term: self.term() };
+        context.snapshots.enqueue(route.host, order);
+        Ok(())
+    }
+
+    /// Sends the snapshot that is stored now, which may be later than the one that the node meant.
+    pub(crate) fn send_snapshot(
+        &mut self,
+        order: Order,
+        context: &mut Context,
+    ) -> Result<(), Failure> {
+        if !self.is_leader() || self.term() != order.term {
+            return Ok(());
+        }
+        let snapshot = Arc::new(self.storage.snapshot()?);
+        let (to, from, term) = (order.member, self.node.id(), Term(order.term));
+        let message = &Message { to, from, term, body: Body::Snapshot(Arc::clone(&snapshot)) };
+        let (route, snapshot) = (self.route_to(to.into()), &*snapshot);
+        if !configuration_of(&snapshot.conf_state)?.contains(message.to) {
+            // A new member takes a snapshot only if it is in it.
+            self.snapshots.request();
+        } else if let Some(route) = route {
+            match self.storage.open_snapshot(snapshot) {
+                Ok(reader) => {
+                    self.snapshots.hold(message.to.into(), snapshot.index());
+                    let stream = Stream::new(route, self.tag, message, snapshot, reader);
+                    context.snapshots.start(
+                        stream,
+                        context.clocks.now,
+                        &mut context.peers,
+                        &mut context.out,
+                    );
+                    return Ok(());
+                }
+                Err(error) if snapshot.index() == self.snapshots.last() => {
+                    self.on_unreadable_snapshot(&error.into(), context);
+                }
+                Err(_) => {}
+            }
+        }
+        self.report_snapshot(message.to, SnapshotStatus::Failed)
+    }
+
+    pub(crate) fn report_snapshot(
+        &mut self,
+        member: NodeId,
+        status: SnapshotStatus,
+    ) -> Result<(), Failure> {
+        Ok(self.node.report_snapshot(member, status)?)
+    }
+}

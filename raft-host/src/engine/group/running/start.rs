@@ -1,0 +1,198 @@
+//! Making the node and the state of a member from what is stored.
+
+use bytes::Bytes;
+use raftcore::{Config, Membership, Node, Peer, Snapshot, Storage};
+use raftcore_log::GroupStorage;
+
+use super::log::{NodeLog, configuration_at};
+use super::{Applied, Routes, Running, Timers};
+use crate::engine::commands::Calls;
+use crate::engine::context::{Context, TICKS_PER_ELECTION};
+use crate::engine::failure::Failure;
+use crate::engine::formats::command::Origin;
+use crate::engine::formats::founding::Answer;
+use crate::engine::formats::frame::Frame;
+use crate::engine::formats::records::{Founders, Seat};
+use crate::engine::group::started_answer;
+use crate::engine::ids::{Endpoint, GroupId, GroupTag};
+use crate::engine::machine::Machine;
+use crate::engine::peers::directory::Listing;
+use crate::engine::snapshots::header::{Mark, Owner};
+
+/// Limit for the wait for the other members' welcome after a restart, in election timeouts.
+const MUTED_ELECTION_TIMEOUTS: u32 = 2;
+
+/// The ticks between the founders' calls of the first election.
+const TICKS_BETWEEN_FOUNDERS: u32 = 4;
+
+/// The mark of a durable state machine, if its state is at least as new as the snapshot.
+fn usable_mark(
+    machine: &mut Machine,
+    owner: Owner,
+    storage: &GroupStorage,
+    snapshot: &Snapshot,
+) -> Result<Option<Mark>, Failure> {
+    let Some(mark) = machine.stored_mark.take().map(|mark| *mark).transpose()? else {
+        return Ok(None);
+    };
+    let mark = Mark::decode(&mark).ok_or(Failure::UnknownMark)?;
+    if let Some(group) = mark.group.filter(|group| group.0 != storage.id()) {
+        return Err(Failure::StateOfGroup(group));
+    }
+    if mark.owner != owner {
+        return Err(Failure::ForeignState);
+    }
+    let state = mark.position.index;
+    if state < snapshot.index() {
+        return Ok(None);
+    }
+    if storage.term(state) != Ok(mark.position.term) {
+        return Err(Failure::StateAhead { state, log: storage.last_index()? });
+    }
+    Ok(Some(mark))
+}
+
+impl Running {
+    /// Starts with the state that was stored last: the program's own, or the snapshot's. It takes
+    /// the state machine if it succeeds.
+    pub(in crate::engine::group) fn start(
+        storage: GroupStorage,
+        seat: Seat,
+        founders: Founders,
+        machine: &mut Option<Machine>,
+        context: &mut Context,
+    ) -> Result<Box<Self>, Failure> {
+        let snapshot = storage.snapshot()?;
+        // Version 1 could store a configuration that is older than the snapshot.
+        if storage.membership_index()? < snapshot.index() {
+            storage.set_conf_state(snapshot.index(), snapshot.conf_state.clone())?;
+        }
+        let owner = Owner::new(context.disk.id(), seat.member);
+        let mark = machine.as_mut().map(|machine| usable_mark(machine, owner, &storage, &snapshot));
+        let mark = mark.transpose()?.flatten();
+        let mut config = Config::new(seat.member.0, context.random());
+        config.election_timeout_ticks = TICKS_PER_ELECTION;
+        config.applied = mark.as_ref().map_or(snapshot.index(), |mark| mark.position.index);
+        config.membership_index = Some(storage.membership_index()?);
+        config.async_storage_writes = true;
+        config.max_inflight_bytes = 32 << 20;
+        config.forward_proposals = false;
+        // A leader hands over before it is removed, but may be elected again before that commits.
+        config.step_down_on_removal = true;
+        // The outcome of every snapshot is reported.
+        config.snapshot_timeout_ticks = 0;
+        let mut node = Node::new(&config, NodeLog::new(&storage))?;
+        if storage.last_index()?.0 == 0 && !founders.0.is_empty() {
+            let nodes = founders.hosts().filter_map(|host| host.as_founder().node());
+            node.bootstrap(
+                &nodes.map(|id| Peer { id, context: Bytes::new() }).collect::<Vec<_>>(),
+            )?;
+        }
+        let is_restart = context.disk.incarnation().start > 1;
+        let muted_until = is_restart
+            .then(|| context.now() + context.election_timeout() * MUTED_ELECTION_TIMEOUTS);
+        let mut running = Box::new(Self {
+            tag: GroupTag { group: GroupId(storage.id()), identity: seat.identity },
+            own: seat.member,
+            storage,
+            node,
+            routes: Routes {
+                founders,
+                newer: Vec::new(),
+                listed: Vec::new(),
+                first_members: Vec::new(),
+            },
+            replication: Default::default(),
+            leadership: None,
+            machine: machine.take(),
+            applied: Applied::default(),
+            work: Default::default(),
+            to_apply: Vec::new(),
+            calls: Calls::new(Origin(context.random())),
+            snapshots: Default::default(),
+            timers: Timers { muted_until, ..Timers::default() },
+            timer: Default::default(),
+            rest: Default::default(),
+            readiness: Default::default(),
+            reports: Vec::new(),
+            reported: Default::default(),
+            is_closing: false,
+        });
+        let loaded = match mark {
+            Some(mark) => running.continue_from(mark, &snapshot, context),
+            None if snapshot.is_empty() => Ok(()),
+            None => running.restore(&snapshot, context).map(drop),
+        };
+        loaded.inspect_err(|_| *machine = running.machine.take())?;
+        Ok(running)
+    }
+
+    /// Continues after the last entry that a durable state machine has stored.
+    fn continue_from(
+        &mut self,
+        mark: Mark,
+        snapshot: &Snapshot,
+        context: &mut Context,
+    ) -> Result<(), Failure> {
+        let Mark { position, state, log_bytes, .. } = mark;
+        let configuration: Membership = configuration_at(&self.storage, snapshot, position.index)?;
+        let entries = position.index.since(snapshot.index());
+        // An unreadable snapshot does not matter until a member needs it.
+        let last_bytes = self
+            .storage
+            .open_snapshot(snapshot)
+            .map_or(0, |reader| raftcore_log::SnapshotReader::bytes(&reader));
+        // The mark may be the one that was stored right before the snapshot.
+        let log_bytes = if entries > 0 { log_bytes } else { 0 };
+        self.snapshots.on_loaded(snapshot.index(), last_bytes, entries, log_bytes);
+        self.set_deadline(self.machine.as_ref().and_then(|machine| machine.deadline));
+        self.applied.clock.observe(state.time, context.now());
+        (self.applied.position, self.applied.state) = (position, state);
+        self.applied.configuration = configuration;
+        self.list_members(context);
+        Ok(())
+    }
+
+    pub(in crate::engine::group) fn answer_founding_query(&self, asker: Endpoint) -> Answer {
+        let seat = Seat { member: self.own, identity: self.tag.identity };
+        started_answer(
+            self.tag.group,
+            seat,
+            asker,
+            &self.applied.state.members,
+            &self.routes.founders,
+        )
+    }
+
+    /// Keeps the addresses of the group's own first members, for as long as the table lacks them.
+    pub(in crate::engine::group) fn keep_first_members(
+        &mut self,
+        first_members: Vec<Listing>,
+        context: &mut Context,
+    ) {
+        self.routes.first_members = first_members;
+        self.list_members(context);
+    }
+
+    /// This host has taken its seat. Which founder calls the first election depends on the group,
+    /// so that the leaders are spread.
+    pub(in crate::engine::group) fn on_founded(&mut self) {
+        let founders = &self.routes.founders;
+        let place = founders.hosts().position(|host| host.as_founder() == self.own);
+        self.timers.first_election = place.map(|place| {
+            let turn = (place as u64).wrapping_add(self.tag.group.0.wrapping_sub(1));
+            (turn % founders.0.len() as u64) as u32 * TICKS_BETWEEN_FOUNDERS
+        });
+    }
+
+    /// This host has completed the first start, and tells the other founders.
+    pub(in crate::engine::group) fn announce_first_start(&self, context: &mut Context) {
+        for &(host, folder) in &self.routes.founders.0 {
+            let Some(founder) = folder.map(|folder| Endpoint { host, folder }) else { continue };
+            if founder != context.endpoint() {
+                let (group, answer) = (self.tag.group, self.answer_founding_query(founder));
+                context.send_after_sync(founder, Frame::FoundingAnswer { group, answer });
+            }
+        }
+    }
+}

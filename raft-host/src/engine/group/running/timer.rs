@@ -1,0 +1,64 @@
+//! The deadline of the state machine. The leader appends an entry when the group's time reaches it.
+
+use std::time::Duration;
+
+use super::Running;
+use crate::engine::commands::proposals::Proposal;
+use crate::engine::context::Context;
+use crate::engine::formats::command::Kind;
+
+/// The leader looks at its clock again after this time, because the wall clocks may be set.
+const MAX_ALARM: Duration = Duration::from_secs(60);
+
+/// A deadline that has not moved after this many entries is reported.
+const STUCK_ATTEMPTS: u32 = 10;
+
+#[derive(Default)]
+pub(super) struct Timer {
+    /// The state machine's next deadline, in microseconds since 1970.
+    deadline: Option<u64>,
+    /// The entry for a deadline that has not moved is not repeated before this moment.
+    repeat_after: Duration,
+    /// How many entries were proposed for this deadline.
+    attempts: u32,
+    /// When the leader must look again.
+    pub(super) alarm: Option<Duration>,
+}
+
+impl Running {
+    pub(super) fn set_deadline(&mut self, deadline: Option<Duration>) {
+        let micros = |time: Duration| time.as_nanos().div_ceil(1000).try_into().unwrap_or(u64::MAX);
+        let deadline = deadline.map(micros);
+        if deadline != self.timer.deadline {
+            let now = Duration::ZERO;
+            self.timer =
+                Timer { deadline, repeat_after: now, attempts: 0, alarm: deadline.and(Some(now)) };
+        }
+    }
+
+    /// Proposes the entry if the deadline has come, and else sets the alarm.
+    pub(super) fn check_deadline(&mut self, context: &mut Context) {
+        self.timer.alarm = None;
+        let is_due_here = self.leading_term() > 0 && self.calls.proposals.has_version_two;
+        let Some(deadline) = self.timer.deadline.filter(|_| is_due_here) else { return };
+        let (now, time) = (context.now(), self.next_time(context));
+        if time < deadline {
+            self.timer.alarm = Some(now + Duration::from_micros(deadline - time).min(MAX_ALARM));
+            return;
+        }
+        if now >= self.timer.repeat_after {
+            self.timer.repeat_after = now + context.tick();
+            if !self.calls.proposals.has(Kind::Timer) {
+                let timeout = now.saturating_add(context.settings.options.timeout);
+                self.calls.proposals.push(Proposal::new(None, Kind::Timer, Vec::new(), timeout));
+                self.timer.attempts = self.timer.attempts.saturating_add(1);
+                if self.timer.attempts == STUCK_ATTEMPTS {
+                    let reason = "the state machine's deadline does not move, so each tick writes \
+                                  an entry: let on_deadline deal with all that is due";
+                    context.warn(self.tag.group, reason.to_owned());
+                }
+            }
+        }
+        self.timer.alarm = Some(self.timer.repeat_after);
+    }
+}

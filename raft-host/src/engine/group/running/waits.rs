@@ -1,0 +1,205 @@
+//! Calls that wait for a state of the group, and the deadlines of all calls.
+
+use raftcore::Index;
+
+use super::{Applied, Running};
+use crate::engine::commands::{Until, Wait};
+use crate::engine::context::Context;
+use crate::engine::formats::Version;
+use crate::engine::ids::{MemberId, Route};
+use crate::engine::state::members::Member;
+use crate::error::{Error, ErrorKind};
+
+fn number(number: u64) -> Result<Vec<u8>, Error> {
+    Ok(number.to_le_bytes().to_vec())
+}
+
+impl Running {
+    /// Begins a call that waits for a state of the group.
+    ///
+    /// # Errors
+    /// The requested state cannot be reached.
+    pub(crate) fn wait(&mut self, wait: Wait, context: &mut Context) -> Result<(), Error> {
+        if let Until::Leads(host) = wait.until {
+            let refuse =
+                |reason| Error::new(ErrorKind::NotAccepted, format!("host {host} {reason}"));
+            let member =
+                self.applied.state.members.staying(host).ok_or_else(|| refuse("is no member"))?;
+            if member.never_votes {
+                return Err(refuse("is a learner: add_member lets it vote"));
+            }
+            if !member.votes_in(&self.applied.configuration) {
+                return Err(refuse("does not vote yet"));
+            }
+        }
+        let voters = self.applied.configuration.voters().len();
+        let others = self.voters().filter(|voter| voter.id != self.own).count();
+        let refusal = match wait.until {
+            Until::AnotherLeads if others == 0 && voters > 0 => {
+                Some("this member is the only voter")
+            }
+            Until::OthersHave(..) if others <= voters / 2 && voters > 0 => {
+                Some("the other voters are too few to be a majority: add another one first")
+            }
+            _ => None,
+        };
+        if let Some(reason) = refusal {
+            return Err(Error::new(ErrorKind::NotAccepted, reason));
+        }
+        match wait.until {
+            Until::Saved(index) if index > self.snapshots.last() => self.snapshots.request(),
+            // The record of a snapshot that nobody has asked for may not be durable yet.
+            Until::Saved(_) => context.disk.request_sync(),
+            _ => {}
+        }
+        self.calls.waits.push(wait);
+        // Many watches may wait, and none of them is concerned.
+        if wait.until != Until::LeadershipChanges(self.leading_term()) {
+            self.pursue_waits(context);
+        }
+        Ok(())
+    }
+
+    /// The last entry that is known to be committed, and the last that is applied.
+    pub(crate) fn indexes(&self) -> (Index, Index) {
+        let commit = self.node.hard_state().commit.max(self.readiness.leader_commit);
+        (commit, self.applied.position.index)
+    }
+
+    /// Answers the waits that are over, and sends what the others need.
+    fn pursue_waits(&mut self, context: &mut Context) {
+        self.finish_waits(context);
+        self.ask_for_transfer(context);
+        if self.calls.waits.iter().any(|wait| matches!(wait.until, Until::OthersHave(..))) {
+            self.ask_for_reports(context);
+        }
+    }
+
+    /// A leader gives a transfer up after an election timeout, or may not be known yet. So the
+    /// latest request is repeated with each tick.
+    fn ask_for_transfer(&mut self, context: &Context) {
+        let latest = self.calls.waits.iter().rev().find_map(|wait| match wait.until {
+            Until::Leads(host) => self.applied.state.members.staying(host).map(|member| member.id),
+            _ => None,
+        });
+        let target =
+            latest.filter(|target| !self.is_leader() || self.may_transfer_to(*target, context));
+        if let Some(target) = target.and_then(MemberId::node) {
+            // The node refuses while it knows no leader.
+            let _ = self.node.transfer_leader(target);
+        }
+    }
+
+    pub(super) fn finish_waits(&mut self, context: &mut Context) {
+        if self.calls.waits.is_empty() {
+            return;
+        }
+        let lost = self.applied.state.members.iter().filter(|member| self.is_lost(member, context));
+        let lost: Vec<MemberId> = lost.map(|member| member.id).collect();
+        let (leader, applied) = (self.leader().map(|leader| leader.host), &self.applied);
+        let members = &applied.state.members;
+        let votes = |member: &Member| {
+            let is_settled = member.is_settled_voter || applied.state.version < Version::TWO;
+            is_settled
+                && member.votes_in(&applied.configuration)
+                && !member.may_be_replaced
+                && !lost.contains(&member.id)
+        };
+        let leading_term = self.leading_term();
+        let have_others = |awaited| {
+            let current = self.voters().filter(|voter| self.has_applied(voter, awaited, context));
+            current.count() > applied.configuration.voters().len() / 2
+        };
+        let answer = |until| match until {
+            Until::Restored => None,
+            Until::AnotherLeads => (leader.is_some() && !self.is_leader()).then(|| Ok(Vec::new())),
+            Until::LeadershipChanges(known) => {
+                (known != leading_term).then(|| number(leading_term))
+            }
+            Until::OthersHave(index, since) => have_others((index, since)).then(|| Ok(Vec::new())),
+            Until::Saved(index) => (index <= self.snapshots.last() && !context.disk.needs_sync())
+                .then(|| number(self.snapshots.last_command.unwrap_or(applied.state.commands))),
+            Until::Leads(host) => (leader == Some(host)).then(|| Ok(Vec::new())),
+            Until::Votes(host) => members.staying(host).is_some_and(votes).then(|| Ok(Vec::new())),
+            Until::Removed(id) => match members.get(id) {
+                None => Some(number(id.0)),
+                Some(member) if member.leaving.is_some() => None,
+                // A snapshot has hidden the leader's reason.
+                Some(_) => {
+                    Some(Err(Error::rejected(b"the leader has refused the removal".to_vec())))
+                }
+            },
+        };
+        let answers: Vec<_> = self.calls.waits.iter().map(|wait| answer(wait.until)).collect();
+        let mut answers = answers.into_iter();
+        self.calls.finish_waits(&mut context.out, |_| answers.next().flatten());
+    }
+
+    /// Whether the voters that have not lost their folders are no majority.
+    fn is_quorum_lost(&self, context: &Context) -> bool {
+        let Applied { state, configuration, .. } = &self.applied;
+        let voters = state.members.iter().filter(|member| member.votes_in(configuration));
+        let lost = voters.filter(|member| self.is_lost(member, context)).count();
+        lost > 0 && 2 * lost >= configuration.voters().len()
+    }
+
+    /// The cure for a member that has lost its folder.
+    pub(super) fn cure_for_lost(&self) -> &'static str {
+        if self.applied.state.version < Version::TWO {
+            "remove it, then add it again with add_member"
+        } else {
+            "add it again with add_member"
+        }
+    }
+
+    /// Names the cause to the calls that have waited in vain for a lost member to vote.
+    fn expire_waits_for_lost(&mut self, context: &mut Context) {
+        let members = &self.applied.state.members;
+        for place in (0..self.calls.waits.len()).rev() {
+            let Wait { caller, deadline, until: Until::Votes(host) } = self.calls.waits[place]
+            else {
+                continue;
+            };
+            let is_lost =
+                |member: &Member| self.is_lost(member, context) && !member.may_be_replaced;
+            if deadline <= context.now() && members.staying(host).is_some_and(is_lost) {
+                let reason = format!("host {host} runs without its data: {}", self.cure_for_lost());
+                context.out.answer(caller, Err(Error::new(ErrorKind::OutcomeUnknown, reason)));
+                self.calls.waits.remove(place);
+            }
+        }
+    }
+
+    /// Answers the calls that have what they waited for, and those whose time is over.
+    pub(super) fn tick_calls(&mut self, context: &mut Context) {
+        self.pursue_waits(context);
+        if self.calls.is_empty() {
+            return;
+        }
+        let since = context.now().saturating_sub(context.election_timeout());
+        let is_silent = |route: &Route| {
+            context.peers.directory.link(*route).is_none_or(|link| link.last_heard < since)
+        };
+        let silent: Vec<u64> = self
+            .others()
+            .map(|(route, _)| route)
+            .filter(is_silent)
+            .map(|route| route.host.0)
+            .collect();
+        self.expire_waits_for_lost(context);
+        let (has_leader, is_quorum_lost) = (self.leader().is_some(), self.is_quorum_lost(context));
+        let Context { peers, out, clocks, .. } = context;
+        self.calls.expire(clocks.now, peers, out, |kind| {
+            let reason = match kind {
+                ErrorKind::OutcomeUnknown => "not confirmed in time",
+                _ if has_leader => "the leader did not answer in time",
+                _ if is_quorum_lost => {
+                    "no leader: too many voters run without their data. Start them on their \
+                     folders, or else stop all hosts and call recover_lost_quorum"
+                }
+                _ => "no leader",
+            };
+            peers.timeout_error(kind, reason, silent.clone())
+        });
+    }
+}

@@ -1,0 +1,75 @@
+//! Spreads leaders over the hosts that are up. Each host tells the others in its pings how many
+//! groups it leads, and gives some to hosts that lead at least two fewer.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::Engine;
+use crate::engine::group::Group;
+use crate::engine::ids::{GroupId, HostId};
+
+/// The pause between two rounds, in election timeouts: the counts must show the last round.
+const ROUND_ELECTION_TIMEOUTS: u32 = 2;
+/// Limits for one round: the groups that are looked at, and those given to one host.
+const MAX_VISITED: usize = 8192;
+const MAX_GIVEN: u64 = 1024;
+
+#[derive(Default)]
+pub(super) struct Balance {
+    next_round: Duration,
+    /// The next round continues with this group.
+    next_group: u64,
+}
+
+/// A host that is to get groups.
+struct Taker {
+    leads: u64,
+    quota: u64,
+}
+
+impl Engine {
+    /// How many groups this host leads, if it takes part.
+    pub(super) fn leads(&self) -> Option<u64> {
+        let context = &self.context;
+        let takes_part = context.settings.options.balance_leaders && !context.is_closing;
+        takes_part.then_some(context.led.len() as u64)
+    }
+
+    pub(super) fn balance_leaders(&mut self) {
+        let now = self.context.now();
+        let Some(mut own) = self.leads().filter(|_| now >= self.balance.next_round) else { return };
+        self.balance.next_round = now + self.context.election_timeout() * ROUND_ELECTION_TIMEOUTS;
+        let mut takers = self.takers(own);
+        let (led, first) = (&self.context.led, GroupId(self.balance.next_group));
+        let visited = if takers.is_empty() { 0 } else { MAX_VISITED };
+        let ids: Vec<_> =
+            led.range(first..).chain(led.range(..first)).take(visited).copied().collect();
+        for id in ids {
+            self.balance.next_group = id.0.wrapping_add(1);
+            let group = self.groups.get(id).and_then(Group::running);
+            let successors = group.into_iter().flat_map(|group| group.successors(&self.context));
+            let open = successors.filter_map(|member| {
+                let taker =
+                    takers.get(&member.host).filter(|it| it.quota > 0 && it.leads + 2 <= own);
+                Some((taker?.leads, member.host, member.id))
+            });
+            let Some((_, host, member)) = open.min() else { continue };
+            takers.entry(host).and_modify(|it| (it.leads, it.quota) = (it.leads + 1, it.quota - 1));
+            own -= 1;
+            self.with_running(id, |group, context| {
+                group.offer_leadership(member, context);
+                Ok(())
+            });
+        }
+    }
+
+    /// The other hosts give at the same time, so this one makes up only its share of a difference.
+    fn takers(&self, own: u64) -> BTreeMap<HostId, Taker> {
+        let links = self.context.peers.directory.links().filter(|(_, link)| !link.is_silent);
+        let counts: Vec<_> = links.filter_map(|(it, link)| Some((it.host, link.leads?))).collect();
+        let hosts = counts.len() as u64 + 1;
+        let behind = counts.into_iter().filter(|(_, leads)| own.saturating_sub(*leads) >= 2);
+        let quota = |leads| u64::clamp((own - leads) / hosts, 1, MAX_GIVEN);
+        behind.map(|(host, leads)| (host, Taker { leads, quota: quota(leads) })).collect()
+    }
+}

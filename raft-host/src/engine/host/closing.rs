@@ -1,0 +1,68 @@
+//! Closing the host: other hosts take over its groups, then its state machines persist.
+
+use std::time::Duration;
+
+use super::Engine;
+use crate::engine::group::{Group, Running};
+use crate::engine::ids::{Caller, GroupId};
+
+/// How long state machines have to persist after the deadline of the hand-over.
+const PERSIST_GRACE: Duration = Duration::from_millis(500);
+
+/// A call that waits until the host can be closed.
+pub(super) struct Closing {
+    caller: Caller,
+    deadline: Duration,
+    /// The groups that have no other leader yet; later those that have not persisted.
+    awaited: Vec<GroupId>,
+    is_persisting: bool,
+}
+
+impl Engine {
+    pub(super) fn begin_closing(&mut self, caller: Caller, deadline: Duration) {
+        let awaited: Vec<GroupId> = self.context.led.iter().copied().collect();
+        awaited.iter().for_each(|id| _ = self.groups.touch(*id));
+        self.closing = Some(Closing { caller, deadline, awaited, is_persisting: false });
+        self.context.is_closing = true;
+        self.deadlines.tick = self.context.now();
+    }
+
+    /// Takes the next step, and answers the call after the last one.
+    pub(super) fn continue_closing(&mut self) {
+        let Some(mut closing) = self.closing.take() else { return };
+        // Until the successor is known, the vote of this host may be missing.
+        let is_done =
+            if closing.is_persisting { Running::has_persisted } else { Running::has_successor };
+        let running = |id: &GroupId| self.groups.get(*id).and_then(Group::running);
+        while closing.awaited.pop_if(|id| running(id).is_none_or(is_done)).is_some() {}
+        let now = self.context.now();
+        if !closing.awaited.is_empty() && now < closing.deadline {
+            self.closing = Some(closing);
+        } else if closing.is_persisting {
+            self.finish_closing(closing.caller);
+        } else {
+            let (awaited, deadline) =
+                (self.groups.ids(), closing.deadline.max(now + PERSIST_GRACE));
+            for id in &awaited {
+                self.with_running(*id, |group, context| {
+                    group.request_persist();
+                    group.use_machine(context)
+                });
+            }
+            self.closing = Some(Closing { deadline, awaited, is_persisting: true, ..closing });
+            self.deadlines.tick = now;
+        }
+    }
+
+    fn finish_closing(&mut self, caller: Caller) {
+        // The record of the last snapshot may still wait for the next command.
+        self.store_known();
+        self.context.disk.request_sync();
+        self.sync();
+        for id in self.groups.ticked_ids() {
+            self.groups.get(id).iter().for_each(|group| group.publish(&mut self.context));
+        }
+        self.context.is_closing = false;
+        self.context.out.answer(caller, Ok(Vec::new()));
+    }
+}

@@ -1,0 +1,320 @@
+//! What has happened since the last turn: frames, closed connections and finished jobs. Each goes
+//! to its group or to the stream of a snapshot.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use raftcore_log::SnapshotReader;
+
+use super::Engine;
+use crate::engine::context::Context;
+use crate::engine::environment::Environment;
+use crate::engine::failure::Failure;
+use crate::engine::formats::frame::{Frame, GroupFrame};
+use crate::engine::group::{Group, answer_from_records};
+use crate::engine::ids::{ConnectionId, GroupId, GroupTag};
+use crate::engine::jobs::{Done, Finished, Written};
+use crate::engine::peers::{Received, Sender};
+use crate::engine::snapshots::incoming::{Arrival, Progress};
+
+/// Why a connection must be closed, as a message for the operator.
+type CloseReason = String;
+
+impl Engine {
+    pub(super) fn take_inputs(&mut self, env: &mut dyn Environment) {
+        let mut received = std::mem::take(&mut self.inputs.received);
+        for connection in received.drain(..) {
+            if let Err(reason) = self.read(connection, env) {
+                self.close(connection, &reason, env);
+            }
+        }
+        self.inputs.received = received;
+        for (connection, reason) in std::mem::take(&mut self.inputs.closed) {
+            self.forget(connection, &reason);
+        }
+        self.take_results(env);
+    }
+
+    fn take_results(&mut self, env: &mut dyn Environment) {
+        let mut results = std::mem::take(&mut self.inputs.done);
+        for done in results.drain(..) {
+            self.inputs.has_late_results = true;
+            self.on_finished(done, env);
+        }
+        self.inputs.done = results;
+    }
+
+    /// Hands out jobs and takes their results, until the environment runs none at once.
+    pub(super) fn run_jobs(&mut self, env: &mut dyn Environment) {
+        loop {
+            self.take_results(env);
+            self.context.out.deliver_jobs(env, &mut self.inputs.done);
+            if self.inputs.done.is_empty() {
+                return;
+            }
+        }
+    }
+
+    /// Begins the snapshot transfers whose turn has come, and reports those that have ended.
+    pub(super) fn continue_transfers(&mut self, env: &mut dyn Environment) {
+        while let Some((sender, tag, announcement)) = self.incoming.next_postponed() {
+            if let Err(reason) = self.on_group_frame(sender, tag, announcement, env) {
+                self.close(sender.connection, &reason, env);
+            }
+        }
+        let context = &mut self.context;
+        self.deadlines.next_chunk = context.snapshots.turn(context.clocks.now, &mut context.out);
+        while let Some(order) = self.context.snapshots.next_order() {
+            self.with_running(order.group, |group, context| group.send_snapshot(order, context));
+        }
+        for report in std::mem::take(&mut self.context.snapshots.reports) {
+            self.with_running(report.group, |group, _| {
+                group.report_snapshot(report.member, report.status)
+            });
+        }
+    }
+
+    /// Ends the snapshot transfers of a group that is being closed.
+    pub(super) fn cancel_transfers(&mut self, group: GroupId, env: &mut dyn Environment) {
+        let outgoing = self.context.snapshots.connections_of(group);
+        for connection in outgoing.chain(self.incoming.cancel(group)).collect::<Vec<_>>() {
+            self.close(connection, "the group is closed", env);
+        }
+    }
+
+    /// Flushes the pending frames, and closes a connection.
+    pub(super) fn close(
+        &mut self,
+        connection: ConnectionId,
+        reason: &str,
+        env: &mut dyn Environment,
+    ) {
+        self.context.peers.flush(env);
+        env.close(connection.0);
+        self.forget(connection, reason);
+    }
+
+    fn forget(&mut self, connection: ConnectionId, reason: &str) {
+        let Context { snapshots, peers, out, clocks, .. } = &mut self.context;
+        snapshots.on_closed(connection, reason, clocks.now, peers, out);
+        self.incoming.on_closed(connection, clocks.now);
+        if let Some(endpoint) = peers.on_closed(connection, reason, clocks.now, out) {
+            for id in self.groups.ticked_ids() {
+                self.with_running(id, |group, context| {
+                    group.on_connected(endpoint, context);
+                    group.on_disconnected(endpoint)
+                });
+            }
+            // The host may be gone, and a copy of its folder may come next.
+            self.store_known();
+        }
+    }
+
+    /// Handles all frames that a connection has brought.
+    fn read(
+        &mut self,
+        connection: ConnectionId,
+        env: &mut dyn Environment,
+    ) -> Result<(), CloseReason> {
+        let clocks = self.context.clocks;
+        self.context.peers.on_heard(connection, clocks);
+        while let Some(received) =
+            self.context.peers.next(connection, clocks, env, &mut self.context.out)?
+        {
+            match received {
+                Received::Identified => self.welcome(connection, env)?,
+                Received::Opened(sender) => self.on_opened(sender)?,
+                Received::Frame(sender, frame) => self.on_frame(sender, frame, env)?,
+                Received::OldCopy(reason) => {
+                    // If the record cannot be written, the other host refuses the next start, too.
+                    let _ = self.context.disk.record_refusal(&reason);
+                    self.stop(&Failure::OldCopy(reason));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Stores the run of another host durably, and then welcomes it.
+    fn welcome(
+        &mut self,
+        connection: ConnectionId,
+        env: &mut dyn Environment,
+    ) -> Result<(), CloseReason> {
+        if self.context.peers.known.has_new_run() {
+            self.store_known();
+            if !self.sync() {
+                return Err("this host cannot write to its disk".to_owned());
+            }
+        }
+        for superseded in self.context.peers.welcome(connection) {
+            self.close(superseded, "the host was started again", env);
+        }
+        Ok(())
+    }
+
+    fn on_opened(&mut self, sender: Sender) -> Result<(), CloseReason> {
+        self.context.snapshots.on_opened(sender, &mut self.context.peers)?;
+        self.incoming.on_opened(sender.connection, &mut self.context.peers);
+        let link = self.context.peers.directory.link(sender.endpoint.into());
+        if link.is_some_and(|link| link.connection == Some(sender.connection)) {
+            for id in self.groups.ticked_ids() {
+                self.with_running(id, |group, context| {
+                    group.on_connected(sender.endpoint, context);
+                    Ok(())
+                });
+            }
+        }
+        Ok(())
+    }
+
+    fn on_frame(
+        &mut self,
+        sender: Sender,
+        frame: Frame,
+        env: &mut dyn Environment,
+    ) -> Result<(), CloseReason> {
+        let (context, connection) = (&mut self.context, sender.connection);
+        match frame {
+            Frame::Group(tag, frame) => self.on_group_frame(sender, tag, frame, env)?,
+            Frame::FoundingQuery { group: id } => match self.groups.touch(id) {
+                Some(group) => group.on_founding_query(sender, context),
+                None => answer_from_records(id, sender, context),
+            },
+            Frame::FoundingAnswer { group, answer } => {
+                if let Some(group) = self.groups.touch(group) {
+                    group.on_founding_answer(sender.endpoint, answer, context);
+                }
+            }
+            Frame::SnapshotFrom { offset } => context.snapshots.on_wanted(connection, offset),
+            Frame::SnapshotChunk { offset, bytes } => {
+                self.incoming.on_chunk(connection, offset, bytes, &mut context.out)?;
+            }
+            Frame::SnapshotDone { is_stored } => {
+                context.snapshots.on_done(connection, is_stored, &mut context.out);
+                self.close(connection, "the snapshot was sent", env);
+            }
+            // The connection itself has dealt with these.
+            Frame::Hello(_)
+            | Frame::Welcome
+            | Frame::Refused { .. }
+            | Frame::Ping { .. }
+            | Frame::Epoch(_)
+            | Frame::Unknown => {}
+        }
+        Ok(())
+    }
+
+    fn on_group_frame(
+        &mut self,
+        sender: Sender,
+        tag: GroupTag,
+        frame: GroupFrame,
+        env: &mut dyn Environment,
+    ) -> Result<(), CloseReason> {
+        let Context { peers, snapshots, clocks, .. } = &mut self.context;
+        let running = || {
+            self.groups.get(tag.group).and_then(Group::running).filter(|group| group.tag() == tag)
+        };
+        match frame {
+            GroupFrame::Snapshot { .. } if !self.incoming.make_room(tag.group) => {
+                self.incoming.postpone(sender, tag, frame);
+            }
+            GroupFrame::Snapshot { bytes, message } => {
+                let storage = running().ok_or("a snapshot for an unknown group")?.storage();
+                // The sender of the replaced one may be the leader, and would wait forever.
+                if let Some(replaced) =
+                    self.incoming.on_announced(sender, tag, (bytes, message), storage, peers)?
+                {
+                    self.close(replaced, "another snapshot has taken its place", env);
+                }
+            }
+            GroupFrame::DialForSnapshot if running().is_some() => {
+                self.incoming.dial(sender, tag, clocks.now, peers);
+            }
+            GroupFrame::SnapshotWanted => snapshots.on_dialed(sender, tag, peers)?,
+            frame => {
+                if let Some(group) = self.groups.touch(tag.group) {
+                    group.on_frame(sender, tag, frame, &mut self.context)?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn on_finished(&mut self, done: Done, env: &mut dyn Environment) {
+        match done.0 {
+            Finished::Called { group: id, machine, output } => {
+                self.context.out.on_job_done(id);
+                let Some(group) = self.groups.touch(id) else { return };
+                if group.on_called(machine, output, &mut self.context) {
+                    self.to_open.push_back(id);
+                }
+            }
+            Finished::CopySaved { group, saved } => {
+                self.context.out.on_job_done(group);
+                self.with_running(group, |group, context| group.on_saved(saved, context));
+            }
+            Finished::Dropped { group } => {
+                self.context.out.on_job_done(group);
+                self.groups.touch(group);
+            }
+            Finished::Fetched { group, result } => {
+                self.context.out.on_job_done(group);
+                self.with_running(group, |group, context| group.on_fetched(result, context));
+            }
+            Finished::ChunkRead { connection, reader, offset, chunk } => {
+                self.on_chunk_read(connection, reader, offset, chunk, env);
+            }
+            Finished::ChunkWritten { stream, result } => self.on_chunk_written(stream, result, env),
+        }
+    }
+
+    fn on_chunk_read(
+        &mut self,
+        connection: ConnectionId,
+        reader: SnapshotReader,
+        offset: u64,
+        chunk: Result<Bytes, Failure>,
+        env: &mut dyn Environment,
+    ) {
+        let Some(group) = self.context.snapshots.group_of(connection) else { return };
+        match chunk {
+            Ok(bytes) => {
+                let context = &mut self.context;
+                let rate = context.settings.options.snapshot_bytes_per_second.max(1);
+                let pause = Duration::from_secs_f64(bytes.len() as f64 / rate as f64);
+                context.snapshots.on_chunk_read(connection, reader, context.now() + pause);
+                context.peers.send_on(connection, &Frame::SnapshotChunk { offset, bytes });
+            }
+            Err(failure) => {
+                self.with_running(group, |group, context| {
+                    group.on_unreadable_snapshot(&failure, context);
+                    Ok(())
+                });
+                self.close(connection, &failure.to_string(), env);
+            }
+        }
+    }
+
+    fn on_chunk_written(
+        &mut self,
+        stream: ConnectionId,
+        result: Result<Written, Failure>,
+        env: &mut dyn Environment,
+    ) {
+        let Some(group) = self.incoming.group_of(stream) else { return };
+        match self.incoming.on_written(group, result, &mut self.context.peers) {
+            Progress::Continues => {}
+            Progress::Complete(Arrival { sender, tag, message }) => {
+                self.with_running(group, |group, context| {
+                    group.on_message(sender, tag, message, context)
+                });
+            }
+            Progress::Failed(connection, failure) => {
+                self.context.warn(group, format!("a received snapshot was not stored: {failure}"));
+                self.close(connection, &failure.to_string(), env);
+            }
+        }
+    }
+}

@@ -1,0 +1,275 @@
+//! The engine itself: all groups of a host, and the inputs that wait for the next turn.
+
+mod balance;
+mod closing;
+mod groups;
+mod inputs;
+mod requests;
+mod turn;
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
+
+use raftcore_log::Folder;
+
+use super::board::Board;
+use super::context::{Context, Settings};
+use super::disk::Disk;
+use super::environment::{Operation, Request};
+use super::failure::Failure;
+use super::formats::command::MAX_METADATA_BYTES;
+use super::group::Running;
+use super::ids::{ConnectionId, GroupId, HostId, mix};
+use super::jobs::Done;
+use super::peers::directory::Directory;
+use super::peers::handshake::Local;
+use super::peers::known::Known;
+use super::peers::{Clocks, Peers};
+use super::snapshots::incoming::Incoming;
+use crate::error::Error;
+use crate::event::Event;
+use crate::options::{FirstStart, Options};
+use balance::Balance;
+use closing::Closing;
+use groups::Groups;
+
+/// The longest name of a cluster, in bytes.
+const MAX_CLUSTER_BYTES: usize = 255;
+/// The limit for the table of request ids. It is part of the header of a snapshot.
+const MAX_REQUEST_BYTES: u64 = 1 << 30;
+
+/// The host without sockets, threads and clock.
+pub struct Engine {
+    context: Context,
+    groups: Groups,
+    /// The groups that wait for their turn to be opened.
+    to_open: VecDeque<GroupId>,
+    balance: Balance,
+    incoming: Incoming,
+    inputs: Inputs,
+    deadlines: Deadlines,
+    /// The hosts whose clock differs from this one's, and since when.
+    skewed: BTreeMap<HostId, Duration>,
+    closing: Option<Closing>,
+    /// Why the whole host has stopped, if it has.
+    stopped: Option<String>,
+}
+
+/// What has happened since the last turn.
+#[derive(Default)]
+struct Inputs {
+    /// Connections that have brought something.
+    received: Vec<ConnectionId>,
+    closed: Vec<(ConnectionId, String)>,
+    done: Vec<Done>,
+    /// Whether a job has ended after the last stage of a turn. What follows from it needs another.
+    has_late_results: bool,
+    requests: Vec<Request>,
+    operations: Vec<Operation>,
+}
+
+#[derive(Default)]
+struct Deadlines {
+    tick: Duration,
+    /// When the epochs of the other hosts are stored next.
+    store_epochs: Duration,
+    next_chunk: Option<Duration>,
+    /// After a sync has failed for lack of space, the next one waits until this moment.
+    retry_sync: Duration,
+    /// How long a first start waits, until the first turn has read the clock.
+    founding_wait: Option<Duration>,
+}
+
+pub(crate) fn check_host_id(id: u64) -> Result<(), Error> {
+    if HostId(id).is_valid() {
+        Ok(())
+    } else {
+        Err(Error::misuse("a host's id is above zero and below 2^63"))
+    }
+}
+
+fn check_options(options: &Options) -> Result<(), Error> {
+    options.members.keys().chain([&options.id]).try_for_each(|id| check_host_id(*id))?;
+    if options.election_timeout < Duration::from_millis(10) {
+        return Err(Error::misuse("the election timeout is below 10 ms"));
+    }
+    if options.election_timeout > Duration::from_millis(u32::MAX.into()) {
+        return Err(Error::misuse("the election timeout is above 49 days"));
+    }
+    if options.metadata.len() > MAX_METADATA_BYTES {
+        let len = options.metadata.len();
+        return Err(Error::misuse(format!(
+            "`metadata` has {len} bytes; {MAX_METADATA_BYTES} is the limit"
+        )));
+    }
+    if !(1..=MAX_REQUEST_BYTES).contains(&options.max_request_bytes) {
+        return Err(Error::misuse("`max_request_bytes` is above zero and at most 1 GiB"));
+    }
+    if options.request_window.is_zero() {
+        return Err(Error::misuse("`request_window` is above zero"));
+    }
+    if options.first_start == FirstStart::Found && !options.members.contains_key(&options.id) {
+        let id = options.id;
+        return Err(Error::misuse(format!(
+            "host {id} is to found its groups, but `members` does not name it"
+        )));
+    }
+    if options
+        .cluster
+        .as_ref()
+        .is_some_and(|name| name.is_empty() || name.len() > MAX_CLUSTER_BYTES)
+    {
+        return Err(Error::misuse(format!(
+            "the name of a cluster has 1 to {MAX_CLUSTER_BYTES} bytes"
+        )));
+    }
+    Ok(())
+}
+
+/// How long a founder waits for the members of an earlier group to dial it. `None`: there are none.
+///
+/// A founder that has lost its disk cannot tell that from a first start. The wait is longer than
+/// their pause between dials, plus a handshake. It counts from the start of the host, for all
+/// groups.
+fn founding_wait(options: &Options) -> Option<Duration> {
+    let listen = options.listen.as_ref().or(options.members.get(&options.id));
+    let is_port_random =
+        options.address.is_none() && listen.is_some_and(|address| address.trim().ends_with(":0"));
+    if options.first_start == FirstStart::Found || is_port_random {
+        return None;
+    }
+    Some(options.election_timeout * 5 / 2)
+}
+
+impl Engine {
+    /// Starts a host on a folder. `address` is where others reach it, or empty if its groups know
+    /// that better. `seed` is a random number that no other start has.
+    ///
+    /// # Errors
+    /// Those of the log; options that make no sense; a folder that belongs to another host or was
+    /// refused as an old copy.
+    pub fn new(options: &Options, folder: Folder, address: &str, seed: u64) -> Result<Self, Error> {
+        check_options(options)?;
+        let host = HostId(options.id);
+        let (disk, stored) =
+            Disk::open(folder, host, mix(seed)).map_err(|failure| Error::from(&failure))?;
+        let founding_wait = founding_wait(options);
+        let given = options.members.iter().filter(|(id, _)| **id != options.id);
+        let directory = Directory::new(given.map(|(id, address)| (HostId(*id), address.clone())));
+        let cluster = options.cluster.clone();
+        let local =
+            Local { host, incarnation: disk.incarnation(), cluster, groups: stored.identities };
+        let address = Some(address.to_owned()).filter(|address| !address.is_empty());
+        let context = Context {
+            settings: Settings { options: options.clone(), address, founding_wait_ends: None },
+            clocks: Clocks::default(),
+            disk,
+            peers: Peers::new(
+                local,
+                directory,
+                Known::new(stored.others),
+                options.election_timeout,
+            ),
+            snapshots: Default::default(),
+            saves: Default::default(),
+            restores: Default::default(),
+            led: BTreeSet::new(),
+            is_closing: false,
+            out: Default::default(),
+            after_sync: Vec::new(),
+            have_members_changed: false,
+            seed,
+        };
+        Ok(Self {
+            context,
+            groups: Groups::default(),
+            to_open: VecDeque::new(),
+            balance: Balance::default(),
+            incoming: Incoming::default(),
+            inputs: Inputs::default(),
+            deadlines: Deadlines { founding_wait, ..Deadlines::default() },
+            skewed: BTreeMap::new(),
+            closing: None,
+            stopped: None,
+        })
+    }
+
+    /// A connection came in. Returns its number.
+    pub fn on_accepted(&mut self) -> u64 {
+        self.context.peers.on_accepted(self.context.now()).0
+    }
+
+    /// A dialed connection is established.
+    pub fn on_connected(&mut self, connection: u64) {
+        self.context.peers.on_connected(ConnectionId(connection), self.context.clocks);
+    }
+
+    /// A connection has brought bytes.
+    pub fn on_received(&mut self, connection: u64, bytes: &[u8]) {
+        let connection = ConnectionId(connection);
+        self.context.peers.on_received(connection, bytes);
+        if self.inputs.received.last() != Some(&connection) {
+            self.inputs.received.push(connection);
+        }
+    }
+
+    /// A connection was closed, or could not be established.
+    pub fn on_closed(&mut self, connection: u64, reason: &str) {
+        self.inputs.closed.push((ConnectionId(connection), reason.to_owned()));
+    }
+
+    /// A job is done.
+    pub fn on_done(&mut self, done: Done) {
+        self.inputs.done.push(done);
+    }
+
+    /// Why this host has stopped in all its groups, if it has.
+    #[must_use]
+    pub fn stopped(&self) -> Option<&str> {
+        self.stopped.as_deref()
+    }
+
+    /// The statuses and counters, for an environment that reads them where they are.
+    pub(crate) fn board(&self) -> Board {
+        self.context.out.board.clone()
+    }
+
+    /// Calls a function for each group that runs and takes part in this turn.
+    fn each_active(&mut self, act: impl Fn(&mut Running, &mut Context) -> Result<(), Failure>) {
+        self.groups.each_active(|group| group.with_running(&mut self.context, &act));
+    }
+
+    /// Calls a function for a group, if it runs. If it fails, the group stops here.
+    fn with_running(
+        &mut self,
+        id: GroupId,
+        act: impl FnOnce(&mut Running, &mut Context) -> Result<(), Failure>,
+    ) {
+        if let Some(group) = self.groups.touch(id) {
+            group.with_running(&mut self.context, act);
+        }
+    }
+
+    /// This host cannot continue in any group.
+    fn stop(&mut self, failure: &Failure) {
+        if self.stopped.is_none() {
+            let reason = self.stopped.insert(failure.to_string()).clone();
+            self.context.out.event(Event::Stopped { group: 0, reason });
+            for id in self.groups.ids() {
+                let Some(group) = self.groups.touch(id) else { continue };
+                group.end(failure, &mut self.context);
+                group.finish_closing(true, &mut self.context);
+            }
+        }
+    }
+}
+
+impl std::fmt::Debug for Engine {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Engine")
+            .field("host", &self.context.host())
+            .field("groups", &self.groups.ids())
+            .field("stopped", &self.stopped)
+            .finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,227 @@
+//! Calls of the program: each goes to its group, opens or closes one, or closes the host.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::Engine;
+use crate::engine::commands::proposals::Proposal;
+use crate::engine::commands::{Calls, Until, Wait};
+use crate::engine::environment::{Ask, Environment, Operation, OperationKind, Request};
+use crate::engine::formats::command::{self, Kind, RequestHeader};
+use crate::engine::formats::records::HOST_GROUP;
+use crate::engine::group::{Group, Running};
+use crate::engine::ids::{CallId, Caller, GroupId, HostId};
+use crate::engine::machine::read::{Query, Reader};
+use crate::error::{Error, ErrorKind};
+use crate::state_machine::StateMachine;
+
+/// Limit for the watches of a group, and for its other calls that wait for a state.
+const MAX_WAITS: usize = 65_536;
+
+/// What all calls have.
+#[derive(Clone, Copy)]
+struct Call {
+    group: GroupId,
+    caller: Caller,
+    deadline: Duration,
+}
+
+impl Call {
+    const fn new(group: u64, call: u64, deadline: Duration) -> Self {
+        let caller = if call == 0 { None } else { Some(CallId(call)) };
+        Self { group: GroupId(group), caller, deadline }
+    }
+}
+
+fn check_room_to_wait(waiting: usize) -> Result<(), Error> {
+    if waiting >= MAX_WAITS {
+        let reason =
+            format!("{MAX_WAITS} calls wait for this group already: let clients share them");
+        return Err(Error::new(ErrorKind::NotAccepted, reason));
+    }
+    Ok(())
+}
+
+impl Engine {
+    /// Begins the new calls in the order in which they were made.
+    pub(super) fn take_requests(&mut self, env: &mut dyn Environment) {
+        let mut requests = std::mem::take(&mut self.inputs.requests);
+        let mut operations = std::mem::take(&mut self.inputs.operations);
+        env.take_requests(&mut requests);
+        env.take_operations(&mut operations);
+        let mut waiting = operations.drain(..).peekable();
+        for (place, Request { group, call, deadline, what }) in requests.drain(..).enumerate() {
+            while let Some(operation) = waiting.next_if(|it| it.requests_before <= place) {
+                self.accept_operation(operation, env);
+            }
+            let call = Call::new(group, call, deadline);
+            self.accept(call, |engine| engine.on_request(call, what));
+        }
+        waiting.for_each(|operation| self.accept_operation(operation, env));
+        (self.inputs.requests, self.inputs.operations) = (requests, operations);
+    }
+
+    fn accept_operation(&mut self, operation: Operation, env: &mut dyn Environment) {
+        let call = Call::new(operation.group, operation.call, operation.deadline);
+        self.accept(call, |engine| engine.on_operation(call, operation.kind, env));
+    }
+
+    /// Begins a call, or answers it with the reason why not.
+    fn accept(&mut self, call: Call, begin: impl FnOnce(&mut Self) -> Result<(), Error>) {
+        let begun = match &self.stopped {
+            Some(reason) => Err(Error::stopped(reason.clone())),
+            None => begin(self),
+        };
+        if let Err(error) = begun {
+            self.context.out.answer(call.caller, Err(error));
+        }
+    }
+
+    fn on_request(&mut self, call: Call, what: Ask) -> Result<(), Error> {
+        match what {
+            Ask::Open(machine) => self.open_group(call, machine, None),
+            Ask::Propose(kind, command) => self.propose(call, kind.into(), command),
+            Ask::Read(query) => self.add_read(call, Reader::Query(query), None),
+            Ask::Transfer(host) => self.wait(call, Until::Leads(HostId(host))),
+            Ask::Close => {
+                self.begin_closing(call.caller, call.deadline);
+                Ok(())
+            }
+        }
+    }
+
+    fn on_operation(
+        &mut self,
+        call: Call,
+        kind: OperationKind,
+        env: &mut dyn Environment,
+    ) -> Result<(), Error> {
+        let indexes = || {
+            let running = self.groups.get(call.group).and_then(Group::running);
+            running.map(Running::indexes).unwrap_or_default()
+        };
+        match kind {
+            OperationKind::Open { machine, members } => self.open_group(call, machine, members),
+            OperationKind::Close { deletes } => {
+                self.cancel_transfers(call.group, env);
+                self.close_group(call, deletes)
+            }
+            OperationKind::ProposeOnce { id, command } => {
+                let options = &self.context.settings.options;
+                let window = options.request_window.as_micros().try_into().unwrap_or(u64::MAX);
+                let header =
+                    RequestHeader { id: &id, window, max_bytes: options.max_request_bytes };
+                self.propose(call, Kind::Once, header.before(&command))
+            }
+            OperationKind::AddLearner { host, address } => {
+                self.propose(call, Kind::AddLearner, command::add_member(host, &address))
+            }
+            OperationKind::Read { reader, min_index } => self.add_read(call, reader, min_index),
+            OperationKind::WaitForNewer(index) => {
+                let (Call { caller, deadline, .. }, calls) = (call, self.calls(call.group)?);
+                check_room_to_wait(calls.reads.watches())?;
+                let watch = Query { caller, reader: Reader::Index, deadline };
+                calls.reads.push_local(index.saturating_add(1), watch);
+                Ok(())
+            }
+            OperationKind::WatchLeadership(term) => self.wait(call, Until::LeadershipChanges(term)),
+            OperationKind::WaitUntilVoter(host) => self.wait(call, Until::Votes(HostId(host))),
+            OperationKind::HandOver => self.wait(call, Until::AnotherLeads),
+            OperationKind::WaitUntilSafeToStop => {
+                self.wait(call, Until::OthersHave(indexes().0, self.context.now()))
+            }
+            OperationKind::Snapshot => self.wait(call, Until::Saved(indexes().1)),
+        }
+    }
+
+    fn calls(&mut self, id: GroupId) -> Result<&mut Calls, Error> {
+        let group = self.groups.touch(id);
+        group.ok_or_else(|| Error::misuse(format!("group {id} is not open")))?.calls()
+    }
+
+    fn calls_with_room(&mut self, id: GroupId) -> Result<&mut Calls, Error> {
+        let limit = self.context.settings.options.max_waiting_bytes;
+        let calls = self.calls(id)?;
+        if calls.bytes() > limit {
+            return Err(Error::new(ErrorKind::NotAccepted, "too many calls wait on this host"));
+        }
+        Ok(calls)
+    }
+
+    fn propose(&mut self, call: Call, kind: Kind, command: Vec<u8>) -> Result<(), Error> {
+        let proposal = Proposal::new(call.caller, kind, command, call.deadline);
+        self.calls_with_room(call.group)?.proposals.push(proposal);
+        Ok(())
+    }
+
+    fn add_read(
+        &mut self,
+        call: Call,
+        reader: Reader,
+        min_index: Option<u64>,
+    ) -> Result<(), Error> {
+        let query = Query { caller: call.caller, reader, deadline: call.deadline };
+        let reads = &mut self.calls_with_room(call.group)?.reads;
+        match min_index {
+            Some(min_index) => reads.push_local(min_index, query),
+            None => reads.push(query),
+        }
+        Ok(())
+    }
+
+    fn wait(
+        &mut self,
+        Call { group: id, caller, deadline }: Call,
+        until: Until,
+    ) -> Result<(), Error> {
+        let wait = Wait { caller, deadline, until };
+        let is_running = self.groups.get(id).and_then(Group::running).is_some();
+        let calls = self.calls(id)?;
+        check_room_to_wait(calls.waits.len())?;
+        let mut result = Ok(());
+        match until {
+            _ if is_running => self.with_running(id, |group, context| {
+                result = group.wait(wait, context);
+                Ok(())
+            }),
+            Until::Leads(host) => {
+                result = Err(Error::new(
+                    ErrorKind::NotAccepted,
+                    format!("host {host} is no member yet: the group has not started here"),
+                ));
+            }
+            Until::LeadershipChanges(1..) => self.context.out.answer(caller, Ok(vec![0; 8])),
+            _ => calls.waits.push(wait),
+        }
+        result
+    }
+
+    fn open_group(
+        &mut self,
+        Call { group: id, caller, .. }: Call,
+        machine: Box<dyn StateMachine>,
+        members: Option<BTreeMap<u64, String>>,
+    ) -> Result<(), Error> {
+        check_group_id(id)?;
+        if self.groups.get(id).is_some() {
+            return Err(Error::misuse(format!("group {id} is open already")));
+        }
+        self.groups.insert(id, Group::open(id, (machine, members), caller, &mut self.context));
+        Ok(())
+    }
+
+    fn close_group(&mut self, call: Call, deletes: bool) -> Result<(), Error> {
+        check_group_id(call.group)?;
+        if self.groups.get(call.group).is_none() {
+            self.groups.insert(call.group, Group::closed(call.group));
+        }
+        if let Some(group) = self.groups.touch(call.group) {
+            group.close((call.caller, call.deadline, Ok(Vec::new())), deletes, &mut self.context);
+        }
+        Ok(())
+    }
+}
+
+fn check_group_id(id: GroupId) -> Result<(), Error> {
+    if id == HOST_GROUP { Err(Error::misuse("group 0 belongs to the host")) } else { Ok(()) }
+}

@@ -1,0 +1,249 @@
+//! A turn of the host: it processes all inputs, in an order that lets all members work in parallel.
+
+use std::time::Duration;
+
+use super::Engine;
+use super::groups::GROUPS_PER_TURN;
+use crate::engine::board::Contacts;
+use crate::engine::commands::clock;
+use crate::engine::context::Context;
+use crate::engine::environment::Environment;
+use crate::engine::failure::Failure;
+use crate::engine::group::Running;
+use crate::engine::peers::Clocks;
+use crate::event::Event;
+
+/// A snapshot whose sender has not come back is dropped after this many election timeouts.
+const ABANDONED_ELECTION_TIMEOUTS: u32 = 10;
+/// Clock skew is reported after this many election timeouts, because one reading may be delayed.
+const SKEW_ELECTION_TIMEOUTS: u32 = 2;
+
+impl Engine {
+    /// The stages of a turn. After each, [`exchange`](Self::exchange) gives the program's code its
+    /// calls. A turn may be given up between two stages: the next one does what is left.
+    pub(crate) const STAGES: [fn(&mut Self, &mut dyn Environment); 3] =
+        [Self::receive, Self::replicate, Self::finish];
+
+    /// Processes all inputs since the last turn.
+    pub fn turn(&mut self, env: &mut dyn Environment) {
+        for stage in Self::STAGES {
+            stage(self, env);
+            self.run_jobs(env);
+            // Callers must find their commands in the status.
+            self.context.out.copy_board(env);
+            self.exchange(env);
+        }
+    }
+
+    /// Takes the results of jobs, and passes new jobs, events and answers to the environment.
+    pub(crate) fn exchange(&mut self, env: &mut dyn Environment) {
+        self.run_jobs(env);
+        self.context.out.deliver_events(env);
+        self.context.out.deliver_answers(env);
+    }
+
+    /// The first stage: inputs, ticks, and the commands that a leader can apply.
+    fn receive(&mut self, env: &mut dyn Environment) {
+        // A pause between the two readings must not make the wall clock seem ahead.
+        let time = env.time().as_micros() as u64;
+        self.context.clocks = Clocks { time, now: env.now() };
+        if let Some(wait) = self.deadlines.founding_wait.take() {
+            self.context.settings.founding_wait_ends = Some(self.context.now() + wait);
+        }
+        if self.stopped.is_some() {
+            return self.refuse_everything(env);
+        }
+        self.check_space();
+        self.take_inputs(env);
+        if self.context.now() >= self.deadlines.tick {
+            self.tick(env);
+        }
+        self.groups.continue_tick(&mut self.context);
+        for turns in [&mut self.context.saves, &mut self.context.restores] {
+            turns.call_next().iter().for_each(|id| _ = self.groups.touch(*id));
+        }
+        self.take_requests(env);
+        self.each_active(|group, context| {
+            group.drain(context)?;
+            if group.is_leader() { group.use_machine(context) } else { Ok(()) }
+        });
+    }
+
+    /// The second stage: new commands, the sync, and what can be applied after it.
+    fn replicate(&mut self, env: &mut dyn Environment) {
+        // A caller that has just got its answer can have its next command in this same turn.
+        self.take_requests(env);
+        for id in self.to_open.drain(..self.to_open.len().min(GROUPS_PER_TURN)) {
+            self.groups.touch(id).into_iter().for_each(|group| group.admit_opening());
+        }
+        self.groups.each_active(|group| {
+            group.advance(&mut self.context);
+            group.with_running(&mut self.context, |group, context| {
+                group.propose(context)?;
+                group.flush(context)
+            });
+        });
+        self.context.peers.flush(env);
+        if self.sync() {
+            self.context.peers.flush(env);
+        }
+        self.each_active(Running::use_machine);
+    }
+
+    /// When the next turn is due, if nothing happens before.
+    #[must_use]
+    pub fn next_turn(&self) -> Duration {
+        let Self { context, deadlines, groups, .. } = self;
+        if self.stopped.is_some() {
+            return deadlines.tick;
+        }
+        let may_sync = context.now() >= deadlines.retry_sync;
+        let has_work = may_sync && (context.disk.needs_sync() || groups.has_work())
+            || self.inputs.has_late_results
+            || !self.to_open.is_empty()
+            || context.saves.has_next()
+            || context.restores.has_next();
+        if has_work {
+            return Duration::ZERO;
+        }
+        [deadlines.next_chunk, groups.next_alarm()]
+            .into_iter()
+            .flatten()
+            .fold(deadlines.tick, Ord::min)
+    }
+
+    /// The turn of a host that has stopped: callers get the reason, and other hosts no connection.
+    fn refuse_everything(&mut self, env: &mut dyn Environment) {
+        self.context.peers.close_all(env);
+        self.inputs.received.clear();
+        self.inputs.closed.clear();
+        self.deadlines.tick = self.context.now() + self.context.tick();
+        self.deadlines.next_chunk = None;
+        self.take_requests(env);
+    }
+
+    /// Notes whether only the reserve is left of the disk, and tells the program of a change.
+    fn check_space(&mut self) {
+        let disk = &mut self.context.disk;
+        let is_short = disk.folder.is_space_short();
+        if is_short != std::mem::replace(&mut disk.is_space_short, is_short) {
+            let reason = if is_short { "the disk is full" } else { "the disk has space again" };
+            self.context.out.event(Event::Warning { group: 0, reason: reason.to_owned() });
+            self.groups.tick_all();
+        }
+    }
+
+    /// Makes everything durable that others or callers wait for, and tells the nodes. Returns
+    /// whether that was possible.
+    pub(super) fn sync(&mut self) -> bool {
+        if self.context.now() < self.deadlines.retry_sync || self.stopped.is_some() {
+            return false;
+        }
+        while self.context.disk.needs_sync() {
+            if let Err(error) = self.context.disk.sync() {
+                self.on_log_error(error);
+                return false;
+            }
+            let Context { peers, disk, after_sync, .. } = &mut self.context;
+            peers.on_synced(disk.incarnation());
+            // The list is long only while many groups are founded, so its memory is not kept.
+            std::mem::take(after_sync).into_iter().for_each(|(to, frame)| peers.send(to, &frame));
+            self.each_active(|group, context| {
+                group.on_synced(context)?;
+                group.flush(context)
+            });
+        }
+        true
+    }
+
+    /// A full disk may get room again. After a failed write or sync the log accepts nothing.
+    pub(super) fn on_log_error(&mut self, error: raftcore_log::Error) {
+        if error.is_retryable() {
+            self.deadlines.retry_sync = self.context.now() + self.context.tick();
+            self.context.out.warn(self.context.now(), None, error.to_string());
+        } else {
+            self.stop(&Failure::Log(error));
+        }
+    }
+
+    /// Writes what is new about the other hosts' folders. The next sync makes it durable.
+    pub(super) fn store_known(&mut self) {
+        let Context { peers, disk, .. } = &mut self.context;
+        if let Err(error) = peers.known.write_changed(|host, known| disk.record_other(host, known))
+        {
+            self.on_log_error(error);
+        }
+    }
+
+    /// The last stage: snapshots in transit, dials, and what each group waits for.
+    fn finish(&mut self, env: &mut dyn Environment) {
+        self.continue_transfers(env);
+        if std::mem::take(&mut self.context.have_members_changed) && self.stopped.is_none() {
+            self.context.peers.directory.refresh();
+            self.context.peers.dial(self.context.now());
+        }
+        self.continue_closing();
+        self.groups.end_turn(&mut self.context);
+        self.context.peers.flush(env);
+        self.inputs.has_late_results = false;
+    }
+
+    fn tick(&mut self, env: &mut dyn Environment) {
+        // Missed ticks are not repeated: the messages that arrived meanwhile come first.
+        let now = self.context.now();
+        self.deadlines.tick = now + self.context.tick();
+        for connection in self.context.peers.tick(self.context.clocks, self.leads()) {
+            let limit = self.context.peers.silence_limit();
+            self.close(connection, &format!("no response within {limit:?}"), env);
+        }
+        if std::mem::take(&mut self.context.peers.directory.has_changed) {
+            self.groups.tick_all();
+        }
+        self.balance_leaders();
+        self.groups.begin_tick();
+        let patience = self.context.election_timeout() * ABANDONED_ELECTION_TIMEOUTS;
+        self.incoming.drop_abandoned(now, patience);
+        if now >= self.deadlines.store_epochs {
+            self.deadlines.store_epochs = now + self.context.election_timeout();
+            self.store_known();
+            self.compare_clocks();
+            // Only a sync notices that there is space again.
+            if self.context.disk.is_space_short {
+                self.context.disk.request_sync();
+            }
+        }
+        let Context { out, disk, peers, .. } = &mut self.context;
+        let metrics = &mut out.metrics;
+        metrics.log = disk.folder.metrics();
+        metrics.is_space_short = disk.is_space_short;
+        metrics.connections = peers.directory.count_connected();
+        out.publish_host(Contacts { now, last_heard: peers.directory.last_heard() });
+    }
+
+    /// Reports the hosts whose wall clock differs from this one's.
+    fn compare_clocks(&mut self) {
+        let (Clocks { now, time }, timeout) =
+            (self.context.clocks, self.context.election_timeout());
+        let before = std::mem::take(&mut self.skewed);
+        for (endpoint, link) in self.context.peers.directory.links() {
+            let skew = link.clock_offset.map_or(0, |offset| offset - clock::offset_of(time, now));
+            if skew.abs() <= clock::tolerance(timeout) {
+                continue;
+            }
+            let host = endpoint.host;
+            let since = before.get(&host).copied().unwrap_or(now);
+            let is_due = now.saturating_sub(since) >= timeout * SKEW_ELECTION_TIMEOUTS;
+            // It is reported once, until the clocks have agreed again.
+            self.skewed.insert(host, if is_due { Duration::MAX } else { since });
+            if is_due {
+                let (seconds, side) =
+                    (skew.abs() / 1_000_000, if skew > 0 { "ahead of" } else { "behind" });
+                let reason = format!(
+                    "the clock of host {host} is {seconds} s {side} this host's: synchronize \
+                     the clocks"
+                );
+                self.context.out.warn(now, None, reason);
+            }
+        }
+    }
+}

@@ -1,0 +1,249 @@
+//! The part of applying that involves the state machine: commands, sessions, request ids and
+//! timers. The group does the rest when the job is back, in `group::running::apply`.
+
+use std::time::Duration;
+
+use raftcore::{Entry, EntryKind, Index, StorageApply};
+
+use super::Machine;
+use crate::calls::Answer;
+use crate::engine::failure::{Failure, guarded};
+use crate::engine::formats::command::{self, Command, Kind, Part, RequestHeader, SessionHeader};
+use crate::engine::formats::decision::Decision;
+use crate::engine::state::State;
+use crate::engine::state::requests::{self, Requests, Seen};
+use crate::engine::state::sessions::{Known, Outcome, Sessions};
+use crate::error::{Error, ErrorKind};
+use crate::state_machine::{ApplyError, At, StateMachine};
+
+/// Committed entries, the state that their commands change, and the results.
+pub(crate) struct Application {
+    pub(crate) batches: Vec<StorageApply>,
+    /// A snapshot may contain the first entries: those up to this one.
+    after: Index,
+    commands: u64,
+    time: u64,
+    sessions: Sessions,
+    requests: Requests,
+    /// One for each command, up to a failure. A request about members has an empty one.
+    pub(crate) results: Vec<Answer>,
+    pub(crate) has_member_requests: bool,
+    /// The entry that could not be applied.
+    pub(crate) failure: Option<(Index, Failure)>,
+}
+
+impl Application {
+    /// Takes the sessions and request ids out of the state, until [`give_back`](Self::give_back).
+    pub(crate) fn new(batches: Vec<StorageApply>, after: Index, state: &mut State) -> Self {
+        Self {
+            batches,
+            after,
+            commands: state.commands,
+            time: state.time,
+            sessions: std::mem::take(&mut state.sessions),
+            requests: std::mem::take(&mut state.requests),
+            results: Vec::new(),
+            has_member_requests: false,
+            failure: None,
+        }
+    }
+
+    pub(crate) fn give_back(&mut self, state: &mut State) {
+        (state.commands, state.time) = (self.commands, self.time);
+        state.sessions = std::mem::take(&mut self.sessions);
+        state.requests = std::mem::take(&mut self.requests);
+    }
+
+    pub(super) const fn has_failed(&self) -> bool {
+        self.failure.is_some()
+    }
+
+    pub(super) fn run(&mut self, machine: &mut Machine) {
+        let (batches, after) = (std::mem::take(&mut self.batches), self.after);
+        let entries = batches.iter().flat_map(|batch| batch.entries.iter());
+        for entry in entries.filter(|entry| entry.index > after) {
+            if let Err(failure) = guarded(|| self.apply_entry(entry, machine)).and_then(|it| it) {
+                self.failure = Some((entry.index, failure));
+                break;
+            }
+        }
+        self.batches = batches;
+    }
+
+    fn apply_entry(&mut self, entry: &Entry, machine: &mut Machine) -> Result<(), Failure> {
+        if entry.kind != EntryKind::Normal || entry.data.is_empty() {
+            return Ok(());
+        }
+        if Decision::is_in(&entry.data) {
+            let decision = Decision::decode(&entry.data).ok_or(Failure::UnknownFormat)?;
+            if let Decision::RaiseVersion(version) = decision {
+                machine.raise_version(version);
+            }
+            return Ok(());
+        }
+        let (time, mut parts) = command::read_entry(&entry.data).ok_or(Failure::UnknownFormat)?;
+        // A new leader's clock may be behind.
+        self.time = self.time.max(time);
+        self.requests.expire(self.time);
+        while !parts.is_empty() {
+            let part = Part::take(&mut parts).ok_or(Failure::UnknownFormat)?;
+            self.apply_part(part, entry.index, &mut *machine.program)?;
+        }
+        Ok(())
+    }
+
+    /// Applies what one host has proposed at once, and adds a result for each command.
+    fn apply_part(
+        &mut self,
+        part: Part<'_>,
+        index: Index,
+        machine: &mut dyn StateMachine,
+    ) -> Result<(), Failure> {
+        let count = part.count as usize;
+        let (mut plain, end) = (Vec::with_capacity(count), self.results.len() + count);
+        self.results.reserve(count);
+        for (kind, body) in part {
+            if kind == Kind::Plain {
+                plain.push((body, self.next_at()));
+                continue;
+            }
+            apply_plain(machine, &mut plain, &mut self.results)?;
+            let command = Command::read(kind, body).ok_or(Failure::UnknownFormat)?;
+            let result = self.apply_special(command, index, machine)?;
+            self.results.push(result);
+        }
+        apply_plain(machine, &mut plain, &mut self.results)?;
+        if self.results.len() == end { Ok(()) } else { Err(Failure::UnknownFormat) }
+    }
+
+    const fn next_at(&mut self) -> At {
+        self.commands += 1;
+        At { index: self.commands, time: Duration::from_micros(self.time) }
+    }
+
+    fn apply_special(
+        &mut self,
+        command: Command<'_>,
+        index: Index,
+        machine: &mut dyn StateMachine,
+    ) -> Result<Answer, Failure> {
+        Ok(match command {
+            Command::Plain => return Err(Failure::UnknownFormat),
+            Command::OpenSession => Ok(self.sessions.open(index.0).to_le_bytes().to_vec()),
+            Command::InSession(header, command) => {
+                self.apply_in_session(header, command, index, machine)?
+            }
+            Command::Once(header, command) => self.apply_once(header, command, machine)?,
+            Command::Timer => {
+                self.apply_timer(machine)?;
+                Ok(Vec::new())
+            }
+            Command::Members(_) => {
+                self.has_member_requests = true;
+                Ok(Vec::new())
+            }
+        })
+    }
+
+    /// The deadline may have moved since the leader has appended the entry.
+    fn apply_timer(&mut self, machine: &mut dyn StateMachine) -> Result<(), Failure> {
+        let time = Duration::from_micros(self.time);
+        if machine.next_deadline().is_some_and(|deadline| deadline <= time) {
+            let called = machine.on_deadline(self.next_at());
+            called.map_err(|error| Failure::MachineFailed(error.to_string()))?;
+        }
+        Ok(())
+    }
+
+    /// Applies a command unless its session knows its result.
+    fn apply_in_session(
+        &mut self,
+        header: SessionHeader,
+        command: &[u8],
+        index: Index,
+        machine: &mut dyn StateMachine,
+    ) -> Result<Answer, Failure> {
+        let outcome = match self.sessions.look_up(header, index.0) {
+            Known::Applied(outcome) => outcome,
+            Known::Forgotten => {
+                let reason =
+                    "the session no longer has the result of this command: stop repeating it";
+                return Ok(Err(Error::new(ErrorKind::OutcomeUnknown, reason)));
+            }
+            Known::Expired => {
+                return Ok(Err(Error::misuse(
+                    "the session has expired: stop repeating its commands, and open a new one. \
+                     Earlier attempts may have been applied",
+                )));
+            }
+            Known::New => {
+                let outcome = checked(machine.apply(command, self.next_at()))?;
+                self.sessions.note(header, index.0, &outcome);
+                outcome
+            }
+        };
+        Ok(outcome.map_err(Error::rejected))
+    }
+
+    /// Applies a command unless its request id is known.
+    fn apply_once(
+        &mut self,
+        header: RequestHeader<'_>,
+        command: &[u8],
+        machine: &mut dyn StateMachine,
+    ) -> Result<Answer, Failure> {
+        let digest = requests::digest(command);
+        let outcome = match self.requests.look_up(header, digest) {
+            Seen::Applied(outcome) => outcome,
+            Seen::OtherCommand => {
+                return Ok(Err(Error::misuse(
+                    "this request id was used for another command: give each command its own id",
+                )));
+            }
+            Seen::NoRoom => {
+                let reason = "the table of request ids is full: repeat the call when some have \
+                              expired, or change `max_request_bytes` or `request_window`";
+                return Ok(Err(Error::new(ErrorKind::NotAccepted, reason)));
+            }
+            Seen::New => {
+                let outcome = checked(machine.apply(command, self.next_at()))?;
+                self.requests.note(header, digest, self.time, &outcome);
+                outcome
+            }
+        };
+        Ok(outcome.map_err(Error::rejected))
+    }
+}
+
+/// Gives commands to the state machine, and adds their results.
+fn apply_plain(
+    machine: &mut dyn StateMachine,
+    commands: &mut Vec<(&[u8], At)>,
+    results: &mut Vec<Answer>,
+) -> Result<(), Failure> {
+    if commands.is_empty() {
+        return Ok(());
+    }
+    let mut outcomes = Vec::with_capacity(commands.len());
+    machine.apply_many(commands, &mut outcomes);
+    let count = outcomes.len();
+    let has_failed = outcomes.iter().any(|outcome| matches!(outcome, Err(ApplyError::Failed(_))));
+    // After a skipped or doubled result, callers would get the answers to other commands.
+    if count > commands.len() || count < commands.len() && !has_failed {
+        return Err(Failure::WrongResultCount { results: count, commands: commands.len() });
+    }
+    for outcome in outcomes {
+        results.push(checked(outcome)?.map_err(Error::rejected));
+    }
+    commands.clear();
+    Ok(())
+}
+
+/// A result or a rejection; an error if the state machine failed.
+fn checked(outcome: Result<Vec<u8>, ApplyError>) -> Result<Outcome, Failure> {
+    match outcome {
+        Ok(result) => Ok(Ok(result)),
+        Err(ApplyError::Rejected(rejection)) => Ok(Err(rejection)),
+        Err(ApplyError::Failed(reason)) => Err(Failure::MachineFailed(reason)),
+    }
+}

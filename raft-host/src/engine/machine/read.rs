@@ -1,0 +1,91 @@
+//! Reads that a job gives to the state machine, one after the other.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use crate::calls::lock;
+use crate::engine::ids::Caller;
+use crate::state_machine::StateMachine;
+
+/// What answers a read.
+#[doc(hidden)]
+#[non_exhaustive]
+pub enum Reader {
+    /// The state machine's `read`, with this query.
+    Query(Vec<u8>),
+    /// This function runs, and the answer is empty.
+    Function(Box<dyn FnOnce() + Send>),
+    /// The answer is the number of the last applied command.
+    Index,
+}
+
+impl std::fmt::Debug for Reader {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Reader").finish_non_exhaustive()
+    }
+}
+
+/// A read whose caller waits.
+#[derive(Debug)]
+pub(crate) struct Query {
+    pub(crate) caller: Caller,
+    pub(crate) reader: Reader,
+    pub(crate) deadline: Duration,
+}
+
+/// The engine shares the batch with the job. So while one read is slow, the earlier ones get their
+/// answers, and the others still end at their deadlines.
+#[derive(Clone, Debug)]
+pub(crate) struct ReadBatch(Arc<Mutex<Progress>>);
+
+#[derive(Debug)]
+struct Progress {
+    waiting: VecDeque<Query>,
+    running: Option<(Caller, Duration)>,
+    answers: Vec<(Caller, Vec<u8>)>,
+}
+
+impl ReadBatch {
+    pub(crate) fn new(queries: Vec<Query>) -> Self {
+        let answers = Vec::with_capacity(queries.len());
+        Self(Arc::new(Mutex::new(Progress { waiting: queries.into(), running: None, answers })))
+    }
+
+    pub(super) fn run(&self, machine: &dyn StateMachine) {
+        let mut answer = Vec::new();
+        loop {
+            let mut progress = lock(&self.0);
+            if let Some((caller, _)) = progress.running.take() {
+                progress.answers.push((caller, answer));
+            }
+            let Some(next) = progress.waiting.pop_front() else { return };
+            progress.running = Some((next.caller, next.deadline));
+            drop(progress);
+            answer = match next.reader {
+                Reader::Query(query) => machine.read(&query),
+                Reader::Function(read) => {
+                    read();
+                    Vec::new()
+                }
+                Reader::Index => Vec::new(),
+            };
+        }
+    }
+
+    pub(crate) fn take_answers(&self) -> Vec<(Caller, Vec<u8>)> {
+        std::mem::take(&mut lock(&self.0).answers)
+    }
+
+    /// Gives up the reads whose deadline is not after this moment, and returns their callers.
+    pub(crate) fn take_late(&self, now: Duration) -> Vec<Caller> {
+        let mut progress = lock(&self.0);
+        let running = progress.running.take_if(|(_, deadline)| *deadline <= now);
+        let (late, waiting): (VecDeque<_>, _) =
+            progress.waiting.drain(..).partition(|query| query.deadline <= now);
+        progress.waiting = waiting;
+        drop(progress);
+        let running = running.map(|(caller, _)| caller);
+        running.into_iter().chain(late.into_iter().map(|query| query.caller)).collect()
+    }
+}

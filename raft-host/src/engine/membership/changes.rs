@@ -1,0 +1,211 @@
+//! The leader's next step towards the members that the table wants.
+//!
+//! A new member is bound to a folder, becomes a learner, and votes when it has caught up. A leaving
+//! one is removed from the core's configuration, and from the table when that is settled. The
+//! leader takes one step, and plans the next when it has applied it.
+
+use raftcore::{ConfChangeKind, Membership};
+
+use crate::engine::formats::Version;
+use crate::engine::formats::decision::Decision;
+use crate::engine::ids::{FolderId, MemberId};
+use crate::engine::state::members::{Member, Members};
+
+/// What the leader has observed of a member.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Health {
+    /// It has answered lately, and has the log up to the last request or step.
+    pub(crate) is_live: bool,
+    /// A learner has received the log fast enough to vote (thesis, section 4.2.1).
+    pub(crate) is_caught_up: bool,
+    /// Whether its host is connected on the member's folder.
+    pub(crate) is_connected: bool,
+    /// Its folder, from the table or from the first start, and the version that it supports.
+    pub(crate) supports: Option<(FolderId, Version)>,
+    /// A folder of its host that has accepted an invitation.
+    pub(crate) volunteer: Option<FolderId>,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Step {
+    /// Binds members to folders. Only that folder is ever sent the member's messages.
+    Bind(Vec<(MemberId, FolderId)>),
+    /// Binds the founders that have not registered yet, and raises the version.
+    RaiseVersion(Vec<(MemberId, FolderId)>),
+    Decide(Decision),
+    Change(ConfChangeKind, MemberId),
+    /// The leader itself is to leave. Its successor removes it.
+    HandOver,
+}
+
+/// A group as its leader sees it.
+pub(crate) struct Situation<'a> {
+    pub(crate) leader: MemberId,
+    pub(crate) version: Version,
+    pub(crate) members: &'a Members,
+    pub(crate) configuration: &'a Membership,
+    pub(crate) health: &'a dyn Fn(&Member) -> Health,
+    /// Whether the first pending removal has waited long enough for a live majority.
+    pub(crate) is_removal_overdue: bool,
+}
+
+impl Situation<'_> {
+    pub(crate) fn next_step(&self) -> Option<Step> {
+        self.raise_version()
+            .or_else(|| self.settle())
+            .or_else(|| self.remove())
+            .or_else(|| self.members.iter().find_map(|member| self.admit(member)))
+    }
+
+    /// The version rises once every member supports the latest one.
+    pub(crate) fn raise_version(&self) -> Option<Step> {
+        if self.version >= Version::LATEST {
+            return None;
+        }
+        let mut unbound = Vec::new();
+        // A member that no folder has answered for may have a wrong address. It does not count.
+        let has_begun =
+            |member: &&Member| member.folder.is_some() || member.is_in(self.configuration);
+        for member in self.members.iter().filter(has_begun) {
+            let supports = (self.health)(member).supports;
+            let (folder, _) = supports.filter(|(_, version)| *version >= Version::LATEST)?;
+            unbound.extend(member.folder.is_none().then_some((member.id, folder)));
+        }
+        Some(Step::RaiseVersion(unbound))
+    }
+
+    /// A change is settled before the next one begins.
+    fn settle(&self) -> Option<Step> {
+        let is_due = self.version >= Version::TWO && !self.members.is_settled(self.configuration);
+        is_due.then_some(Step::Decide(Decision::Settle))
+    }
+
+    /// Removals happen in the order of their requests, and never without a live majority after
+    /// them.
+    fn remove(&self) -> Option<Step> {
+        // Version 1 could drop a member from the table while the leader was adding it as a learner.
+        let mut learners = self.configuration.learners().iter().map(|node| MemberId::from(*node));
+        if let Some(unknown) = learners.find(|id| self.members.get(*id).is_none()) {
+            return Some(Step::Change(ConfChangeKind::Remove, unknown));
+        }
+        for member in self.members.leaving() {
+            match self.check_majority_without(member) {
+                Ok(()) if member.id == self.leader => return Some(Step::HandOver),
+                Ok(()) => return Some(Step::Change(ConfChangeKind::Remove, member.id)),
+                // Version 1 can neither order nor refuse removals: this one waits.
+                Err(_) if self.version < Version::TWO => {}
+                Err(reason) => {
+                    let refusal = Decision::RefuseRemoval { member: member.id, reason };
+                    return self.is_removal_overdue.then_some(Step::Decide(refusal));
+                }
+            }
+        }
+        None
+    }
+
+    /// Checks that a majority of the other voters is live. The error is for the caller.
+    fn check_majority_without(&self, leaving: &Member) -> Result<(), String> {
+        if !leaving.votes_in(self.configuration) {
+            return Ok(());
+        }
+        let others = self.members.iter().filter(|member| member.id != leaving.id);
+        let (live, down): (Vec<_>, Vec<_>) = others
+            .filter(|member| member.votes_in(self.configuration))
+            .partition(|member| (self.health)(member).is_live);
+        if live.len() > down.len() {
+            return Ok(());
+        }
+        let host = leaving.host;
+        if down.is_empty() {
+            return Err(format!("host {host} is the only voter: wait until another host votes"));
+        }
+        let down: Vec<u64> = down.iter().map(|member| member.host.0).collect();
+        Err(format!(
+            "without host {host} the live voters would be no majority, because hosts {down:?} are \
+             down or behind: start or remove those first"
+        ))
+    }
+
+    /// The next step of a member on its way to vote, or to be replaced.
+    fn admit(&self, member: &Member) -> Option<Step> {
+        // One host never has two members in the core: it can run only one of them.
+        if member.leaving.is_some() || self.members.has_predecessor(member) {
+            return None;
+        }
+        let health = (self.health)(member);
+        if member.may_be_replaced && health.is_live {
+            return Some(Step::Decide(Decision::Keep(member.id)));
+        }
+        if member.may_be_replaced && !health.is_connected && health.volunteer.is_some() {
+            return Some(Step::Decide(Decision::Replace(member.id)));
+        }
+        if member.votes_in(self.configuration) {
+            return None;
+        }
+        if member.folder.is_none() {
+            return health.volunteer.map(|folder| Step::Bind(vec![(member.id, folder)]));
+        }
+        if !member.is_in(self.configuration) {
+            return Some(Step::Change(ConfChangeKind::AddLearner, member.id));
+        }
+        (health.is_caught_up && !member.never_votes)
+            .then_some(Step::Change(ConfChangeKind::AddVoter, member.id))
+    }
+
+    /// Whether the leader looks for a folder that would join for this member.
+    pub(crate) fn needs_volunteer(&self, member: &Member) -> bool {
+        let is_unbound = member.folder.is_none() && !member.votes_in(self.configuration);
+        (is_unbound || member.may_be_replaced && !(self.health)(member).is_connected)
+            && member.leaving.is_none()
+            && !self.members.has_predecessor(member)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::engine::ids::HostId;
+    use crate::engine::state::members::voters;
+
+    /// The next step of leader 1 of three, after these requests for removal.
+    fn step(removals: &[u64], down: &[u64], is_removal_overdue: bool) -> Option<Step> {
+        let (version, mut members, configuration) =
+            (Version::TWO, Members::founded(3), voters(1..=3));
+        members.settle(&configuration);
+        for host in removals {
+            members.remove(version, HostId(*host)).unwrap();
+        }
+        let health = |member: &Member| Health {
+            is_live: !down.contains(&member.host.0),
+            ..Health::default()
+        };
+        let (members, configuration, health) = (&members, &configuration, &health);
+        Situation {
+            leader: MemberId(1),
+            version,
+            members,
+            configuration,
+            health,
+            is_removal_overdue,
+        }
+        .next_step()
+    }
+
+    #[test]
+    fn removals_follow_the_order_of_their_requests() {
+        let remove = |id| Some(Step::Change(ConfChangeKind::Remove, MemberId(id)));
+        assert_eq!(step(&[3, 2], &[], false), remove(3));
+        assert_eq!(step(&[2, 3], &[], false), remove(2));
+        assert_eq!(step(&[1, 2], &[], false), Some(Step::HandOver));
+    }
+
+    #[test]
+    fn a_removal_that_leaves_no_live_majority_waits_and_is_then_refused() {
+        assert_eq!(step(&[2, 3], &[3], false), None);
+        let Some(Step::Decide(Decision::RefuseRemoval { member, reason })) = step(&[2], &[3], true)
+        else {
+            panic!("no refusal");
+        };
+        assert!(member == MemberId(2) && reason.contains("[3]"), "{reason}");
+    }
+}

@@ -1,0 +1,298 @@
+//! The first start of a group.
+//!
+//! A founder with an empty folder may be new, or may have lost its disk and with it its votes. So
+//! it starts only when all founders have stored the same folder for each of them, and no connected
+//! host knows an earlier group.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use crate::engine::formats::founding::{Answer, Standing, View};
+use crate::engine::formats::records::{Founders, Seat};
+use crate::engine::ids::{Endpoint, GroupId, HostId};
+use crate::engine::state::members::Members;
+
+/// What version 1 says when it knows a host under another folder.
+const ANOTHER_FOLDER: &str = "had another folder";
+
+/// Why a host cannot found a group.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Objection {
+    /// The group has started, and knows the host under another folder.
+    AnotherFolder { witness: HostId, host: HostId },
+    /// The group has started without the host.
+    NoFounder { witness: HostId, host: HostId },
+    /// Two hosts were given different founders.
+    OtherFounders { witness: HostId, founders: Vec<u64> },
+    /// A founder's folder changed while the others were starting.
+    FolderChanged(HostId),
+    /// The text of a host of version 1.
+    Text(String),
+}
+
+impl fmt::Display for Objection {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::AnotherFolder { witness, host } => write!(
+                f,
+                "host {host} {ANOTHER_FOLDER} in this group, as host {witness} knows. If its disk \
+                 was lost, keep it running and add it again with add_member. If this is a new \
+                 cluster, stop the old one's hosts, and start with an empty folder"
+            ),
+            Self::NoFounder { witness, host } => write!(
+                f,
+                "the group has started without host {host}, as host {witness} knows. To join it, \
+                 keep the host running and add it with add_member"
+            ),
+            Self::OtherFounders { witness, founders } if founders.is_empty() => write!(
+                f,
+                "host {witness} waits to be added, and does not found the group: give all founders \
+                 the same `members`"
+            ),
+            Self::OtherFounders { witness, founders } => write!(
+                f,
+                "host {witness} founds the group with hosts {founders:?}: give all founders the \
+                 same `members`"
+            ),
+            Self::FolderChanged(host) => write!(
+                f,
+                "host {host} {ANOTHER_FOLDER} earlier in the first start. If the group has never \
+                 worked, stop all founders, empty their folders and start them again"
+            ),
+            Self::Text(text) => f.write_str(text),
+        }
+    }
+}
+
+/// What an answer means for a host that founds the group.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Verdict {
+    /// Nothing follows yet.
+    Undecided,
+    /// The group has started, and this folder has a seat in it.
+    Seated(Seat, Founders),
+    /// A host that is no founder knows an earlier group. It may not be there at the next start, so
+    /// the objection must be stored.
+    EarlierGroup(Objection),
+}
+
+/// A first start that is not complete.
+#[derive(Debug)]
+pub(crate) struct Founding {
+    own: HostId,
+    founders: Founders,
+    /// The other founders that have stored the same founders.
+    confirmed: BTreeSet<HostId>,
+    /// The last answer of each founder that has answered without confirming.
+    objections: BTreeMap<HostId, Option<Objection>>,
+}
+
+impl Founding {
+    /// Begins with these founders. Folders that an earlier run has stored stay.
+    pub(crate) fn new(
+        own: Endpoint,
+        hosts: impl Iterator<Item = HostId>,
+        stored: &Founders,
+    ) -> Self {
+        let mut founders = Founders(hosts.map(|host| (host, stored.folder_of(host))).collect());
+        founders.set_folder(own);
+        Self { own: own.host, founders, confirmed: BTreeSet::new(), objections: BTreeMap::new() }
+    }
+
+    pub(crate) const fn founders(&self) -> &Founders {
+        &self.founders
+    }
+
+    /// The other founders that have not confirmed.
+    pub(crate) fn unconfirmed(&self) -> impl Iterator<Item = HostId> + Clone + '_ {
+        self.founders.hosts().filter(|host| *host != self.own && !self.confirmed.contains(host))
+    }
+
+    /// The founders to report as missing: those that have not answered, or else not confirmed.
+    pub(crate) fn missing(&self) -> Vec<u64> {
+        let has_answered = |host: &HostId| self.objections.get(host) == Some(&None);
+        let are_all_here = self.unconfirmed().all(|host| has_answered(&host));
+        let missing = self.unconfirmed().filter(|host| are_all_here || !has_answered(host));
+        missing.map(|host| host.0).collect()
+    }
+
+    pub(crate) fn objection(&self) -> Option<&Objection> {
+        self.objections.values().flatten().next()
+    }
+
+    /// Stores the folder of a founder. Returns `false` if it is bound to another one.
+    ///
+    /// A folder may still change while some founder's is unknown: no group can have started yet,
+    /// because that takes this host's confirmation of all folders.
+    pub(crate) fn meet(&mut self, founder: Endpoint) -> bool {
+        if self.founders.folder_of(founder.host) == Some(founder.folder) {
+            return true;
+        }
+        if self.founders.is_complete() || !self.founders.contains(founder.host) {
+            return false;
+        }
+        self.founders.set_folder(founder);
+        self.confirmed.remove(&founder.host);
+        true
+    }
+
+    /// This host's answer to a query, after [`meet`](Self::meet).
+    pub(crate) fn answer(&self, asker: Endpoint, group: GroupId, is_refused: bool) -> Answer {
+        let standing = standing(asker, &Members::default(), &self.founders);
+        let view = Some(View::Founding { founders: self.founders.clone(), is_refused });
+        Answer { refusal: refusal_for_version_one(standing, asker.host, group), view }
+    }
+
+    pub(crate) fn on_answer(&mut self, sender: Endpoint, answer: Answer) -> Verdict {
+        let (witness, host) = (sender.host, self.own);
+        let is_founder = self.founders.contains(witness);
+        let objection = match answer.view {
+            Some(View::Started { identity, founders, standing: Standing::Member(member) }) => {
+                return Verdict::Seated(Seat { member, identity }, founders);
+            }
+            Some(View::Started { standing: Standing::AnotherFolder, .. }) => {
+                Some(Objection::AnotherFolder { witness, host })
+            }
+            Some(View::Started { .. }) => Some(Objection::NoFounder { witness, host }),
+            None if !is_founder => {
+                answer.refusal.filter(|text| text.contains(ANOTHER_FOLDER)).map(Objection::Text)
+            }
+            _ if !is_founder => None,
+            Some(View::NotOpen) => return Verdict::Undecided,
+            Some(View::Joining) => Some(Objection::OtherFounders { witness, founders: Vec::new() }),
+            Some(View::Founding { founders, .. }) => self.compare(sender, &founders),
+            None => match answer.refusal {
+                Some(text) => Some(Objection::Text(text)),
+                // Version 1 confirms only this host's folder.
+                None if self.meet(sender) => self.confirm(witness),
+                None => Some(Objection::FolderChanged(witness)),
+            },
+        };
+        if !is_founder {
+            return objection.map_or(Verdict::Undecided, Verdict::EarlierGroup);
+        }
+        if objection.is_some() {
+            self.confirmed.remove(&witness);
+        }
+        self.objections.insert(witness, objection);
+        Verdict::Undecided
+    }
+
+    /// Compares the founders of another one with this host's.
+    fn compare(&mut self, sender: Endpoint, theirs: &Founders) -> Option<Objection> {
+        if !theirs.hosts().eq(self.founders.hosts()) {
+            let founders = theirs.hosts().map(|host| host.0).collect();
+            return Some(Objection::OtherFounders { witness: sender.host, founders });
+        }
+        if !self.meet(sender) {
+            return Some(Objection::FolderChanged(sender.host));
+        }
+        if !theirs.is_complete() || !self.founders.is_complete() {
+            return None;
+        }
+        let mut hosts = theirs.hosts();
+        match hosts.find(|host| theirs.folder_of(*host) != self.founders.folder_of(*host)) {
+            Some(host) => Some(Objection::FolderChanged(host)),
+            None => self.confirm(sender.host),
+        }
+    }
+
+    fn confirm(&mut self, founder: HostId) -> Option<Objection> {
+        self.confirmed.insert(founder);
+        None
+    }
+
+    /// The seat of this host, once all founders have confirmed.
+    pub(crate) fn seat(&self) -> Option<Seat> {
+        let seat = || Seat { member: self.own.as_founder(), identity: self.founders.identity() };
+        self.unconfirmed().next().is_none().then(seat)
+    }
+}
+
+/// What a group knows of a host that asks about it. `members` may be behind, or empty.
+pub(crate) fn standing(asker: Endpoint, members: &Members, founders: &Founders) -> Standing {
+    let of_host = || members.iter().filter(|member| member.host == asker.host);
+    if let Some(member) = of_host().rfind(|member| member.folder == Some(asker.folder)) {
+        return Standing::Member(member.id);
+    }
+    let as_founder = asker.host.as_founder();
+    match founders.folder_of(asker.host) {
+        Some(folder) if folder != asker.folder => Standing::AnotherFolder,
+        Some(_) if !members.was_removed(as_founder) => Standing::Member(as_founder),
+        _ if of_host().any(|member| member.folder.is_some()) => Standing::AnotherFolder,
+        _ => Standing::NoFounder,
+    }
+}
+
+/// The answer that a founder of version 1 understands: `None` confirms it as a founder.
+pub(crate) fn refusal_for_version_one(
+    standing: Standing,
+    host: HostId,
+    group: GroupId,
+) -> Option<String> {
+    match standing {
+        Standing::Member(member) if member == host.as_founder() => None,
+        Standing::AnotherFolder => Some(format!(
+            "host {host} {ANOTHER_FOLDER} in group {group}. If its disk was lost, remove it from \
+             the group and add it again"
+        )),
+        _ => Some(format!("host {host} is no founder of group {group}")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::engine::ids::FolderId;
+
+    const fn endpoint(host: u64, folder: u128) -> Endpoint {
+        Endpoint { host: HostId(host), folder: FolderId(folder) }
+    }
+
+    struct Founder(Endpoint, Founding);
+
+    fn founder(host: u64, folder: u128, hosts: &[u64]) -> Founder {
+        let (own, hosts) = (endpoint(host, folder), hosts.iter().copied().map(HostId));
+        Founder(own, Founding::new(own, hosts, &Founders::default()))
+    }
+
+    /// Each asks each other one, twice.
+    fn talk(all: &mut [&mut Founder]) {
+        let pairs = (0..all.len()).flat_map(|a| (0..all.len()).map(move |b| (a, b)));
+        let pairs: Vec<_> = pairs.filter(|(a, b)| a != b).collect();
+        for (asker, other) in pairs.repeat(2) {
+            let (from, to) = (all[asker].0, all[other].0);
+            all[other].1.meet(from);
+            let answer = all[other].1.answer(from, GroupId(1), false);
+            all[asker].1.on_answer(to, answer);
+        }
+    }
+
+    #[test]
+    fn a_founder_may_change_its_folder_before_all_have_met() {
+        let [mut one, mut two, mut three] =
+            [1, 2, 3].map(|host| founder(host, host.into(), &[1, 2, 3]));
+        talk(&mut [&mut one, &mut founder(2, 99, &[1, 2, 3])]);
+        assert_eq!((one.1.seat(), one.1.missing()), (None, vec![3]));
+        talk(&mut [&mut one, &mut two, &mut three]);
+        let identities = [one, two, three].map(|founder| founder.1.seat().unwrap().identity);
+        assert_eq!(identities, [identities[0]; 3]);
+    }
+
+    #[test]
+    fn a_founder_that_changes_its_folder_after_all_have_met_is_refused() {
+        let (mut one, mut wiped) = (founder(1, 1, &[1, 2]), founder(2, 99, &[1, 2]));
+        talk(&mut [&mut one, &mut founder(2, 2, &[1, 2])]);
+        talk(&mut [&mut one, &mut wiped]);
+        assert_eq!(wiped.1.seat(), None);
+        assert_eq!(wiped.1.objection(), Some(&Objection::FolderChanged(HostId(2))));
+    }
+
+    #[test]
+    fn founders_with_different_lists_do_not_start() {
+        let (mut one, mut two) = (founder(1, 1, &[1, 2, 3]), founder(2, 2, &[1, 2]));
+        talk(&mut [&mut one, &mut two]);
+        let objection = two.1.objection().unwrap().to_string();
+        assert!(two.1.seat().is_none() && objection.contains("[1, 2, 3]"), "{objection}");
+    }
+}

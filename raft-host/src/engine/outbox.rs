@@ -1,0 +1,168 @@
+//! What a turn collects for the program: answers, events, jobs and the published state.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+use super::board::{Board, Contacts};
+use super::environment::Environment;
+use super::ids::{Caller, GroupId};
+use super::jobs::{Done, Job, Work};
+use crate::calls::Answer;
+use crate::error::ErrorKind;
+use crate::event::Event;
+use crate::metrics::Metrics;
+use crate::status::Status;
+
+/// A warning about a fault that lasts is repeated after this time.
+const REPEAT_WARNING_AFTER: Duration = Duration::from_secs(60);
+/// The number of warnings that are remembered to suppress repetitions: about the host, and about
+/// groups. While as many about groups are remembered, others are left out.
+const REMEMBERED_WARNINGS: usize = 256;
+
+#[derive(Debug, Default)]
+pub(crate) struct Outbox {
+    answers: Vec<(u64, Answer)>,
+    events: Vec<Event>,
+    jobs: Vec<Job>,
+    /// The number of jobs that each group waits for.
+    pending_jobs: BTreeMap<GroupId, u32>,
+    /// The latest warnings, oldest first, with the time when each was reported.
+    host_warnings: VecDeque<(Event, Duration)>,
+    group_warnings: VecDeque<(Event, Duration)>,
+    /// The counters of the host, without groups.
+    pub(crate) metrics: Metrics,
+    pub(crate) board: Board,
+    has_board_changed: bool,
+}
+
+impl Outbox {
+    pub(crate) fn answer(&mut self, caller: Caller, answer: Answer) {
+        if let Some(call) = caller {
+            self.answers.push((call.0, answer));
+        }
+    }
+
+    #[cfg(test)]
+    pub(crate) fn answers(&self) -> &[(u64, Answer)] {
+        &self.answers
+    }
+
+    pub(crate) fn event(&mut self, event: Event) {
+        self.events.push(event);
+    }
+
+    pub(crate) fn run(&mut self, work: Work) {
+        if let Some(group) = work.group() {
+            *self.pending_jobs.entry(group).or_default() += 1;
+        }
+        self.jobs.push(Job(work));
+    }
+
+    pub(crate) fn on_job_done(&mut self, group: GroupId) {
+        match self.pending_jobs.get_mut(&group) {
+            Some(count) if *count > 1 => *count -= 1,
+            _ => drop(self.pending_jobs.remove(&group)),
+        }
+    }
+
+    pub(crate) fn has_jobs(&self, group: GroupId) -> bool {
+        self.pending_jobs.contains_key(&group)
+    }
+
+    /// Reports a warning about a group or the whole host, unless it was reported lately.
+    pub(crate) fn warn(&mut self, now: Duration, group: Option<GroupId>, reason: String) {
+        let warning = Event::Warning { group: group.map_or(0, |group| group.0), reason };
+        let recent =
+            if group.is_some() { &mut self.group_warnings } else { &mut self.host_warnings };
+        recent.drain(..recent.partition_point(|(_, at)| now >= *at + REPEAT_WARNING_AFTER));
+        if recent.iter().any(|(earlier, _)| *earlier == warning) {
+            return;
+        }
+        if recent.len() == REMEMBERED_WARNINGS {
+            // A fault often concerns all groups. They would push each other out, and all repeat.
+            if group.is_some() {
+                let reason = "too many warnings about groups: some are left out".to_owned();
+                return self.warn(now, None, reason);
+            }
+            recent.pop_front();
+        }
+        recent.push_back((warning.clone(), now));
+        self.events.push(warning);
+    }
+
+    pub(crate) fn publish(&mut self, status: Status, now: Duration) {
+        self.has_board_changed = true;
+        self.board.set_status(status, now);
+    }
+
+    /// Publishes the last applied entry and command, before their callers get the answers.
+    pub(crate) fn publish_applied(&mut self, group: GroupId, applied: u64, commands: u64) {
+        self.has_board_changed = true;
+        self.board.set_applied(group.0, applied, commands);
+    }
+
+    pub(crate) fn publish_closed(&mut self, group: GroupId) {
+        self.has_board_changed = true;
+        self.board.remove(group.0);
+    }
+
+    pub(crate) fn publish_host(&mut self, contacts: Contacts) {
+        self.has_board_changed = true;
+        self.board.set_host(self.metrics.clone(), contacts);
+    }
+
+    /// Copies the board for an environment that does not share it, if it has changed.
+    pub(crate) fn copy_board(&mut self, env: &mut dyn Environment) {
+        if std::mem::take(&mut self.has_board_changed) {
+            env.publish(&self.board.metrics());
+        }
+    }
+
+    /// Passes the jobs to the environment. Those that it runs at once add their results to `done`.
+    pub(crate) fn deliver_jobs(&mut self, env: &mut dyn Environment, done: &mut Vec<Done>) {
+        for job in self.jobs.drain(..) {
+            if job.0.is_quick() {
+                done.extend(env.run_now(job));
+            } else {
+                env.run(job);
+            }
+        }
+    }
+
+    pub(crate) fn deliver_events(&mut self, env: &mut dyn Environment) {
+        self.events.drain(..).for_each(|event| env.event(event));
+    }
+
+    pub(crate) fn deliver_answers(&mut self, env: &mut dyn Environment) {
+        if self.answers.is_empty() {
+            return;
+        }
+        for (_, answer) in &self.answers {
+            let counter = match answer.as_ref().map_err(|error| error.kind) {
+                Ok(_) => &mut self.metrics.answered,
+                Err(ErrorKind::OutcomeUnknown) => &mut self.metrics.unknown,
+                Err(ErrorKind::Rejected) => &mut self.metrics.rejected,
+                Err(_) => &mut self.metrics.not_accepted,
+            };
+            *counter += 1;
+        }
+        env.answer(&mut self.answers);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_lasting_fault_of_many_groups_causes_a_bounded_number_of_warnings() {
+        let mut out = Outbox::default();
+        let mut count_at = |seconds| {
+            let now = Duration::from_secs(seconds);
+            (1..=1000).for_each(|id| out.warn(now, Some(GroupId(id)), "a fault".to_owned()));
+            out.events.drain(..).count()
+        };
+        let limit = REMEMBERED_WARNINGS + 1;
+        assert_eq!([0, 1, 60].map(&mut count_at), [limit, 0, limit]);
+    }
+}

@@ -1,0 +1,97 @@
+//! One connection: its buffers, and how far its handshake has come.
+
+use std::time::Duration;
+
+use bytes::BytesMut;
+
+use crate::engine::formats::Version;
+use crate::engine::formats::records::Incarnation;
+use crate::engine::ids::{Endpoint, HostId};
+
+/// The other side, as its hello describes it.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Remote {
+    pub(super) host: HostId,
+    pub(super) incarnation: Incarnation,
+    pub(super) version: Version,
+    pub(super) clock_offset: Option<i128>,
+}
+
+impl Remote {
+    pub(super) const fn endpoint(&self) -> Endpoint {
+        Endpoint { host: self.host, folder: self.incarnation.folder }
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Phase {
+    /// The network has not connected it yet.
+    Dialing,
+    AwaitsHello,
+    /// The hello has passed. This side welcomes the other once it has stored its incarnation.
+    Identified(Remote),
+    /// This side has sent its welcome, and accepts all frames.
+    Welcomed(Remote),
+    /// Both sides have: this side may send all frames.
+    Open(Remote),
+}
+
+#[derive(Debug)]
+pub(super) struct Connection {
+    /// The host and the address that this side has dialed; `None` if it accepted the connection.
+    pub(super) dialed: Option<(HostId, String)>,
+    pub(super) is_for_snapshot: bool,
+    pub(super) phase: Phase,
+    pub(super) input: BytesMut,
+    pub(super) output: BytesMut,
+    /// The last epoch of this host that the other side was told.
+    pub(super) told_epoch: u64,
+    pub(super) created: Duration,
+    pub(super) last_heard: Duration,
+    pub(super) next_ping: Duration,
+}
+
+impl Connection {
+    pub(super) fn new(
+        dialed: Option<(HostId, String)>,
+        is_for_snapshot: bool,
+        now: Duration,
+    ) -> Self {
+        Self {
+            phase: if dialed.is_some() { Phase::Dialing } else { Phase::AwaitsHello },
+            dialed,
+            is_for_snapshot,
+            input: BytesMut::new(),
+            output: BytesMut::new(),
+            told_epoch: 0,
+            created: now,
+            last_heard: now,
+            next_ping: now,
+        }
+    }
+
+    pub(super) const fn remote(&self) -> Option<&Remote> {
+        match &self.phase {
+            Phase::Dialing | Phase::AwaitsHello => None,
+            Phase::Identified(remote) | Phase::Welcomed(remote) | Phase::Open(remote) => {
+                Some(remote)
+            }
+        }
+    }
+
+    /// The other side, once this side accepts its frames.
+    pub(super) const fn welcomed(&self) -> Option<Remote> {
+        match self.phase {
+            Phase::Welcomed(remote) | Phase::Open(remote) => Some(remote),
+            _ => None,
+        }
+    }
+
+    /// The other side, if this connection can carry the frames of groups.
+    pub(super) const fn carries_groups(&self) -> Option<Endpoint> {
+        match &self.phase {
+            Phase::Open(remote) if !self.is_for_snapshot => Some(remote.endpoint()),
+            _ => None,
+        }
+    }
+}

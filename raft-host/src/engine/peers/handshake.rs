@@ -1,0 +1,199 @@
+//! The checks of a peer's hello that need no other state.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use crate::engine::formats::Version;
+use crate::engine::formats::frame::RefusalKind;
+use crate::engine::formats::hello::{self, Hello};
+use crate::engine::formats::records::Incarnation;
+use crate::engine::ids::{GroupId, GroupIdentity, GroupTag, HostId};
+
+/// This host's identity, as its hello states it.
+#[derive(Debug)]
+pub(crate) struct Local {
+    pub(crate) host: HostId,
+    /// Its epoch is durable.
+    pub(crate) incarnation: Incarnation,
+    pub(crate) cluster: Option<String>,
+    /// The groups that this host is a member of.
+    pub(crate) groups: BTreeMap<GroupId, GroupIdentity>,
+}
+
+/// Why a hello is refused. The text is shown on both hosts.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) enum Refusal {
+    Version(Version),
+    /// The connection has reached another host than the one that was dialed.
+    WrongHost {
+        expected: HostId,
+        found: HostId,
+    },
+    /// The hello has this host's own id, or an impossible one.
+    WrongId(HostId),
+    Certificate {
+        host: HostId,
+        reason: String,
+    },
+    TooManyHosts(HostId),
+    ClusterName {
+        hosts: [(HostId, String); 2],
+    },
+    GroupIdentity {
+        hosts: [HostId; 2],
+        group: GroupId,
+    },
+    OldCopy(HostId),
+}
+
+impl Local {
+    pub(super) fn hello(&self, to: HostId, is_for_snapshot: bool, time: u64) -> Hello {
+        let groups = self.groups.iter().map(|(&group, &identity)| GroupTag { group, identity });
+        Hello {
+            version: Version::LATEST,
+            oldest_version: Version::ONE,
+            host: self.host,
+            to,
+            incarnation: self.incarnation,
+            is_for_snapshot,
+            time: Some(time),
+            cluster: self.cluster.clone(),
+            groups: groups.take(hello::MAX_GROUPS).collect(),
+        }
+    }
+
+    /// Checks that a hello is meant for this host. `dialed` is the host that this one has dialed.
+    pub(super) fn check_addressing(
+        &self,
+        hello: &Hello,
+        dialed: Option<HostId>,
+    ) -> Result<(), Refusal> {
+        if hello.version < Version::ONE || hello.oldest_version > Version::LATEST {
+            return Err(Refusal::Version(hello.version));
+        }
+        if hello.to != self.host {
+            return Err(Refusal::WrongHost { expected: hello.to, found: self.host });
+        }
+        if let Some(expected) = dialed.filter(|dialed| *dialed != hello.host) {
+            return Err(Refusal::WrongHost { expected, found: hello.host });
+        }
+        if hello.host == self.host || !hello.host.is_valid() {
+            return Err(Refusal::WrongId(hello.host));
+        }
+        Ok(())
+    }
+
+    /// Checks that the sender belongs to this cluster.
+    ///
+    /// Two names must be equal. Without names, the identities of the groups tell. One common group
+    /// is enough, because the recovery of a lost quorum gives a new identity to single groups.
+    pub(super) fn check_cluster(&self, hello: &Hello) -> Result<(), Refusal> {
+        if let Some((own, other)) = self.cluster.as_ref().zip(hello.cluster.as_ref())
+            && own != other
+        {
+            let hosts = [(self.host, own.clone()), (hello.host, other.clone())];
+            return Err(Refusal::ClusterName { hosts });
+        }
+        let mut shared = hello.groups.iter().filter(|tag| self.groups.contains_key(&tag.group));
+        let first = shared.clone().next();
+        match first.filter(|_| !shared.any(|tag| self.groups[&tag.group] == tag.identity)) {
+            Some(tag) => {
+                Err(Refusal::GroupIdentity { hosts: [self.host, hello.host], group: tag.group })
+            }
+            None => Ok(()),
+        }
+    }
+}
+
+impl Refusal {
+    pub(super) const fn kind(&self) -> RefusalKind {
+        match self {
+            Self::OldCopy(_) => RefusalKind::OldCopy,
+            Self::ClusterName { .. } | Self::GroupIdentity { .. } => RefusalKind::OtherCluster,
+            _ => RefusalKind::WrongPeer,
+        }
+    }
+}
+
+impl fmt::Display for Refusal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        const OTHER_CLUSTER: &str = "Correct the addresses, or stop the host that does not belong \
+            here. To move a host into another cluster, empty its folder and add it there";
+        match self {
+            Self::Version(Version(other)) => write!(
+                f,
+                "versions {other} and {} of the protocol do not work together: upgrade the older \
+                 host",
+                Version::LATEST.0
+            ),
+            Self::WrongHost { expected, found } => write!(
+                f,
+                "this is host {found}, not {expected}: correct the address of host {expected}"
+            ),
+            Self::WrongId(host) => write!(
+                f,
+                "the id {host} is impossible, or two hosts have it: give each host an id of its \
+                 own, above zero and below 2^63"
+            ),
+            Self::Certificate { host, reason } => write!(
+                f,
+                "this is not host {host}: {reason}. If the host has moved, call add_member with \
+                 its new address"
+            ),
+            Self::TooManyHosts(host) => write!(f, "host {host} is in no group of the dialed host"),
+            Self::ClusterName { hosts: [(a, name_a), (b, name_b)] } => write!(
+                f,
+                "host {a} belongs to the cluster {name_a:?}, and host {b} to another cluster, \
+                 {name_b:?}. If a name is mistyped, correct the option `cluster`. {OTHER_CLUSTER}"
+            ),
+            Self::GroupIdentity { hosts: [a, b], group } => write!(
+                f,
+                "host {b} belongs to another cluster than host {a}: their group {group} was \
+                 founded or recovered separately. {OTHER_CLUSTER}"
+            ),
+            Self::OldCopy(host) => write!(
+                f,
+                "the folder of host {host} is an older copy, or a clone of it has run. Empty it, \
+                 start the host and add it again with add_member"
+            ),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn local(groups: &[(u64, u64)], cluster: Option<&str>) -> Local {
+        let groups = groups.iter().map(|&(id, identity)| (GroupId(id), GroupIdentity(identity)));
+        let (incarnation, cluster) = (Hello::example().incarnation, cluster.map(str::to_owned));
+        Local { host: HostId(2), incarnation, cluster, groups: groups.collect() }
+    }
+
+    #[test]
+    fn neighbouring_versions_talk_to_each_other() {
+        let is_accepted = |version, oldest| {
+            let (version, oldest_version) = (Version(version), Version(oldest));
+            let hello = Hello { version, oldest_version, ..Hello::example() };
+            local(&[], None).check_addressing(&hello, None).is_ok()
+        };
+        let latest = Version::LATEST.0;
+        assert!(is_accepted(1, 1) && is_accepted(latest, 1) && is_accepted(latest + 1, latest));
+        assert!(!is_accepted(latest + 2, latest + 1) && !is_accepted(0, 0));
+    }
+
+    #[test]
+    fn hosts_are_of_different_clusters_if_names_differ_or_no_shared_group_agrees() {
+        let own = local(&[(1, 10), (2, 20)], Some("a"));
+        for (other, is_accepted) in [
+            (local(&[], None), true),
+            (local(&[(3, 30)], Some("a")), true),
+            (local(&[(1, 11), (2, 20)], None), true),
+            (local(&[(1, 11), (3, 30)], Some("a")), false),
+            (local(&[], Some("b")), false),
+        ] {
+            let hello = other.hello(own.host, false, 0);
+            assert_eq!(own.check_cluster(&hello).is_ok(), is_accepted, "{other:?}");
+        }
+    }
+}

@@ -1,0 +1,126 @@
+//! What this host knows of the other hosts' folders, and the rule that recognises an old copy.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::engine::formats::records::Incarnation;
+use crate::engine::ids::HostId;
+
+/// Limit for the remembered folders of one host. The one with the fewest promises is evicted.
+const MAX_FOLDERS: usize = 16;
+
+/// The latest incarnation of each folder of each host. A new folder does not displace an earlier
+/// one: its copy may still come back.
+#[derive(Debug)]
+pub(crate) struct Known {
+    /// The folder that was seen last comes first. Version 1 reads only that one.
+    hosts: BTreeMap<HostId, Vec<Incarnation>>,
+    /// The hosts whose record on the disk is behind.
+    changed: BTreeSet<HostId>,
+    /// Whether a run was seen that is not durable yet.
+    has_new_run: bool,
+}
+
+/// Whether both are of the same run of a process.
+pub(super) fn is_same_run(a: &Incarnation, b: &Incarnation) -> bool {
+    (a.folder, a.start, a.nonce) == (b.folder, b.start, b.nonce)
+}
+
+/// Whether `seen` runs on a copy that lacks something of what the folder had when it was `known`.
+///
+/// A later run on the folder itself has a higher start and has kept the epoch. A run cannot be a
+/// copy of itself: its frames may arrive out of order on different connections.
+fn is_old_copy(seen: &Incarnation, known: &Incarnation) -> bool {
+    let is_behind = seen.start <= known.start || seen.epoch < known.epoch;
+    seen.folder == known.folder && !is_same_run(seen, known) && is_behind
+}
+
+impl Known {
+    pub(crate) const fn new(hosts: BTreeMap<HostId, Vec<Incarnation>>) -> Self {
+        Self { hosts, changed: BTreeSet::new(), has_new_run: false }
+    }
+
+    pub(super) fn count(&self) -> usize {
+        self.hosts.len()
+    }
+
+    pub(super) fn is_old_copy(&self, host: HostId, seen: &Incarnation) -> bool {
+        self.hosts.get(&host).into_iter().flatten().any(|known| is_old_copy(seen, known))
+    }
+
+    /// Notes an incarnation, unless a later one is known.
+    pub(super) fn update(&mut self, host: HostId, seen: Incarnation) {
+        if self.is_old_copy(host, &seen) {
+            return;
+        }
+        let folders = self.hosts.entry(host).or_default();
+        if let Some(known) = folders.iter_mut().find(|known| is_same_run(known, &seen)) {
+            if seen.epoch > known.epoch {
+                known.epoch = seen.epoch;
+                self.changed.insert(host);
+            }
+            return;
+        }
+        folders.retain(|known| known.folder != seen.folder);
+        if folders.len() >= MAX_FOLDERS {
+            folders.sort_by_key(|known| std::cmp::Reverse(known.epoch));
+            folders.pop();
+        }
+        folders.insert(0, seen);
+        self.changed.insert(host);
+        self.has_new_run = true;
+    }
+
+    /// Whether a sync is needed before the next welcome.
+    pub(crate) const fn has_new_run(&self) -> bool {
+        self.has_new_run
+    }
+
+    /// Passes on the records that have changed.
+    pub(crate) fn write_changed<E>(
+        &mut self,
+        mut write: impl FnMut(HostId, &[Incarnation]) -> Result<(), E>,
+    ) -> Result<(), E> {
+        std::mem::take(&mut self.changed)
+            .into_iter()
+            .try_for_each(|host| write(host, &self.hosts[&host]))
+    }
+
+    pub(super) fn on_synced(&mut self) {
+        self.has_new_run &= !self.changed.is_empty();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::engine::ids::FolderId;
+
+    const HOST: HostId = HostId(1);
+
+    const fn run(folder: u128, start: u64, nonce: u64, epoch: u64) -> Incarnation {
+        Incarnation { folder: FolderId(folder), start, nonce, epoch }
+    }
+
+    #[test]
+    fn a_copy_that_lacks_a_promise_is_old_after_any_number_of_starts() {
+        let known = run(1, 5, 50, 100);
+        for (seen, is_old) in [
+            (run(1, 5, 50, 99), false),
+            (run(1, 6, 60, 100), false),
+            (run(2, 1, 10, 0), false),
+            (run(1, 5, 51, 100), true),
+            (run(1, 999, 60, 99), true),
+        ] {
+            assert_eq!(is_old_copy(&seen, &known), is_old, "{seen:?}");
+        }
+    }
+
+    #[test]
+    fn empty_folders_do_not_displace_the_one_that_had_the_data() {
+        let mut known = Known::new(BTreeMap::new());
+        known.update(HOST, run(1, 1, 1, 100));
+        (2..100).for_each(|folder| known.update(HOST, run(folder, 1, 1, 0)));
+        assert!(known.is_old_copy(HOST, &run(1, 2, 2, 99)));
+        assert_eq!(known.hosts[&HOST].len(), MAX_FOLDERS);
+    }
+}

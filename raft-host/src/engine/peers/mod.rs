@@ -1,0 +1,305 @@
+//! The connections to other hosts.
+//!
+//! Both sides begin with a hello. Each stores the other's incarnation durably before it sends its
+//! welcome, and only then do other frames follow. Later a host announces each new epoch ahead of
+//! the frames that rely on it. So whoever has seen a promise recognises a copy that lacks it.
+//!
+//! Both sides may dial at the same time. Each sends on the connection that was opened last, and
+//! receives on all. After a while, the host with the higher id closes those that it does not send
+//! on.
+
+mod connection;
+pub(crate) mod directory;
+pub(crate) mod handshake;
+pub(crate) mod known;
+mod receive;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use bytes::BytesMut;
+use raftcore::Message;
+
+use super::environment::Environment;
+use super::formats::Version;
+use super::formats::frame::{self, Frame, GroupFrame};
+use super::formats::records::Incarnation;
+use super::ids::{ConnectionId, Endpoint, GroupTag, HostId, Route};
+use super::outbox::Outbox;
+use crate::error::{Error, ErrorKind};
+use connection::{Connection, Phase};
+use directory::Directory;
+use handshake::Local;
+use known::Known;
+pub(crate) use receive::{Received, Sender};
+
+/// Limit for the unsent bytes of a connection. Further frames are dropped.
+const MAX_UNSENT_BYTES: usize = 64 << 20;
+/// The longest pause between two dials, unless the election timeout is shorter.
+const MAX_DIAL_PAUSE: Duration = Duration::from_secs(2);
+/// Pings in an election timeout. A host that misses all of them counts as silent.
+const PINGS_PER_ELECTION: u32 = 5;
+/// A silent connection is closed after this many election timeouts.
+const SILENT_ELECTION_TIMEOUTS: u32 = 4;
+/// The interval between epoch announcements to a host of version 1, in election timeouts. Such a
+/// host syncs for each one.
+const EPOCH_INTERVAL_FOR_VERSION_ONE: u32 = 10;
+
+/// The two clocks, read once in a turn.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Clocks {
+    /// The monotonic clock.
+    pub(crate) now: Duration,
+    /// The wall clock, in microseconds since 1970.
+    pub(crate) time: u64,
+}
+
+#[derive(Debug)]
+pub(crate) struct Peers {
+    pub(crate) local: Local,
+    pub(crate) directory: Directory,
+    pub(crate) known: Known,
+    election_timeout: Duration,
+    connections: BTreeMap<ConnectionId, Connection>,
+    next_connection: u64,
+    /// Connections that the environment has not been asked to dial yet.
+    to_dial: Vec<ConnectionId>,
+    next_epoch_for_version_one: Duration,
+}
+
+impl Peers {
+    pub(crate) const fn new(
+        local: Local,
+        directory: Directory,
+        known: Known,
+        election_timeout: Duration,
+    ) -> Self {
+        Self {
+            local,
+            directory,
+            known,
+            election_timeout,
+            connections: BTreeMap::new(),
+            next_connection: 1,
+            to_dial: Vec::new(),
+            next_epoch_for_version_one: Duration::ZERO,
+        }
+    }
+
+    /// After how long without a frame a connection is closed.
+    pub(crate) fn silence_limit(&self) -> Duration {
+        self.election_timeout * SILENT_ELECTION_TIMEOUTS
+    }
+
+    /// The error of a call whose time is over. It names the silent hosts, and why their connections
+    /// have failed.
+    pub(crate) fn timeout_error(&self, kind: ErrorKind, reason: &str, silent: Vec<u64>) -> Error {
+        let cause = |host: &u64| {
+            Some(format!("host {host}: {}", self.directory.last_error(HostId(*host))?))
+        };
+        let causes: Vec<String> = silent.iter().filter_map(cause).collect();
+        let reason = if causes.is_empty() {
+            reason.to_owned()
+        } else {
+            format!("{reason} ({})", causes.join("; "))
+        };
+        Error { silent, ..Error::new(kind, reason) }
+    }
+
+    fn add(&mut self, connection: Connection) -> ConnectionId {
+        let id = ConnectionId(self.next_connection);
+        self.next_connection += 1;
+        if connection.dialed.is_some() {
+            self.to_dial.push(id);
+        }
+        self.connections.insert(id, connection);
+        id
+    }
+
+    /// Dials the hosts that are due.
+    pub(crate) fn dial(&mut self, now: Duration) {
+        for dialed in self.directory.begin_dials(now, self.election_timeout.min(MAX_DIAL_PAUSE)) {
+            self.add(Connection::new(Some(dialed), false, now));
+        }
+    }
+
+    /// Dials a connection for a snapshot. Returns `None` if no address is known.
+    pub(crate) fn dial_for_snapshot(
+        &mut self,
+        route: Route,
+        now: Duration,
+    ) -> Option<ConnectionId> {
+        let address = self.directory.address_for_snapshot(route)?.to_owned();
+        Some(self.add(Connection::new(Some((route.host, address)), true, now)))
+    }
+
+    /// Dials, and sends pings with `leads`. Returns the connections that are silent or spare.
+    pub(crate) fn tick(
+        &mut self,
+        Clocks { now, time }: Clocks,
+        leads: Option<u64>,
+    ) -> Vec<ConnectionId> {
+        self.directory.forget_unused();
+        self.directory.find_silent(now, self.election_timeout);
+        self.dial(now);
+        let tells_version_one = now >= self.next_epoch_for_version_one;
+        if tells_version_one {
+            self.next_epoch_for_version_one =
+                now + self.election_timeout * EPOCH_INTERVAL_FOR_VERSION_ONE;
+        }
+        for connection in self.connections.values_mut() {
+            let Phase::Open(remote) = connection.phase else { continue };
+            if remote.version >= Version::TWO || tells_version_one {
+                tell_epoch(connection, self.local.incarnation);
+            }
+            if now >= connection.next_ping {
+                connection.next_ping = now + self.election_timeout / PINGS_PER_ELECTION;
+                Frame::Ping { time: Some(time), leads }.put(&mut connection.output);
+            }
+        }
+        let unwanted = self.connections.iter().filter(|(id, connection)| {
+            now > connection.last_heard + self.silence_limit()
+                || self.is_spare(**id, connection, now)
+        });
+        unwanted.map(|(&id, _)| id).collect()
+    }
+
+    /// Whether this host is to close a connection, because another one has worked for a while.
+    fn is_spare(&self, id: ConnectionId, connection: &Connection, now: Duration) -> bool {
+        let endpoint = connection.carries_groups().filter(|other| self.local.host > other.host);
+        let used = endpoint.and_then(|endpoint| self.directory.link(endpoint.into())?.connection);
+        let used = used.filter(|used| *used != id).and_then(|used| self.connections.get(&used));
+        used.is_some_and(|used| now > used.created + self.silence_limit())
+    }
+
+    pub(crate) fn on_accepted(&mut self, now: Duration) -> ConnectionId {
+        self.add(Connection::new(None, false, now))
+    }
+
+    /// The network has connected a dial.
+    pub(crate) fn on_connected(&mut self, id: ConnectionId, clocks: Clocks) {
+        let Some(connection) = self.connections.get_mut(&id) else { return };
+        let (Some((host, _)), Phase::Dialing) = (&connection.dialed, connection.phase) else {
+            return;
+        };
+        let hello = self.local.hello(*host, connection.is_for_snapshot, clocks.time);
+        Frame::Hello(hello).put(&mut connection.output);
+        connection.told_epoch = self.local.incarnation.epoch;
+        (connection.phase, connection.last_heard) = (Phase::AwaitsHello, clocks.now);
+    }
+
+    /// Forgets a connection. Returns its endpoint if frames left by it.
+    pub(crate) fn on_closed(
+        &mut self,
+        id: ConnectionId,
+        reason: &str,
+        now: Duration,
+        out: &mut Outbox,
+    ) -> Option<Endpoint> {
+        let connection = self.connections.remove(&id).filter(|old| !old.is_for_snapshot)?;
+        let endpoint = connection.carries_groups();
+        if let (Some((host, address)), None) = (&connection.dialed, endpoint) {
+            self.directory.on_dial_finished(*host, address, None);
+        }
+        // The other side may have sent on it, even if this side did not.
+        endpoint.iter().for_each(|endpoint| self.directory.on_changed(endpoint.host, now));
+        let link = endpoint.and_then(|endpoint| self.directory.link_mut(endpoint));
+        let was_used = link.filter(|link| link.connection == Some(id)).map(|link| {
+            let mut others = self.connections.iter();
+            let other = others.rfind(|(_, other)| other.carries_groups() == endpoint);
+            link.connection = other.map(|(&other, _)| other);
+        });
+        let dialed = connection.dialed.as_ref().map(|(host, _)| *host);
+        let host: HostId = dialed.or(connection.remote().map(|remote| remote.host))?;
+        if let Some(event) = self.directory.on_closed(host, reason, now) {
+            out.event(event);
+        }
+        was_used.and(endpoint)
+    }
+
+    pub(crate) fn close_all(&mut self, env: &mut dyn Environment) {
+        std::mem::take(&mut self.connections).into_keys().for_each(|id| env.close(id.0));
+        self.directory.clear();
+    }
+
+    /// Everything that was written is durable, and with it this incarnation.
+    pub(crate) fn on_synced(&mut self, incarnation: Incarnation) {
+        self.local.incarnation = incarnation;
+        self.known.on_synced();
+    }
+
+    /// The buffer for frames on a route, if it is connected and has room.
+    fn output(&mut self, route: Route) -> Option<&mut BytesMut> {
+        let link = self.directory.link(route)?;
+        let connection = self.connections.get_mut(&link.connection?)?;
+        if connection.output.len() >= MAX_UNSENT_BYTES {
+            return None;
+        }
+        if link.version >= Version::TWO {
+            tell_epoch(connection, self.local.incarnation);
+        }
+        Some(&mut connection.output)
+    }
+
+    /// Sends a message of the core, if the route is connected.
+    pub(crate) fn send_raft(&mut self, route: Route, tag: GroupTag, message: &Message) {
+        if let Some(output) = self.output(route) {
+            frame::put_raft(output, tag, message);
+        }
+    }
+
+    /// Sends a frame, if the route is connected.
+    pub(crate) fn send(&mut self, route: impl Into<Route>, frame: &Frame) {
+        if let Some(output) = self.output(route.into()) {
+            frame.put(output);
+        }
+    }
+
+    pub(crate) fn send_to_group(
+        &mut self,
+        route: impl Into<Route>,
+        tag: GroupTag,
+        frame: GroupFrame,
+    ) {
+        self.send(route, &Frame::Group(tag, frame));
+    }
+
+    /// Sends [`GroupFrame::Wake`], also if the connection is full. It may be the group's last
+    /// frame, so it must only be lost together with the connection, which the other side notices.
+    pub(crate) fn send_wake(&mut self, route: Route, tag: GroupTag) {
+        if let Some(connection) = self.directory.link(route).and_then(|link| link.connection) {
+            self.send_on(connection, &Frame::Group(tag, GroupFrame::Wake));
+        }
+    }
+
+    /// Sends a frame on a certain connection.
+    pub(crate) fn send_on(&mut self, id: ConnectionId, frame: &Frame) {
+        if let Some(connection) = self.connections.get_mut(&id) {
+            frame.put(&mut connection.output);
+        }
+    }
+
+    /// Begins the new dials, and gives the network all bytes that it takes.
+    pub(crate) fn flush(&mut self, env: &mut dyn Environment) {
+        for id in self.to_dial.drain(..) {
+            if let Some((host, address)) =
+                self.connections.get(&id).and_then(|new| new.dialed.as_ref())
+            {
+                env.dial(id.0, host.0, address);
+            }
+        }
+        for (id, connection) in &mut self.connections {
+            if !connection.output.is_empty() && !matches!(connection.phase, Phase::Dialing) {
+                env.send(id.0, &mut connection.output);
+            }
+        }
+    }
+}
+
+/// Announces this host's epoch on a connection, if it is new there.
+fn tell_epoch(connection: &mut Connection, own: Incarnation) {
+    if connection.told_epoch < own.epoch {
+        connection.told_epoch = own.epoch;
+        Frame::Epoch(own).put(&mut connection.output);
+    }
+}

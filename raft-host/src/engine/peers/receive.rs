@@ -1,0 +1,220 @@
+//! Received frames: this file handles those of the handshake, and passes the others on.
+
+use super::connection::{Phase, Remote};
+use super::directory::Link;
+use super::handshake::Refusal;
+use super::known::is_same_run;
+use super::{Clocks, Peers};
+use crate::engine::environment::Environment;
+use crate::engine::formats::Version;
+use crate::engine::formats::frame::{Frame, MAX_FIRST_FRAME_BYTES, MAX_FRAME_BYTES, RefusalKind};
+use crate::engine::formats::hello::Hello;
+use crate::engine::ids::{ConnectionId, Endpoint};
+use crate::engine::outbox::Outbox;
+
+/// Each host that connects is stored permanently. Beyond this limit, only members are accepted.
+const MAX_KNOWN_HOSTS: usize = 1024;
+
+/// The sender of a frame.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Sender {
+    pub(crate) connection: ConnectionId,
+    pub(crate) endpoint: Endpoint,
+    pub(crate) version: Version,
+}
+
+/// What a connection brings.
+#[derive(Debug)]
+pub(crate) enum Received {
+    /// The hello has passed. Make what is known durable, then call [`Peers::welcome`].
+    Identified,
+    /// The connection can be used.
+    Opened(Sender),
+    Frame(Sender, Frame),
+    /// Another host knows a later state of this folder.
+    OldCopy(String),
+}
+
+fn clock_offset(time: Option<u64>, clocks: Clocks) -> Option<i128> {
+    time.map(|time| i128::from(time) - clocks.now.as_micros() as i128)
+}
+
+impl Peers {
+    pub(crate) fn on_received(&mut self, id: ConnectionId, bytes: &[u8]) {
+        if let Some(connection) = self.connections.get_mut(&id) {
+            connection.input.extend_from_slice(bytes);
+        }
+    }
+
+    /// Notes that a connection has brought bytes.
+    pub(crate) fn on_heard(&mut self, id: ConnectionId, clocks: Clocks) {
+        let Some(connection) = self.connections.get_mut(&id) else { return };
+        connection.last_heard = clocks.now;
+        if let Some(endpoint) = connection.remote().map(Remote::endpoint) {
+            self.directory.on_heard(endpoint, clocks.now);
+        }
+    }
+
+    /// Returns what a connection has brought next.
+    ///
+    /// # Errors
+    /// Why the connection must be closed.
+    pub(crate) fn next(
+        &mut self,
+        id: ConnectionId,
+        clocks: Clocks,
+        env: &mut dyn Environment,
+        out: &mut Outbox,
+    ) -> Result<Option<Received>, String> {
+        loop {
+            let Some(connection) = self.connections.get_mut(&id) else { return Ok(None) };
+            let welcomed = connection.welcomed();
+            let max_bytes = welcomed.map_or(MAX_FIRST_FRAME_BYTES, |_| MAX_FRAME_BYTES);
+            let Some(frame) = Frame::take(&mut connection.input, max_bytes)? else {
+                return Ok(None);
+            };
+            let sender = |remote: Remote| Sender {
+                connection: id,
+                endpoint: remote.endpoint(),
+                version: remote.version,
+            };
+            match (frame, welcomed) {
+                (Frame::Hello(hello), _) => {
+                    self.on_hello(id, &hello, clocks, env, out)?;
+                    return Ok(Some(Received::Identified));
+                }
+                // A host that has dialed this one must send its hello first.
+                (Frame::Refused { kind, reason }, _)
+                    if welcomed.is_some() || connection.dialed.is_some() =>
+                {
+                    match kind {
+                        RefusalKind::OldCopy => return Ok(Some(Received::OldCopy(reason))),
+                        RefusalKind::OtherCluster => out.warn(clocks.now, None, reason.clone()),
+                        RefusalKind::WrongPeer => {}
+                    }
+                    return Err(format!("refused: {reason}"));
+                }
+                (Frame::Welcome, Some(remote))
+                    if matches!(connection.phase, Phase::Welcomed(_)) =>
+                {
+                    self.open(id, remote, clocks, out);
+                    return Ok(Some(Received::Opened(sender(remote))));
+                }
+                (Frame::Epoch(seen), Some(remote)) if is_same_run(&seen, &remote.incarnation) => {
+                    self.known.update(remote.host, seen);
+                }
+                (Frame::Ping { time, leads }, Some(remote)) => {
+                    if let Some(link) = self.directory.link_mut(remote.endpoint()) {
+                        (link.clock_offset, link.leads) = (clock_offset(time, clocks), leads);
+                    }
+                }
+                (Frame::Ping { .. } | Frame::Unknown, _) => {}
+                (frame, Some(remote)) => return Ok(Some(Received::Frame(sender(remote), frame))),
+                (_, None) => return Err("a frame before the welcome".to_owned()),
+            }
+        }
+    }
+
+    fn on_hello(
+        &mut self,
+        id: ConnectionId,
+        hello: &Hello,
+        clocks: Clocks,
+        env: &mut dyn Environment,
+        out: &mut Outbox,
+    ) -> Result<(), String> {
+        let checked = self.check_hello(id, hello, env);
+        let Some(connection) = self.connections.get_mut(&id) else { return Ok(()) };
+        if !matches!(connection.phase, Phase::AwaitsHello) {
+            return Err("a second hello".to_owned());
+        }
+        if let Err(refusal) = checked {
+            let (kind, reason) = (refusal.kind(), refusal.to_string());
+            if kind != RefusalKind::WrongPeer {
+                out.warn(clocks.now, None, reason.clone());
+            }
+            Frame::Refused { kind, reason: reason.clone() }.put(&mut connection.output);
+            return Err(reason);
+        }
+        env.on_identified(id.0);
+        let Hello { host, incarnation, version, is_for_snapshot, time, .. } = *hello;
+        if connection.dialed.is_none() {
+            connection.is_for_snapshot = is_for_snapshot;
+            connection.told_epoch = self.local.incarnation.epoch;
+            let answer = self.local.hello(host, is_for_snapshot, clocks.time);
+            Frame::Hello(answer).put(&mut connection.output);
+        }
+        let clock_offset = clock_offset(time, clocks);
+        connection.phase = Phase::Identified(Remote { host, incarnation, version, clock_offset });
+        self.known.update(host, incarnation);
+        Ok(())
+    }
+
+    fn check_hello(
+        &self,
+        id: ConnectionId,
+        hello: &Hello,
+        env: &mut dyn Environment,
+    ) -> Result<(), Refusal> {
+        let dialed = self.connections.get(&id).and_then(|connection| connection.dialed.as_ref());
+        self.local.check_addressing(hello, dialed.map(|(host, _)| *host))?;
+        let host = hello.host;
+        let addresses = self.directory.addresses(host);
+        // A host without a known address can invite this one, but cannot speak for a member.
+        if !addresses.is_empty() {
+            let checked = env.check_identity(id.0, &addresses);
+            checked.map_err(|reason| Refusal::Certificate { host, reason })?;
+        }
+        if !self.directory.contains(host) && self.known.count() >= MAX_KNOWN_HOSTS {
+            return Err(Refusal::TooManyHosts(host));
+        }
+        self.local.check_cluster(hello)?;
+        if self.known.is_old_copy(host, &hello.incarnation) {
+            return Err(Refusal::OldCopy(host));
+        }
+        Ok(())
+    }
+
+    /// Welcomes an identified host. Returns the connections of earlier runs on its folder, which
+    /// must be closed: only one process may speak for a folder.
+    pub(crate) fn welcome(&mut self, id: ConnectionId) -> Vec<ConnectionId> {
+        let Some(connection) = self.connections.get_mut(&id) else { return Vec::new() };
+        let Phase::Identified(remote) = connection.phase else { return Vec::new() };
+        connection.phase = Phase::Welcomed(remote);
+        Frame::Welcome.put(&mut connection.output);
+        let is_superseded = |other: &Remote| {
+            other.endpoint() == remote.endpoint()
+                && !is_same_run(&other.incarnation, &remote.incarnation)
+        };
+        let superseded =
+            self.connections.iter().filter(|(_, c)| c.remote().is_some_and(is_superseded));
+        superseded.map(|(&id, _)| id).collect()
+    }
+
+    /// Both sides have sent their welcome. Frames for the endpoint leave by this connection now.
+    fn open(&mut self, id: ConnectionId, remote: Remote, clocks: Clocks, out: &mut Outbox) {
+        let Some(connection) = self.connections.get_mut(&id) else { return };
+        connection.phase = Phase::Open(remote);
+        if connection.is_for_snapshot {
+            return;
+        }
+        let Remote { host, version, clock_offset, .. } = remote;
+        let folder = remote.incarnation.folder;
+        if let Some((_, address)) = &connection.dialed {
+            self.directory.on_dial_finished(host, address, Some(folder));
+        }
+        let link = Link {
+            folder,
+            connection: Some(id),
+            version,
+            last_heard: clocks.now,
+            clock_offset,
+            is_silent: false,
+            leads: None,
+        };
+        if let Some(event) = self.directory.on_opened(host, link) {
+            out.event(event);
+        }
+        self.directory.on_changed(host, clocks.now);
+    }
+}

@@ -1,0 +1,79 @@
+//! The host's own state beside the program's: at the start of a snapshot, or in the mark that a
+//! durable state machine stores.
+
+use std::io::Read;
+
+use raftcore::{Index, Position, Term};
+use raftcore_log::SnapshotReader;
+
+use crate::codec::{Put, Take};
+use crate::engine::failure::Failure;
+use crate::engine::ids::{FolderId, GroupId, MemberId};
+use crate::engine::state::State;
+
+pub(crate) fn encode(state: &State) -> Vec<u8> {
+    let (mut encoded, mut header) = (Vec::new(), Vec::new());
+    state.encode(&mut encoded);
+    header.put_bytes(&encoded);
+    header
+}
+
+/// Reads the start of a snapshot. The reader is then at the program's state.
+pub(crate) fn read(reader: &mut SnapshotReader) -> Result<State, Failure> {
+    let mut len = [0; 4];
+    reader.read_exact(&mut len)?;
+    let mut bytes = Vec::new();
+    reader.take(u64::from(u32::from_le_bytes(len))).read_to_end(&mut bytes)?;
+    State::decode(&mut Take(&bytes)).ok_or(Failure::UnknownFormat)
+}
+
+/// Whose state a durable state machine holds: the lower half of a folder's id, and a member.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Owner(u64, MemberId);
+
+impl Owner {
+    pub(crate) const fn new(folder: FolderId, member: MemberId) -> Self {
+        Self(folder.0 as u64, member)
+    }
+}
+
+/// What a durable state machine stores with its state.
+#[derive(Debug)]
+pub(crate) struct Mark {
+    pub(crate) owner: Owner,
+    /// The last entry that the state contains.
+    pub(crate) position: Position,
+    pub(crate) state: State,
+    /// The size of the entries since the last snapshot. Version 1 did not store it.
+    pub(crate) log_bytes: u64,
+    /// Version 1 did not store this either.
+    pub(crate) group: Option<GroupId>,
+}
+
+impl Mark {
+    pub(crate) fn encode(
+        owner: Owner,
+        position: Position,
+        state: &State,
+        log_bytes: u64,
+        group: GroupId,
+    ) -> Vec<u8> {
+        let mut mark = Vec::new();
+        for number in [owner.0, owner.1.0, position.term.0, position.index.0] {
+            mark.put_u64(number);
+        }
+        state.encode(&mut mark);
+        mark.put_u64(log_bytes);
+        mark.put_u64(group.0);
+        mark
+    }
+
+    pub(crate) fn decode(mark: &[u8]) -> Option<Self> {
+        let mut from = Take(mark);
+        let owner = Owner(from.u64()?, MemberId(from.u64()?));
+        let position = Position { term: Term(from.u64()?), index: Index(from.u64()?) };
+        let state = State::decode(&mut from)?;
+        let (log_bytes, group) = (from.u64().unwrap_or(0), from.u64().map(GroupId));
+        Some(Self { owner, position, state, log_bytes, group })
+    }
+}

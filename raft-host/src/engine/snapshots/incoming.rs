@@ -1,0 +1,229 @@
+//! Snapshots that arrive from other hosts. The receiver asks for each chunk, so that a stream
+//! continues where its connection broke.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use raftcore::{Body, Message, Position, wire};
+use raftcore_log::{GroupStorage, SnapshotWriter};
+
+use crate::engine::failure::Failure;
+use crate::engine::formats::frame::{Frame, GroupFrame};
+use crate::engine::ids::{ConnectionId, GroupId, GroupTag};
+use crate::engine::jobs::{Work, Written};
+use crate::engine::outbox::Outbox;
+use crate::engine::peers::{Peers, Sender};
+
+/// Limit for the snapshots that are received at once.
+const MAX_STREAMS: usize = 16;
+
+/// A snapshot that is being received, or waits for its sender to connect again.
+#[derive(Debug)]
+struct Stream {
+    /// The connection that it began with. Jobs name the stream by it.
+    id: ConnectionId,
+    arrival: Arrival,
+    position: Position,
+    /// `None` while a job has it.
+    writer: Option<SnapshotWriter>,
+    bytes: u64,
+    received: u64,
+    /// When its connection ended, unless the sender has connected again.
+    abandoned: Option<Duration>,
+}
+
+/// The core's message that brings a snapshot.
+#[derive(Debug)]
+pub(crate) struct Arrival {
+    pub(crate) sender: Sender,
+    pub(crate) tag: GroupTag,
+    pub(crate) message: Message,
+}
+
+/// What follows from a written chunk.
+#[derive(Debug)]
+pub(crate) enum Progress {
+    Continues,
+    /// The snapshot is here, and the message is for its group.
+    Complete(Arrival),
+    /// The connection must be closed.
+    Failed(ConnectionId, Failure),
+}
+
+/// At most one stream for each group.
+#[derive(Debug, Default)]
+pub(crate) struct Incoming {
+    streams: BTreeMap<GroupId, Stream>,
+    /// Connections that this host has dialed because a sender asked it to, until they are open.
+    dialed: BTreeMap<ConnectionId, GroupTag>,
+    /// Announcements that wait for their turn, at most one for each connection.
+    waiting: VecDeque<(Sender, GroupTag, GroupFrame)>,
+}
+
+impl Incoming {
+    /// A sender cannot connect to this host, and asks it to dial.
+    pub(crate) fn dial(&mut self, sender: Sender, tag: GroupTag, now: Duration, peers: &mut Peers) {
+        if self.dialed.values().all(|other| *other != tag) {
+            let connection = peers.dial_for_snapshot(sender.endpoint.into(), now);
+            self.dialed.extend(connection.map(|connection| (connection, tag)));
+        }
+    }
+
+    pub(crate) fn on_opened(&mut self, connection: ConnectionId, peers: &mut Peers) {
+        if let Some(tag) = self.dialed.remove(&connection) {
+            peers.send_on(connection, &Frame::Group(tag, GroupFrame::SnapshotWanted));
+        }
+    }
+
+    pub(crate) fn on_closed(&mut self, connection: ConnectionId, now: Duration) {
+        self.dialed.remove(&connection);
+        self.waiting.retain(|(sender, ..)| sender.connection != connection);
+        let streams = self.streams.values_mut();
+        for stream in streams.filter(|stream| stream.arrival.sender.connection == connection) {
+            stream.abandoned = Some(now);
+        }
+    }
+
+    /// Frees the files of the streams whose sender has not come back within `patience`.
+    pub(crate) fn drop_abandoned(&mut self, now: Duration, patience: Duration) {
+        self.streams.retain(|_, stream| stream.abandoned.is_none_or(|at| now < at + patience));
+    }
+
+    /// Frees the file of a group's stream, and returns its connection.
+    pub(crate) fn cancel(&mut self, group: GroupId) -> Option<ConnectionId> {
+        self.streams.remove(&group).map(|stream| stream.arrival.sender.connection)
+    }
+
+    /// Whether a snapshot for this group may begin. An abandoned stream gives way to it.
+    pub(crate) fn make_room(&mut self, group: GroupId) -> bool {
+        if self.streams.len() < MAX_STREAMS || self.streams.contains_key(&group) {
+            return true;
+        }
+        let abandoned = self.streams.iter().filter_map(|(group, it)| Some((it.abandoned?, *group)));
+        abandoned.min().and_then(|(_, group)| self.streams.remove(&group)).is_some()
+    }
+
+    pub(crate) fn postpone(&mut self, sender: Sender, tag: GroupTag, announcement: GroupFrame) {
+        self.waiting.retain(|(earlier, ..)| earlier.connection != sender.connection);
+        self.waiting.push_back((sender, tag, announcement));
+    }
+
+    /// The next announcement whose turn has come.
+    pub(crate) fn next_postponed(&mut self) -> Option<(Sender, GroupTag, GroupFrame)> {
+        let group = self.waiting.front()?.1.group;
+        self.make_room(group).then(|| self.waiting.pop_front())?
+    }
+
+    /// Starts to receive a snapshot of this size. It replaces any other transfer for its group, and
+    /// returns the connection of that one.
+    ///
+    /// # Errors
+    /// Why the sender's connection must be closed.
+    pub(crate) fn on_announced(
+        &mut self,
+        sender: Sender,
+        tag: GroupTag,
+        (bytes, message): (u64, Bytes),
+        storage: &GroupStorage,
+        peers: &mut Peers,
+    ) -> Result<Option<ConnectionId>, String> {
+        let message = wire::decode(message).map_err(|refusal| refusal.to_string())?;
+        let Body::Snapshot(snapshot) = &message.body else {
+            return Err("no snapshot in the message that announces it".to_owned());
+        };
+        let (position, conf_state) = (snapshot.position, snapshot.conf_state.clone());
+        let arrival = Arrival { sender, tag, message };
+        let old = self.streams.get_mut(&tag.group);
+        let replaced = old.as_ref().map(|old| old.arrival.sender.connection);
+        // Another host may write the same state in other bytes.
+        let is_same = |old: &&mut Stream| {
+            (old.arrival.sender.endpoint, old.arrival.tag, old.position, old.bytes)
+                == (sender.endpoint, tag, position, bytes)
+        };
+        if let Some(old) = old.filter(is_same) {
+            (old.arrival, old.abandoned) = (arrival, None);
+            if old.writer.is_some() {
+                peers.send_on(sender.connection, &Frame::SnapshotFrom { offset: old.received });
+            }
+        } else {
+            let writer = storage.write_snapshot(position, conf_state);
+            let writer = Some(writer.map_err(|error| error.to_string())?);
+            let stream = Stream {
+                id: sender.connection,
+                arrival,
+                position,
+                writer,
+                bytes,
+                received: 0,
+                abandoned: None,
+            };
+            self.streams.insert(tag.group, stream);
+            peers.send_on(sender.connection, &Frame::SnapshotFrom { offset: 0 });
+        }
+        Ok(replaced.filter(|old| *old != sender.connection))
+    }
+
+    /// A chunk has arrived.
+    ///
+    /// # Errors
+    /// Why the connection must be closed.
+    pub(crate) fn on_chunk(
+        &mut self,
+        connection: ConnectionId,
+        offset: u64,
+        bytes: Bytes,
+        out: &mut Outbox,
+    ) -> Result<(), String> {
+        let mut streams = self.streams.values_mut();
+        let Some(stream) = streams.find(|it| it.arrival.sender.connection == connection) else {
+            return Ok(());
+        };
+        let end = offset.saturating_add(bytes.len() as u64);
+        let is_next = offset == stream.received && !bytes.is_empty() && end <= stream.bytes;
+        let writer = stream.writer.take_if(|_| is_next);
+        let writer = writer.ok_or("a chunk of a snapshot that nobody asked for")?;
+        stream.received = end;
+        out.run(Work::WriteChunk {
+            stream: stream.id,
+            writer,
+            bytes,
+            is_last: end == stream.bytes,
+        });
+        Ok(())
+    }
+
+    /// The group of a stream.
+    pub(crate) fn group_of(&self, id: ConnectionId) -> Option<GroupId> {
+        self.streams.iter().find(|(_, stream)| stream.id == id).map(|(&group, _)| group)
+    }
+
+    /// A job has written a chunk for this group.
+    pub(crate) fn on_written(
+        &mut self,
+        group: GroupId,
+        result: Result<Written, Failure>,
+        peers: &mut Peers,
+    ) -> Progress {
+        let Some(mut stream) = self.streams.remove(&group) else { return Progress::Continues };
+        // The chunk may have come by an earlier connection.
+        let connection = stream.arrival.sender.connection;
+        match result {
+            Ok(Written::Chunk(writer)) => {
+                peers.send_on(connection, &Frame::SnapshotFrom { offset: stream.received });
+                self.streams.insert(group, Stream { writer: Some(writer), ..stream });
+                Progress::Continues
+            }
+            Ok(Written::All(snapshot)) => {
+                peers.send_on(connection, &Frame::SnapshotDone { is_stored: true });
+                stream.arrival.message.body = Body::Snapshot(Arc::new(snapshot));
+                Progress::Complete(stream.arrival)
+            }
+            Err(failure) => {
+                peers.send_on(connection, &Frame::SnapshotDone { is_stored: false });
+                Progress::Failed(connection, failure)
+            }
+        }
+    }
+}

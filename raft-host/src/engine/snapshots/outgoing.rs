@@ -1,0 +1,273 @@
+//! Snapshots on their way to other hosts: each over a connection of its own, chunk by chunk.
+//!
+//! The sender dials. If that fails, it asks the receiver to dial, which may be behind a firewall.
+//! Snapshots above the limits wait for their turn, without a file or a connection.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use raftcore::{Body, Index, Message, NodeId, Snapshot, SnapshotStatus, wire};
+use raftcore_log::SnapshotReader;
+
+use crate::engine::formats::Version;
+use crate::engine::formats::frame::{Frame, GroupFrame};
+use crate::engine::ids::{ConnectionId, GroupId, GroupTag, HostId, Route};
+use crate::engine::jobs::Work;
+use crate::engine::outbox::Outbox;
+use crate::engine::peers::{Peers, Sender};
+use crate::event::Event;
+
+/// Limits for the snapshots that are sent at once: to one host, and to all.
+const MAX_STREAMS_PER_HOST: usize = 4;
+const MAX_STREAMS: usize = 16;
+
+/// A snapshot that the leader of this term wants to send to a member.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Order {
+    pub(crate) group: GroupId,
+    pub(crate) member: NodeId,
+    pub(crate) term: u64,
+}
+
+/// One snapshot for one member.
+#[derive(Debug)]
+pub(crate) struct Stream {
+    route: Route,
+    tag: GroupTag,
+    member: NodeId,
+    index: Index,
+    /// The core's message, without the contents.
+    message: Bytes,
+    bytes: u64,
+    /// `None` while a job has it.
+    reader: Option<SnapshotReader>,
+    is_announced: bool,
+    /// The offset of the chunk that the receiver has asked for.
+    wanted: Option<u64>,
+    next_chunk: Duration,
+}
+
+/// How a stream has ended, for the group's node.
+#[derive(Debug)]
+pub(crate) struct Report {
+    pub(crate) group: GroupId,
+    pub(crate) member: NodeId,
+    pub(crate) status: SnapshotStatus,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Outgoing {
+    streams: BTreeMap<ConnectionId, Stream>,
+    /// Streams whose receiver was asked to dial, each with its deadline.
+    awaiting_dial: Vec<(Stream, Duration)>,
+    waiting: BTreeMap<HostId, VecDeque<Order>>,
+    pub(crate) reports: Vec<Report>,
+}
+
+impl Stream {
+    /// `message` is the core's, and holds `snapshot`.
+    pub(crate) fn new(
+        route: Route,
+        tag: GroupTag,
+        message: &Message,
+        snapshot: &Snapshot,
+        reader: SnapshotReader,
+    ) -> Self {
+        let body = Body::Snapshot(Arc::new(Snapshot { data: Bytes::new(), ..snapshot.clone() }));
+        Self {
+            route,
+            tag,
+            member: message.to,
+            index: snapshot.index(),
+            message: wire::encode(&Message { body, ..*message }),
+            bytes: SnapshotReader::bytes(&reader),
+            reader: Some(reader),
+            is_announced: false,
+            wanted: None,
+            next_chunk: Duration::ZERO,
+        }
+    }
+
+    fn announce(&mut self, connection: ConnectionId, peers: &mut Peers) {
+        self.is_announced = true;
+        let frame = GroupFrame::Snapshot { bytes: self.bytes, message: self.message.clone() };
+        peers.send_on(connection, &Frame::Group(self.tag, frame));
+    }
+
+    const fn report(&self, status: SnapshotStatus) -> Report {
+        Report { group: self.tag.group, member: self.member, status }
+    }
+}
+
+impl Outgoing {
+    pub(crate) fn enqueue(&mut self, host: HostId, order: Order) {
+        self.waiting.entry(host).or_default().push_back(order);
+    }
+
+    /// The next snapshot that may begin. It is for the host that is being sent the fewest.
+    pub(crate) fn next_order(&mut self) -> Option<Order> {
+        let streams = self.streams.values().chain(self.awaiting_dial.iter().map(|(it, _)| it));
+        let count = |host: &HostId| streams.clone().filter(|it| it.route.host == *host).count();
+        let (to_host, host) = self.waiting.keys().map(|host| (count(host), *host)).min()?;
+        if to_host >= MAX_STREAMS_PER_HOST || streams.count() >= MAX_STREAMS {
+            return None;
+        }
+        let orders = self.waiting.get_mut(&host)?;
+        let order = orders.pop_front();
+        if orders.is_empty() {
+            self.waiting.remove(&host);
+        }
+        order
+    }
+
+    /// The connections by which snapshots of this group leave.
+    pub(crate) fn connections_of(&self, group: GroupId) -> impl Iterator<Item = ConnectionId> {
+        self.streams.iter().filter(move |(_, it)| it.tag.group == group).map(|(id, _)| *id)
+    }
+
+    pub(crate) fn start(
+        &mut self,
+        stream: Stream,
+        now: Duration,
+        peers: &mut Peers,
+        out: &mut Outbox,
+    ) {
+        match peers.dial_for_snapshot(stream.route, now) {
+            Some(connection) => drop(self.streams.insert(connection, stream)),
+            None => self.ask_to_dial(stream, "its address is unknown", now, peers, out),
+        }
+    }
+
+    fn ask_to_dial(
+        &mut self,
+        stream: Stream,
+        reason: &str,
+        now: Duration,
+        peers: &mut Peers,
+        out: &mut Outbox,
+    ) {
+        let Stream { route, tag, .. } = stream;
+        let warning = format!(
+            "host {} cannot be dialed to send it a snapshot ({reason}): check its address and the \
+             firewall",
+            route.host
+        );
+        out.warn(now, Some(tag.group), warning);
+        if peers.directory.connected(route).is_some_and(|link| link.version >= Version::TWO) {
+            peers.send_to_group(route, tag, GroupFrame::DialForSnapshot);
+            self.awaiting_dial.push((stream, now + peers.silence_limit()));
+        } else {
+            self.reports.push(stream.report(SnapshotStatus::Failed));
+        }
+    }
+
+    /// A connection can be used.
+    ///
+    /// # Errors
+    /// Why it must be closed.
+    pub(crate) fn on_opened(&mut self, sender: Sender, peers: &mut Peers) -> Result<(), String> {
+        let Some(stream) = self.streams.get_mut(&sender.connection) else { return Ok(()) };
+        if !stream.route.leads_to(sender.endpoint) {
+            return Err("a host with another folder answers there".to_owned());
+        }
+        stream.announce(sender.connection, peers);
+        Ok(())
+    }
+
+    /// The receiver has dialed, as it was asked to.
+    ///
+    /// # Errors
+    /// Why the connection must be closed.
+    pub(crate) fn on_dialed(
+        &mut self,
+        sender: Sender,
+        tag: GroupTag,
+        peers: &mut Peers,
+    ) -> Result<(), String> {
+        let is_for =
+            |(stream, _): &(Stream, _)| stream.tag == tag && stream.route.leads_to(sender.endpoint);
+        let place = self.awaiting_dial.iter().position(is_for);
+        let place = place.filter(|_| !self.streams.contains_key(&sender.connection));
+        let (mut stream, _) =
+            self.awaiting_dial.remove(place.ok_or("no snapshot waits for this host")?);
+        stream.announce(sender.connection, peers);
+        self.streams.insert(sender.connection, stream);
+        Ok(())
+    }
+
+    /// The receiver asks for a chunk.
+    pub(crate) fn on_wanted(&mut self, connection: ConnectionId, offset: u64) {
+        if let Some(stream) = self.streams.get_mut(&connection) {
+            stream.wanted = Some(offset);
+        }
+    }
+
+    /// Reads the chunks that are wanted, as fast as the limit allows. Returns when the next is due.
+    pub(crate) fn turn(&mut self, now: Duration, out: &mut Outbox) -> Option<Duration> {
+        for (stream, _) in self.awaiting_dial.extract_if(.., |(_, deadline)| *deadline <= now) {
+            self.reports.push(stream.report(SnapshotStatus::Failed));
+        }
+        let mut next: Option<Duration> = None;
+        for (&connection, stream) in &mut self.streams {
+            let Some(offset) = stream.wanted else { continue };
+            if stream.next_chunk > now {
+                next = Some(next.map_or(stream.next_chunk, |next| next.min(stream.next_chunk)));
+            } else if let Some(reader) = stream.reader.take() {
+                stream.wanted = None;
+                out.run(Work::ReadChunk { connection, reader, offset });
+            }
+        }
+        next
+    }
+
+    /// The group whose snapshot leaves by this connection.
+    pub(crate) fn group_of(&self, connection: ConnectionId) -> Option<GroupId> {
+        self.streams.get(&connection).map(|stream| stream.tag.group)
+    }
+
+    /// A job has read a chunk. The next one is not read before `next_chunk`.
+    pub(crate) fn on_chunk_read(
+        &mut self,
+        connection: ConnectionId,
+        reader: SnapshotReader,
+        next_chunk: Duration,
+    ) {
+        if let Some(stream) = self.streams.get_mut(&connection) {
+            (stream.reader, stream.next_chunk) = (Some(reader), next_chunk);
+        }
+    }
+
+    /// The receiver has the snapshot, or cannot take it.
+    pub(crate) fn on_done(&mut self, connection: ConnectionId, is_stored: bool, out: &mut Outbox) {
+        let Some(stream) = self.streams.remove(&connection) else { return };
+        let (host, bytes) = (stream.route.host, stream.bytes);
+        let (status, what) = if is_stored {
+            (SnapshotStatus::Finished, format!("sent to host {host}, {bytes} bytes"))
+        } else {
+            (SnapshotStatus::Failed, format!("host {host} could not store it"))
+        };
+        out.event(Event::Snapshot { group: stream.tag.group.0, index: stream.index.0, what });
+        self.reports.push(stream.report(status));
+    }
+
+    pub(crate) fn on_closed(
+        &mut self,
+        connection: ConnectionId,
+        reason: &str,
+        now: Duration,
+        peers: &mut Peers,
+        out: &mut Outbox,
+    ) {
+        let Some(stream) = self.streams.remove(&connection) else { return };
+        if stream.is_announced {
+            let warning = format!("a snapshot did not reach host {}: {reason}", stream.route.host);
+            out.warn(now, Some(stream.tag.group), warning);
+            self.reports.push(stream.report(SnapshotStatus::Failed));
+        } else {
+            peers.directory.on_snapshot_dial_failed(stream.route.host);
+            self.ask_to_dial(stream, reason, now, peers, out);
+        }
+    }
+}

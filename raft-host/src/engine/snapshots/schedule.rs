@@ -1,0 +1,144 @@
+//! When a group makes a snapshot, and how much of the log it may drop then.
+
+use std::time::Duration;
+
+use raftcore::progress::State as ProgressState;
+use raftcore::{Index, PeerStatus};
+
+use crate::engine::ids::MemberId;
+use crate::options::Options;
+
+/// What an entry takes in the log besides its data.
+const ENTRY_BYTES: u64 = 32;
+
+#[derive(Debug, Default)]
+pub(crate) struct Schedule {
+    /// The last entry of the stored snapshot, and its size.
+    last: Index,
+    last_bytes: u64,
+    /// The last command in the stored snapshot, if that is known, and in the one being written.
+    pub(crate) last_command: Option<u64>,
+    saving_command: u64,
+    /// What was applied since the last snapshot began.
+    entries: u64,
+    bytes: u64,
+    is_saving: bool,
+    /// Whether one is needed that is newer than the last.
+    is_wanted: bool,
+    retry_after: Duration,
+    /// An unreadable snapshot is not replaced before this moment: the last one just was.
+    replace_after: Duration,
+    /// Members that got a snapshot, and its last entry. What follows it stays in the log until they
+    /// have caught up.
+    held: Vec<(MemberId, Index)>,
+}
+
+impl Schedule {
+    pub(crate) const fn last(&self) -> Index {
+        self.last
+    }
+
+    pub(crate) const fn log_bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// Notes that the state was loaded from this snapshot, plus these entries and bytes after it.
+    pub(crate) const fn on_loaded(
+        &mut self,
+        last: Index,
+        last_bytes: u64,
+        entries: u64,
+        bytes: u64,
+    ) {
+        (self.last, self.last_bytes, self.entries, self.bytes) = (last, last_bytes, entries, bytes);
+    }
+
+    pub(crate) const fn on_applied(&mut self, bytes: usize) {
+        self.entries += 1;
+        self.bytes += bytes as u64 + ENTRY_BYTES;
+    }
+
+    /// Asks for a snapshot as soon as an entry was applied since the last one.
+    pub(crate) const fn request(&mut self) {
+        self.is_wanted = true;
+    }
+
+    pub(crate) const fn is_wanted(&self) -> bool {
+        self.is_wanted
+    }
+
+    /// Asks for a new snapshot in place of an unreadable one. Returns `false` if one is under way.
+    pub(crate) fn request_replacement(&mut self, now: Duration, pause: Duration) -> bool {
+        if self.is_saving || now < self.replace_after {
+            return false;
+        }
+        self.replace_after = now.saturating_add(pause);
+        self.request();
+        true
+    }
+
+    /// Whether a snapshot exists or is being written.
+    pub(crate) const fn has_any(&self) -> bool {
+        self.last.0 > 0 || self.is_saving
+    }
+
+    pub(crate) fn is_due(&self, options: &Options, is_space_short: bool, now: Duration) -> bool {
+        let is_due = self.bytes >= options.snapshot_bytes.max(self.last_bytes)
+            || self.entries >= options.snapshot_entries
+            || self.is_wanted
+            || is_space_short;
+        is_due && self.entries > 0 && !self.is_saving && now >= self.retry_after
+    }
+
+    /// Whether a snapshot is wanted, and waits for something other than an entry.
+    pub(crate) const fn is_pending(&self) -> bool {
+        self.is_wanted && self.entries > 0
+    }
+
+    /// A snapshot with this last command is being written.
+    pub(crate) const fn on_begun(&mut self, command: u64) {
+        self.saving_command = command;
+        (self.is_saving, self.is_wanted, self.entries, self.bytes) = (true, false, 0, 0);
+    }
+
+    pub(crate) const fn on_failed(&mut self, retry_after: Duration) {
+        (self.is_saving, self.is_wanted, self.retry_after) = (false, true, retry_after);
+        self.entries += 1;
+    }
+
+    /// A snapshot from the leader has overtaken the one that was being written.
+    pub(crate) const fn on_overtaken(&mut self) {
+        self.is_saving = false;
+    }
+
+    /// A snapshot is stored. Returns up to which entry the log may be dropped: up to the snapshot
+    /// before it, so that a member that is a little behind needs none, and never what a member
+    /// needs after its snapshot.
+    pub(crate) fn on_stored(
+        &mut self,
+        index: Index,
+        bytes: u64,
+        is_space_short: bool,
+        peers: &[PeerStatus],
+    ) -> Index {
+        let before = std::mem::replace(&mut self.last, index);
+        (self.is_saving, self.last_bytes) = (false, bytes);
+        self.last_command = Some(self.saving_command);
+        self.held.retain_mut(|(member, from)| {
+            let Some(peer) = peers.iter().find(|peer| MemberId::from(peer.id) == *member) else {
+                return false;
+            };
+            *from = peer.progress.match_index().max(*from);
+            let is_loading = matches!(peer.progress.state(), ProgressState::Snapshot { .. });
+            is_loading || *from < index && peer.progress.is_recent_active()
+        });
+        let limit = if is_space_short { index } else { before };
+        self.held.iter().map(|(_, from)| *from).fold(limit, Index::min)
+    }
+
+    /// A member is being sent the snapshot with this last entry.
+    pub(crate) fn hold(&mut self, member: MemberId, index: Index) {
+        self.held.retain(|(held, _)| *held != member);
+        self.held.push((member, index));
+    }
+}

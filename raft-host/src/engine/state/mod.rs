@@ -1,0 +1,85 @@
+//! What the host itself replicates in a group, beside the program's state: the version, members,
+//! sessions, request ids, the time and the number of commands. All members change it alike, as
+//! they apply the same entries. It is part of every snapshot.
+
+pub(crate) mod members;
+pub(crate) mod requests;
+pub(crate) mod sessions;
+
+use super::formats::Version;
+use crate::codec::{Put, Take};
+use members::Members;
+use requests::Requests;
+use sessions::Sessions;
+
+/// The replicated state of the host in one group.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct State {
+    /// The version in force. It is the first byte of the encoded state.
+    pub(crate) version: Version,
+    /// How many commands were applied.
+    pub(crate) commands: u64,
+    /// The time of the last entry, in microseconds since 1970.
+    pub(crate) time: u64,
+    pub(crate) members: Members,
+    pub(crate) sessions: Sessions,
+    /// Empty in version 1.
+    pub(crate) requests: Requests,
+}
+
+impl Default for State {
+    fn default() -> Self {
+        let (members, sessions, requests) = Default::default();
+        Self { version: Version::ONE, commands: 0, time: 0, members, sessions, requests }
+    }
+}
+
+impl State {
+    pub(crate) fn encode(&self, out: &mut Vec<u8>) {
+        out.put_u8(self.version.0 as u8);
+        out.put_u64(self.commands);
+        out.put_u64(self.time);
+        self.members.encode(self.version, out);
+        self.sessions.encode(out);
+        if self.version >= Version::TWO {
+            self.requests.encode(out);
+        }
+    }
+
+    pub(crate) fn decode(from: &mut Take<'_>) -> Option<Self> {
+        let version = Version(from.u8()?.into());
+        if !(Version::ONE..=Version::LATEST).contains(&version) {
+            return None;
+        }
+        let (commands, time) = (from.u64()?, from.u64()?);
+        let members = Members::decode(version, from)?;
+        let sessions = Sessions::decode(from)?;
+        let requests =
+            if version >= Version::TWO { Requests::decode(from)? } else { Requests::default() };
+        Some(Self { version, commands, time, members, sessions, requests })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::engine::formats::command::SessionHeader;
+    use crate::engine::ids::{FolderId, HostId, MemberId};
+
+    #[test]
+    fn the_state_is_read_back_and_damage_is_not() {
+        for version in [Version::ONE, Version::TWO] {
+            let mut state = State { version, members: Members::founded(3), ..State::default() };
+            state.members.register(MemberId(1), FolderId(5), Some("here".to_owned()));
+            state.members.add(version, HostId(1), None);
+            state.members.remove(version, HostId(2)).unwrap();
+            let session = state.sessions.open(10);
+            let header = SessionHeader { session, command: 1, acknowledged: 0 };
+            state.sessions.note(header, 11, &Ok(b"result".to_vec()));
+            let mut bytes = Vec::new();
+            state.encode(&mut bytes);
+            assert_eq!(State::decode(&mut Take(&bytes)), Some(state));
+            assert!((0..bytes.len()).all(|len| State::decode(&mut Take(&bytes[..len])).is_none()));
+        }
+    }
+}

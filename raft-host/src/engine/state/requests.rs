@@ -1,0 +1,135 @@
+//! Request ids: a command that a client repeats under the same id is applied once.
+//!
+//! Each command carries its window and the limit of the table, so all members decide alike, also
+//! when their options differ.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use rustls::crypto::ring::cipher_suite::TLS13_AES_128_GCM_SHA256;
+
+use super::sessions::{Outcome, put_outcome, take_outcome};
+use crate::codec::{Put, Take};
+use crate::engine::formats::command::RequestHeader;
+
+/// What a request counts for, besides its id and its result.
+const REQUEST_BYTES: u64 = 200;
+
+#[derive(Clone, PartialEq, Debug)]
+struct Request {
+    digest: u128,
+    /// It is forgotten after this time of the group.
+    expires: u64,
+    outcome: Outcome,
+}
+
+#[derive(Clone, PartialEq, Debug, Default)]
+pub(crate) struct Requests {
+    by_id: BTreeMap<Arc<[u8]>, Request>,
+    by_expiry: BTreeSet<(u64, Arc<[u8]>)>,
+    bytes: u64,
+}
+
+/// What is known of a request id.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) enum Seen {
+    New,
+    Applied(Outcome),
+    OtherCommand,
+    /// It is new, and the table is full.
+    NoRoom,
+}
+
+/// The first half of the command's SHA-256. Clients choose the commands, so it must resist them.
+pub(crate) fn digest(command: &[u8]) -> u128 {
+    let hash = TLS13_AES_128_GCM_SHA256.tls13().map(|it| it.common.hash_provider.hash(command));
+    hash.and_then(|hash| Take(hash.as_ref()).u128()).unwrap_or_default()
+}
+
+fn bytes_of(id: &[u8], request: &Request) -> u64 {
+    let (Ok(result) | Err(result)) = &request.outcome;
+    REQUEST_BYTES + (id.len() + result.len()) as u64
+}
+
+impl Requests {
+    /// Forgets the requests whose window has ended before this time.
+    pub(crate) fn expire(&mut self, time: u64) {
+        while self.by_expiry.first().is_some_and(|(expires, _)| *expires < time)
+            && let Some((_, id)) = self.by_expiry.pop_first()
+        {
+            self.bytes -= self.by_id.remove(&id).map_or(0, |request| bytes_of(&id, &request));
+        }
+    }
+
+    pub(crate) fn look_up(&self, header: RequestHeader<'_>, digest: u128) -> Seen {
+        match self.by_id.get(header.id) {
+            Some(request) if request.digest == digest => Seen::Applied(request.outcome.clone()),
+            Some(_) => Seen::OtherCommand,
+            None if self.bytes >= header.max_bytes => Seen::NoRoom,
+            None => Seen::New,
+        }
+    }
+
+    /// Keeps the result of a new request that was applied at this time.
+    pub(crate) fn note(
+        &mut self,
+        header: RequestHeader<'_>,
+        digest: u128,
+        time: u64,
+        outcome: &Outcome,
+    ) {
+        let expires = time.saturating_add(header.window);
+        self.insert(header.id.into(), Request { digest, expires, outcome: outcome.clone() });
+    }
+
+    fn insert(&mut self, id: Arc<[u8]>, request: Request) {
+        self.bytes += bytes_of(&id, &request);
+        self.by_expiry.insert((request.expires, Arc::clone(&id)));
+        self.by_id.insert(id, request);
+    }
+
+    pub(super) fn encode(&self, out: &mut Vec<u8>) {
+        out.put_u32(self.by_id.len() as u32);
+        for (id, request) in &self.by_id {
+            out.put_bytes(id);
+            out.put_u128(request.digest);
+            out.put_u64(request.expires);
+            put_outcome(out, &request.outcome);
+        }
+    }
+
+    pub(super) fn decode(from: &mut Take<'_>) -> Option<Self> {
+        let mut all = Self::default();
+        for _ in 0..from.u32()? {
+            let (id, digest, expires) = (from.bytes()?, from.u128()?, from.u64()?);
+            all.insert(id.into(), Request { digest, expires, outcome: take_outcome(from)? });
+        }
+        Some(all)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_digest_is_that_of_fips_180() {
+        assert_eq!(digest(b"abc").swap_bytes(), 0xba7816bf_8f01cfea_414140de_5dae2223);
+    }
+
+    #[test]
+    fn a_full_table_refuses_new_ids_and_forgets_none_early() {
+        let header = |id| RequestHeader { id, window: 10, max_bytes: REQUEST_BYTES };
+        let mut requests = Requests::default();
+        requests.note(header(b"a"), 1, 100, &Ok(vec![7]));
+        let mut bytes = Vec::new();
+        requests.encode(&mut bytes);
+        let mut requests = Requests::decode(&mut Take(&bytes)).unwrap();
+        requests.expire(110);
+        assert_eq!(requests.look_up(header(b"a"), 1), Seen::Applied(Ok(vec![7])));
+        assert_eq!(requests.look_up(header(b"a"), 2), Seen::OtherCommand);
+        assert_eq!(requests.look_up(header(b"b"), 1), Seen::NoRoom);
+        requests.expire(111);
+        assert_eq!(requests, Requests::default());
+    }
+}

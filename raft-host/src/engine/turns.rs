@@ -1,0 +1,67 @@
+//! Lets a limited number of groups do something at once. The others take turns, in order.
+
+use std::collections::{BTreeSet, VecDeque};
+
+use super::ids::GroupId;
+
+#[derive(Debug, Default)]
+pub(crate) struct Turns {
+    running: BTreeSet<GroupId>,
+    waiting: VecDeque<GroupId>,
+    is_waiting: BTreeSet<GroupId>,
+    /// The groups whose turn has come. One that does not begin now loses its place.
+    called: Vec<GroupId>,
+}
+
+impl Turns {
+    const LIMIT: usize = 8;
+
+    /// Returns whether the group may begin. If not, it waits in line.
+    pub(crate) fn begin(&mut self, group: GroupId) -> bool {
+        let is_next = self.waiting.is_empty() || self.called.contains(&group);
+        if is_next && self.running.len() < Self::LIMIT {
+            self.running.insert(group);
+            return true;
+        }
+        if self.is_waiting.insert(group) {
+            self.waiting.push_back(group);
+        }
+        false
+    }
+
+    pub(crate) fn end(&mut self, group: GroupId) {
+        self.running.remove(&group);
+    }
+
+    pub(crate) fn has_next(&self) -> bool {
+        self.running.len() < Self::LIMIT && !self.waiting.is_empty()
+    }
+
+    /// Returns the groups that may begin now.
+    pub(crate) fn call_next(&mut self) -> &[GroupId] {
+        self.called.clear();
+        while self.running.len() + self.called.len() < Self::LIMIT
+            && let Some(next) = self.waiting.pop_front()
+        {
+            self.is_waiting.remove(&next);
+            self.called.push(next);
+        }
+        &self.called
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_group_that_comes_later_does_not_overtake() {
+        let mut turns = Turns::default();
+        let begun: Vec<bool> = (1..=10).map(|id| turns.begin(GroupId(id))).collect();
+        assert_eq!(begun.iter().filter(|has_begun| **has_begun).count(), Turns::LIMIT);
+        turns.end(GroupId(1));
+        assert!(!turns.begin(GroupId(1)));
+        assert_eq!(turns.call_next(), [GroupId(9)]);
+        assert!(turns.begin(GroupId(9)) && !turns.has_next());
+    }
+}

@@ -1,0 +1,40 @@
+//! Writes the few forms of JSON that a status has (RFC 8259).
+
+use std::fmt::Display;
+
+/// An object. The names need no escaping, and the values are JSON.
+pub(crate) fn object(fields: &[(&str, &dyn Display)]) -> String {
+    let fields = fields.iter().map(|(name, value)| format!("\"{name}\":{value}"));
+    format!("{{{}}}", fields.collect::<Vec<_>>().join(","))
+}
+
+pub(crate) fn array(values: &[impl Display]) -> String {
+    format!("[{}]", values.iter().map(ToString::to_string).collect::<Vec<_>>().join(","))
+}
+
+pub(crate) fn optional(value: Option<impl Display>) -> String {
+    value.map_or_else(|| "null".to_owned(), |value| value.to_string())
+}
+
+/// A string. All control characters are escaped, so that the text is safe on a terminal.
+pub(crate) fn string(text: &str) -> String {
+    let mut json = String::from('"');
+    for character in text.chars() {
+        match character {
+            '"' | '\\' => json.extend(['\\', character]),
+            _ if character.is_control() => json.push_str(&format!("\\u{:04x}", character as u32)),
+            _ => json.push(character),
+        }
+    }
+    json + "\""
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_string_has_no_raw_quotes_or_control_characters() {
+        assert_eq!(string("a\"\\\n\u{9b}é"), r#""a\"\\\u000a\u009bé""#);
+    }
+}

@@ -1,0 +1,185 @@
+//! Work that only the leader does, for threads and for async programs.
+
+use std::future::poll_fn;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::pin::pin;
+use std::sync::{Arc, Condvar, Mutex, PoisonError};
+use std::task::{Context, Poll, Wake, Waker};
+use std::thread::{self, Thread};
+use std::time::Duration;
+
+use crate::calls::{check_may_wait, lock};
+use crate::error::{Error, ErrorKind};
+use crate::group::Group;
+use crate::pending::Pending;
+
+/// The timeout of one watch. A refusal that comes sooner than half of it is no timeout.
+const WATCH_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// One term in which this member leads. The task of [`Group::lead`] must return when it is over.
+/// Other threads may use a clone.
+#[derive(Clone, Debug)]
+pub struct Leadership {
+    term: u64,
+    is_over: Arc<(Mutex<bool>, Condvar)>,
+}
+
+impl Leadership {
+    /// The term. Every later leader has a higher one, so it serves as a fencing token.
+    #[must_use]
+    pub const fn term(&self) -> u64 {
+        self.term
+    }
+
+    /// Whether this member has noticed that it no longer leads in this term.
+    #[must_use]
+    pub fn is_over(&self) -> bool {
+        *lock(&self.is_over.0)
+    }
+
+    /// Sleeps until the leadership is over, for `timeout` at most. Returns whether it is over.
+    #[must_use]
+    pub fn wait_until_over(&self, timeout: Duration) -> bool {
+        let (is_over, ended) = &*self.is_over;
+        let woken = ended.wait_timeout_while(lock(is_over), timeout, |is_over| !*is_over);
+        *woken.unwrap_or_else(PoisonError::into_inner).0
+    }
+
+    fn end(&self) {
+        *lock(&self.is_over.0) = true;
+        self.is_over.1.notify_all();
+    }
+}
+
+impl Group {
+    /// Runs `task` on a new thread each time this member begins to lead with a current state. The
+    /// task must return when its [`Leadership`] is over; the next one starts only then. A task that
+    /// returns earlier is not started again in that term. Its panic continues in the caller.
+    ///
+    /// The call blocks until the group is closed or has stopped here, and returns the reason.
+    ///
+    /// A member that is cut off notices that late, so for a moment the tasks of two members may
+    /// run. Pass the term to other systems, and let them refuse lower terms.
+    pub fn lead(&self, mut task: impl FnMut(&Leadership) + Send) -> Error {
+        loop {
+            let term = check_may_wait().and_then(|()| block_on(self.next_leadership()));
+            if let Err(error) = term.and_then(|term| self.lead_in(term, &mut task)) {
+                return error;
+            }
+        }
+    }
+
+    /// As [`lead`](Self::lead), for any executor. `task` gets the term, and its future is dropped
+    /// when the leadership is over. Nothing runs unless the returned future is polled, and dropping
+    /// it ends the work.
+    pub fn lead_async<T, F>(&self, mut task: T) -> impl Future<Output = Error> + use<T, F>
+    where
+        T: FnMut(u64) -> F,
+        F: Future<Output = ()>,
+    {
+        let group = self.clone();
+        async move {
+            loop {
+                let ended = match group.next_leadership().await {
+                    Ok(term) => group.run_during(term, task(term)).await,
+                    Err(error) => Err(error),
+                };
+                if let Err(error) = ended {
+                    return error;
+                }
+            }
+        }
+    }
+
+    fn lead_in(&self, term: u64, task: &mut (impl FnMut(&Leadership) + Send)) -> Result<(), Error> {
+        let leadership = Leadership { term, is_over: Arc::default() };
+        let (outcome, report) = Pending::new();
+        thread::scope(|scope| {
+            let run = || {
+                let result = catch_unwind(AssertUnwindSafe(|| task(&leadership)));
+                let has_panicked = result.is_err();
+                report(Ok(has_panicked));
+                result
+            };
+            let builder = thread::Builder::new().name("raftcore-lead".to_owned());
+            let thread = builder.spawn_scoped(scope, run).map_err(|error| {
+                Error::stopped(format!("the thread for the leader's task does not start: {error}"))
+            })?;
+            let until_panic = async {
+                if outcome.await != Ok(true) {
+                    std::future::pending::<()>().await;
+                }
+                Ok(())
+            };
+            let ended = block_on(first(self.end_of_leadership(term), until_panic));
+            leadership.end();
+            thread.join().and_then(|result| result).unwrap_or_else(|panic| resume_unwind(panic));
+            ended
+        })
+    }
+
+    async fn run_during(&self, term: u64, task: impl Future<Output = ()>) -> Result<(), Error> {
+        let work = async {
+            task.await;
+            std::future::pending().await
+        };
+        first(self.end_of_leadership(term), work).await
+    }
+
+    /// Waits until this member leads, and returns the term.
+    async fn next_leadership(&self) -> Result<u64, Error> {
+        loop {
+            if let term @ 1.. = self.leadership_other_than(0).await? {
+                return Ok(term);
+            }
+        }
+    }
+
+    async fn end_of_leadership(&self, term: u64) -> Result<(), Error> {
+        self.leadership_other_than(term).await.map(drop)
+    }
+
+    /// Repeats the watch until it has an answer. A host that does not answer counts as not leading.
+    async fn leadership_other_than(&self, known_term: u64) -> Result<u64, Error> {
+        let group = self.with_timeout(WATCH_TIMEOUT);
+        loop {
+            let began = self.link.now();
+            match group.watch_leadership_async(known_term).await {
+                Err(error) if error.kind == ErrorKind::OutcomeUnknown => return Ok(0),
+                Err(error)
+                    if error.kind == ErrorKind::NotAccepted
+                        && self.link.now().saturating_sub(began) > WATCH_TIMEOUT / 2 => {}
+                answer => return answer,
+            }
+        }
+    }
+}
+
+/// The output of the future that ends first. `preferred` is polled before `other`.
+async fn first<T>(preferred: impl Future<Output = T>, other: impl Future<Output = T>) -> T {
+    let (mut preferred, mut other) = (pin!(preferred), pin!(other));
+    poll_fn(|context| match preferred.as_mut().poll(context) {
+        Poll::Pending => other.as_mut().poll(context),
+        ready => ready,
+    })
+    .await
+}
+
+fn block_on<T>(future: impl Future<Output = T>) -> T {
+    struct Unpark(Thread);
+
+    impl Wake for Unpark {
+        fn wake(self: Arc<Self>) {
+            self.0.unpark();
+        }
+    }
+
+    let waker = Waker::from(Arc::new(Unpark(thread::current())));
+    let mut future = pin!(future);
+    loop {
+        match future.as_mut().poll(&mut Context::from_waker(&waker)) {
+            Poll::Ready(output) => return output,
+            Poll::Pending => thread::park(),
+        }
+    }
+}

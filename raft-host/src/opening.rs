@@ -1,0 +1,196 @@
+//! The calls of a host that open groups.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use crate::address::{Address, parse_peer};
+use crate::calls::{Answer, Callback, check_may_wait, lock};
+use crate::engine::{OperationKind, check_host_id};
+use crate::error::Error;
+use crate::group::{Group, converting};
+use crate::host::Host;
+use crate::pending::Pending;
+use crate::state_machine::StateMachine;
+
+/// Opening waits for `restore`, however large the state is.
+const OPEN_TIMEOUT: Duration = Duration::MAX;
+
+/// A group to open with [`Host::groups`].
+pub struct NewGroup {
+    id: u64,
+    machine: Box<dyn StateMachine>,
+    members: Option<BTreeMap<u64, String>>,
+}
+
+impl NewGroup {
+    /// A group whose first members are those of [`Options::members`](crate::Options::members).
+    #[must_use]
+    pub fn new(id: u64, machine: Box<dyn StateMachine>) -> Self {
+        Self { id, machine, members: None }
+    }
+
+    /// Gives the group its own first members, with their addresses. They must be the same on all
+    /// these hosts. A host that is not among them waits until a member adds it.
+    #[must_use]
+    pub fn with_members<A: Into<String>>(
+        mut self,
+        members: impl IntoIterator<Item = (u64, A)>,
+    ) -> Self {
+        let trimmed = |(host, address): (u64, A)| (host, address.into().trim().to_owned());
+        self.members = Some(members.into_iter().map(trimmed).collect());
+        self
+    }
+
+    fn check(&self, own: u64, is_network_allowed: bool) -> Result<(), Error> {
+        let Some(members) = &self.members else { return Ok(()) };
+        let wrong = |cause| Error::misuse(format!("the members of group {}: {cause}", self.id));
+        if members.is_empty() {
+            return Err(wrong("name at least one host".to_owned()));
+        }
+        let mut seen: Vec<(u64, Address<'_>)> = Vec::new();
+        for (&host, text) in members {
+            check_host_id(host).map_err(|error| wrong(error.reason))?;
+            let parsed = if host == own {
+                Address::parse(text)
+            } else {
+                parse_peer(text, is_network_allowed)
+            };
+            let about = |cause| wrong(format!("the address \"{text}\" of host {host}: {cause}"));
+            let address = parsed.map_err(about)?;
+            if let Some((other, _)) = seen.iter().find(|(_, other)| other.is_same(&address)) {
+                return Err(about(format!("host {other} has it too")));
+            }
+            seen.push((host, address));
+        }
+        Ok(())
+    }
+}
+
+impl std::fmt::Debug for NewGroup {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("NewGroup")
+            .field("id", &self.id)
+            .field("members", &self.members)
+            .finish_non_exhaustive()
+    }
+}
+
+impl Host {
+    /// Opens a group with its state machine. The state is restored first, and the call waits for
+    /// that. It does not wait for a leader.
+    ///
+    /// # Errors
+    /// [`ErrorKind::CannotContinue`](crate::ErrorKind::CannotContinue) when what is stored cannot
+    /// be used, [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) when the group is open already or
+    /// its number is zero.
+    pub fn group(&self, id: u64, machine: Box<dyn StateMachine>) -> Result<Group, Error> {
+        check_may_wait()?;
+        self.group_async(id, machine).wait()
+    }
+
+    /// As [`group`](Self::group), without waiting. If the answer is dropped, the group is closed
+    /// again as soon as it is open.
+    pub fn group_async(&self, id: u64, machine: Box<dyn StateMachine>) -> Pending<Group> {
+        Pending::of(|callback| self.group_with(id, machine, callback)).undone_by(abandon)
+    }
+
+    /// As [`group`](Self::group), with a callback for the answer.
+    pub fn group_with(&self, id: u64, machine: Box<dyn StateMachine>, callback: Callback<Group>) {
+        self.open_group(NewGroup::new(id, machine), callback);
+    }
+
+    /// Opens many groups at once, which share their syncs. Returns them in the same order.
+    ///
+    /// # Errors
+    /// As [`group`](Self::group), for the first group that fails. The others are closed again then.
+    pub fn groups(&self, groups: impl IntoIterator<Item = NewGroup>) -> Result<Vec<Group>, Error> {
+        check_may_wait()?;
+        self.groups_async(groups).wait()
+    }
+
+    /// As [`groups`](Self::groups), without waiting. If the answer is dropped, the groups are
+    /// closed again as soon as they are open.
+    pub fn groups_async(&self, groups: impl IntoIterator<Item = NewGroup>) -> Pending<Vec<Group>> {
+        Pending::of(|callback| self.groups_with(groups, callback))
+            .undone_by(|groups| groups.into_iter().for_each(abandon))
+    }
+
+    /// As [`groups`](Self::groups), with a callback for the answer.
+    pub fn groups_with(
+        &self,
+        groups: impl IntoIterator<Item = NewGroup>,
+        callback: Callback<Vec<Group>>,
+    ) {
+        let (groups, link): (Vec<NewGroup>, _) = (groups.into_iter().collect(), self.link());
+        let mut ids: Vec<u64> = groups.iter().map(|group| group.id).collect();
+        let checked = groups.iter().try_for_each(|it| it.check(link.host, link.is_network_allowed));
+        if let Err(error) = checked.and_then(|()| check_ids(&mut ids)) {
+            drop(groups);
+            return callback(Err(error));
+        }
+        let ids: Vec<u64> = groups.iter().map(|group| group.id).collect();
+        let open = |group, callback| self.open_group(group, callback);
+        start_all(groups, open, move |answers| {
+            let failed = answers.iter().zip(ids).find_map(|(answer, id)| {
+                let error = answer.as_ref().err()?;
+                let is_named = error.reason.starts_with(&format!("group {id} "));
+                let name = if is_named { String::new() } else { format!("group {id}: ") };
+                Some(Error { reason: name + &error.reason, ..error.clone() })
+            });
+            let opened: Vec<Group> = answers.into_iter().flatten().collect();
+            let Some(error) = failed else { return callback(Ok(opened)) };
+            let close = |group: Group, done| group.with_timeout(OPEN_TIMEOUT).close_with(done);
+            start_all(opened, close, |_| callback(Err(error)));
+        });
+    }
+
+    fn open_group(&self, NewGroup { id, machine, members }: NewGroup, callback: Callback<Group>) {
+        let link = self.link();
+        let group = Group::new(id, Arc::clone(link), link.timeout);
+        let open = OperationKind::Open { machine, members };
+        let on_opened = |_| {
+            group.link.on_opened(group.id, Arc::clone(&group.is_outdated));
+            group
+        };
+        link.start_operation(id, OPEN_TIMEOUT, open, converting(callback, on_opened));
+    }
+}
+
+/// Closes a group whose handle never reached the program, so that it can be opened again.
+fn abandon(group: Group) {
+    drop(group.close_async());
+}
+
+fn check_ids(ids: &mut [u64]) -> Result<(), Error> {
+    ids.sort_unstable();
+    let twice = ids.windows(2).find(|pair| pair[0] == pair[1]);
+    twice.map_or(Ok(()), |pair| Err(Error::misuse(format!("group {} is given twice", pair[0]))))
+}
+
+/// Starts a call for each item. `done` gets all answers, in the order of the items.
+fn start_all<I, T: Send + 'static>(
+    items: Vec<I>,
+    start: impl Fn(I, Callback<T>),
+    done: impl FnOnce(Vec<Answer<T>>) + Send + 'static,
+) {
+    let count = items.len();
+    if count == 0 {
+        return done(Vec::new());
+    }
+    let shared = Arc::new(Mutex::new((BTreeMap::new(), Some(done))));
+    for (place, item) in items.into_iter().enumerate() {
+        let shared = Arc::clone(&shared);
+        let on_answer = move |answer| {
+            let mut guard = lock(&shared);
+            let (answers, done) = &mut *guard;
+            answers.insert(place, answer);
+            if let Some(done) = done.take_if(|_| answers.len() == count) {
+                let answers = std::mem::take(answers);
+                drop(guard);
+                done(answers.into_values().collect());
+            }
+        };
+        start(item, Box::new(on_answer));
+    }
+}

@@ -1,0 +1,132 @@
+//! The calls of a group that read its state, or wait for it.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::{Arc, Mutex};
+
+use crate::calls::{Answer, Callback, check_may_wait, lock};
+use crate::engine::{OperationKind, Reader, panic_text};
+use crate::error::Error;
+use crate::group::{Group, converting, number};
+use crate::pending::Pending;
+
+impl Group {
+    /// Runs a query on this host's state machine. It is linearizable: the query sees every command
+    /// that any member has acknowledged before this call. See also [`local`](Self::local).
+    ///
+    /// # Errors
+    /// [`ErrorKind`](crate::ErrorKind); a read can always be repeated.
+    pub fn read(&self, query: impl Into<Vec<u8>>) -> Answer {
+        self.read_async(query).wait()
+    }
+
+    /// As [`read`](Self::read), without waiting.
+    pub fn read_async(&self, query: impl Into<Vec<u8>>) -> Pending {
+        Pending::of(|callback| self.read_with(query, callback))
+    }
+
+    /// As [`read`](Self::read). The answer goes to a callback, on a thread of the host.
+    pub fn read_with(&self, query: impl Into<Vec<u8>>, callback: Callback) {
+        let reader = Reader::Query(query.into());
+        self.start(OperationKind::Read { reader, min_index: self.min_index }, callback);
+    }
+
+    /// As [`read`](Self::read), with a function in place of a query. It runs on a thread of the
+    /// host while no method of the state machine does, so it can look at a state that it shares
+    /// with the state machine. It may still run, or be dropped, after the call has timed out.
+    ///
+    /// # Errors
+    /// As [`read`](Self::read); [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) if it panics.
+    pub fn read_fn<T: Send + 'static>(
+        &self,
+        read: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, Error> {
+        check_may_wait()?;
+        self.read_fn_async(read).wait()
+    }
+
+    /// As [`read_fn`](Self::read_fn), without waiting.
+    pub fn read_fn_async<T: Send + 'static>(
+        &self,
+        read: impl FnOnce() -> T + Send + 'static,
+    ) -> Pending<T> {
+        Pending::of(|callback| self.read_fn_with(read, callback))
+    }
+
+    /// As [`read_fn`](Self::read_fn), with a callback for the answer.
+    pub fn read_fn_with<T: Send + 'static>(
+        &self,
+        read: impl FnOnce() -> T + Send + 'static,
+        callback: Callback<T>,
+    ) {
+        let result = Arc::new(Mutex::new(Err(String::new())));
+        let filled = Arc::clone(&result);
+        let reader = Reader::Function(Box::new(move || {
+            let value = catch_unwind(AssertUnwindSafe(read));
+            *lock(&filled) = value.map_err(|panic| panic_text(&*panic));
+        }));
+        let on_answer = move |answer: Answer| {
+            callback(answer.and_then(|_| {
+                let value = std::mem::replace(&mut *lock(&result), Err(String::new()));
+                value.map_err(|text| Error::misuse(format!("the read function panicked: {text}")))
+            }));
+        };
+        self.start(OperationKind::Read { reader, min_index: self.min_index }, Box::new(on_answer));
+    }
+
+    /// Returns a handle of the same group whose reads are local: they need no message and no
+    /// quorum, and may see an old state. They wait until this member has applied the command
+    /// `min_index`, which may come from [`index`](Self::index) on any member. Zero never waits.
+    #[must_use]
+    pub fn local(&self, min_index: u64) -> Self {
+        Self { min_index: Some(min_index), ..self.clone() }
+    }
+
+    /// The [`At::index`](crate::At::index) of the last command that this member has applied. It
+    /// covers every answer that this member has given. It never waits.
+    #[must_use]
+    pub fn index(&self) -> u64 {
+        self.link.index(self.id())
+    }
+
+    /// Waits until this member has applied every command that any member has acknowledged before
+    /// this call, and returns the [`index`](Self::index). A program can then read its own database.
+    ///
+    /// # Errors
+    /// As [`read`](Self::read).
+    pub fn barrier(&self) -> Result<u64, Error> {
+        check_may_wait()?;
+        self.barrier_async().wait()
+    }
+
+    /// As [`barrier`](Self::barrier), without waiting.
+    pub fn barrier_async(&self) -> Pending<u64> {
+        Pending::of(|callback| self.barrier_with(callback))
+    }
+
+    /// As [`barrier`](Self::barrier), with a callback for the answer.
+    pub fn barrier_with(&self, callback: Callback<u64>) {
+        let barrier = OperationKind::Read { reader: Reader::Index, min_index: None };
+        self.start(barrier, converting(callback, number));
+    }
+
+    /// Waits until this member has applied a command after `index`, and returns the new
+    /// [`index`](Self::index). To watch the state: take the index, read, and wait for a newer one.
+    ///
+    /// # Errors
+    /// [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) at the timeout, and when 65,536
+    /// such calls wait in this group already.
+    pub fn wait_for_newer(&self, index: u64) -> Result<u64, Error> {
+        check_may_wait()?;
+        self.wait_for_newer_async(index).wait()
+    }
+
+    /// As [`wait_for_newer`](Self::wait_for_newer), without waiting.
+    pub fn wait_for_newer_async(&self, index: u64) -> Pending<u64> {
+        Pending::of(|callback| self.wait_for_newer_with(index, callback))
+    }
+
+    /// As [`wait_for_newer`](Self::wait_for_newer), with a callback for the answer.
+    pub fn wait_for_newer_with(&self, index: u64, callback: Callback<u64>) {
+        self.start(OperationKind::WaitForNewer(index), converting(callback, number));
+    }
+}

@@ -1,0 +1,168 @@
+//! How many accepted connections a host keeps, and which one it closes when there are too many.
+//!
+//! Unidentified clients (strangers) must not use up the descriptors that the log needs, or lock
+//! members out. So a new connection is always accepted, and displaces the oldest one from the most
+//! frequent source.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+/// A host keeps this many strangers even when descriptors are scarce: each member begins as one.
+const MIN_STRANGERS: usize = 8;
+const MAX_STRANGERS: usize = 256;
+const MAX_MEMBERS: usize = 1024;
+
+/// The hosts of this process. They share its descriptors.
+static HOSTS: AtomicUsize = AtomicUsize::new(0);
+
+/// How far an accepted connection has identified itself.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Stage {
+    Silent,
+    Talking,
+    /// It has finished the TLS handshake.
+    Certified,
+    /// It is a host whose address this one does not know, such as a leader that adds it.
+    Unlisted,
+    Member,
+}
+
+/// An accepted connection. Older ones have lower numbers.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Guest {
+    pub(super) connection: u64,
+    pub(super) ip: IpAddr,
+    pub(super) stage: Stage,
+}
+
+/// A host's claim to a part of the process's descriptors.
+pub(super) struct Share(());
+
+impl Share {
+    pub(super) fn new() -> Self {
+        HOSTS.fetch_add(1, Ordering::Relaxed);
+        Self(())
+    }
+
+    /// The limits at this moment: a program can change `RLIMIT_NOFILE` and open more hosts.
+    pub(super) fn limits(&self) -> Limits {
+        Limits::new(descriptor_limit(), HOSTS.load(Ordering::Relaxed))
+    }
+}
+
+impl Drop for Share {
+    fn drop(&mut self) {
+        HOSTS.fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
+#[cfg(unix)]
+fn descriptor_limit() -> usize {
+    let limit = rustix::process::getrlimit(rustix::process::Resource::Nofile).current;
+    limit.and_then(|limit| usize::try_from(limit).ok()).unwrap_or(usize::MAX)
+}
+
+#[cfg(not(unix))]
+const fn descriptor_limit() -> usize {
+    usize::MAX
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Limits {
+    strangers: usize,
+    members: usize,
+    /// The system gives out the lowest free number, so from this one on few descriptors are left.
+    first_scarce_descriptor: usize,
+}
+
+impl Limits {
+    fn new(descriptors: usize, hosts: usize) -> Self {
+        Self {
+            strangers: (descriptors / 8 / hosts.max(1)).clamp(MIN_STRANGERS, MAX_STRANGERS),
+            members: (descriptors / 2).min(MAX_MEMBERS),
+            first_scarce_descriptor: descriptors - descriptors / 4,
+        }
+    }
+
+    /// How many connections are accepted between two reads. A member that arrives in a flood is
+    /// then heard before the connections behind it can displace it.
+    pub(super) const fn accepts_per_turn(self) -> usize {
+        self.strangers / 8
+    }
+
+    /// The connections to close, after the newest guest has got this descriptor.
+    pub(super) fn surplus(self, guests: Vec<Guest>, descriptor: usize) -> Vec<Guest> {
+        let (mut members, mut strangers): (Vec<_>, Vec<_>) =
+            guests.into_iter().partition(|guest| guest.stage == Stage::Member);
+        let mut allowed = self.strangers;
+        if descriptor >= self.first_scarce_descriptor {
+            // Two are closed for each new one, so that the number of strangers falls.
+            allowed = allowed.min(strangers.len().saturating_sub(2).max(MIN_STRANGERS));
+        }
+        let mut surplus = Vec::new();
+        for (guests, allowed) in [(&mut strangers, allowed), (&mut members, self.members)] {
+            while guests.len() > allowed {
+                surplus.extend(take_victim(guests));
+            }
+        }
+        surplus
+    }
+}
+
+/// Takes the oldest guest from the most frequent IP address in the most frequent stage.
+pub(super) fn take_victim(guests: &mut Vec<Guest>) -> Option<Guest> {
+    let stage = most_frequent(guests.iter().map(|guest| guest.stage))?;
+    let in_stage = || guests.iter().enumerate().filter(|(_, guest)| guest.stage == stage);
+    let mut from_ip: BTreeMap<IpAddr, usize> = BTreeMap::new();
+    in_stage().for_each(|(_, guest)| *from_ip.entry(guest.ip).or_default() += 1);
+    let rank = |guest: &Guest| (std::cmp::Reverse(from_ip[&guest.ip]), guest.connection);
+    let (place, _) = in_stage().min_by_key(|(_, guest)| rank(guest))?;
+    Some(guests.swap_remove(place))
+}
+
+/// Of equally frequent stages, the earliest.
+fn most_frequent(stages: impl Iterator<Item = Stage>) -> Option<Stage> {
+    let mut counts: BTreeMap<Stage, usize> = BTreeMap::new();
+    stages.for_each(|stage| *counts.entry(stage).or_default() += 1);
+    counts.into_iter().rev().max_by_key(|(_, count)| *count).map(|(stage, _)| stage)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Guests from the oldest to the newest, each with its stage and the last byte of its IP.
+    fn closed(guests: &[(Stage, u8)], descriptor: usize) -> Vec<u64> {
+        let guest = |(connection, &(stage, ip))| Guest {
+            connection,
+            ip: IpAddr::from([10, 0, 0, ip]),
+            stage,
+        };
+        let surplus =
+            Limits::new(256, 2).surplus((0..).zip(guests).map(guest).collect(), descriptor);
+        surplus.iter().map(|guest| guest.connection).collect()
+    }
+
+    #[test]
+    fn a_flood_displaces_its_own_oldest_connection() {
+        for (early, flood) in [
+            ((Stage::Talking, 1), (Stage::Silent, 1)),
+            ((Stage::Silent, 1), (Stage::Talking, 1)),
+            ((Stage::Talking, 1), (Stage::Talking, 2)),
+            ((Stage::Unlisted, 1), (Stage::Certified, 1)),
+        ] {
+            let guests = [&[(Stage::Member, flood.1), early][..], &[flood; 16]].concat();
+            assert_eq!(closed(&guests[..17], 0), []);
+            assert_eq!(closed(&guests, 0), [2], "{early:?} in a flood of {flood:?}");
+        }
+    }
+
+    #[test]
+    fn strangers_give_descriptors_back_when_few_are_left() {
+        let guests = [(Stage::Silent, 1); 12];
+        assert_eq!(closed(&guests, 191), []);
+        assert_eq!(closed(&guests, 192), [0, 1]);
+        assert_eq!(closed(&guests[..MIN_STRANGERS], 255), []);
+    }
+}

@@ -1,0 +1,176 @@
+//! Starting and joining the threads of a host.
+
+use std::io;
+use std::sync::{Arc, Mutex};
+use std::thread::{self, JoinHandle};
+use std::time::{Duration, Instant};
+
+use raftcore_log::this_process;
+
+use super::{Link, Runtime};
+use crate::calls::{enter_host_thread, is_host_thread, lock};
+use crate::engine::Ask;
+use crate::error::Error;
+use crate::pending::Pending;
+
+/// A callback or the disk counts as hanging after this time.
+const HANG_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long closing waits for name lookups. They use nothing of the program or the folder.
+const LOOKUP_TIMEOUT: Duration = Duration::from_millis(100);
+/// How long closing waits for the engine's answer after the deadline of the hand-over.
+const HAND_OVER_GRACE: Duration = Duration::from_secs(1);
+
+/// What a thread does.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Duty {
+    Pool,
+    Files,
+    Watch,
+    Events,
+    Lookup,
+}
+
+impl Duty {
+    const fn thread_name(self) -> &'static str {
+        match self {
+            Self::Pool => "raftcore-host",
+            Self::Files => "raftcore-files",
+            Self::Watch => "raftcore-watch",
+            Self::Events => "raftcore-events",
+            Self::Lookup => "raftcore-names",
+        }
+    }
+
+    /// What can keep the thread from ending.
+    const fn blocker(self) -> &'static str {
+        match self {
+            Self::Pool | Self::Watch => "a state machine, the callback of a call, or the disk",
+            Self::Files => "the disk",
+            Self::Events => "the receiver of events",
+            Self::Lookup => "the name resolver",
+        }
+    }
+}
+
+/// The threads that have not been joined.
+#[derive(Default)]
+pub(super) struct Threads {
+    running: Mutex<Vec<(Duty, JoinHandle<()>)>>,
+    /// Held while threads are joined, so that none is missed, and starting one need not wait.
+    joining: Mutex<()>,
+}
+
+impl Threads {
+    /// Joins the threads that have ended, and returns the duties of the others.
+    pub(super) fn reap(&self) -> Vec<Duty> {
+        let (_joining, mut running) = (lock(&self.joining), lock(&self.running));
+        let ended: Vec<_> = running.extract_if(.., |(_, thread)| thread.is_finished()).collect();
+        let duties = running.iter().map(|(duty, _)| *duty).collect();
+        drop(running);
+        // The panic hook has reported a panic.
+        ended.into_iter().for_each(|(_, thread)| drop(thread.join()));
+        duties
+    }
+}
+
+impl Link {
+    /// Starts a thread that closing waits for.
+    pub(super) fn spawn(
+        self: &Arc<Self>,
+        duty: Duty,
+        work: impl FnOnce(&Arc<Self>) + Send + 'static,
+    ) -> io::Result<()> {
+        let link = Arc::clone(self);
+        let builder = thread::Builder::new().name(duty.thread_name().to_owned());
+        let thread = builder.spawn(move || {
+            enter_host_thread();
+            work(&link);
+        })?;
+        lock(&self.threads.running).push((duty, thread));
+        Ok(())
+    }
+
+    /// A closing host delivers its last events, but a slow receiver must not keep it open.
+    pub(super) fn may_deliver_events(&self) -> bool {
+        self.closing_since.get().is_none_or(|since| since.elapsed() < HANG_TIMEOUT)
+    }
+
+    /// Lets other members take over. The host closes whatever the answer is.
+    fn hand_over(&self) {
+        let pending =
+            Pending::of(|callback| self.start(0, self.hand_over_timeout, Ask::Close, callback));
+        pending.wait_at_most(self.hand_over_timeout.saturating_add(HAND_OVER_GRACE));
+    }
+
+    fn tell_threads_to_end(&self) {
+        self.closing_since.get_or_init(Instant::now);
+        self.wake();
+    }
+
+    fn blocker(&self, duty: Duty) -> &'static str {
+        if duty == Duty::Pool && self.pool.is_saving_or_restoring() {
+            return "a state machine that saves or restores";
+        }
+        duty.blocker()
+    }
+
+    fn wait_for_threads(&self) -> Result<(), Error> {
+        let delivered = || self.events.delivered();
+        let (mut seen, mut last_progress) = (delivered(), Instant::now());
+        loop {
+            let running = self.threads.reap();
+            // The other threads wait for the engine, and the one for events ends last.
+            let order = [Duty::Pool, Duty::Files, Duty::Watch, Duty::Events];
+            let Some(duty) = order.into_iter().find(|duty| running.contains(duty)) else { break };
+            if seen != delivered() {
+                (seen, last_progress) = (delivered(), Instant::now());
+            }
+            if last_progress.elapsed() > HANG_TIMEOUT {
+                // The text must not suggest a second call: in C the first one frees the handle.
+                return Err(Error::stopped(format!(
+                    "the host is not closed yet: {} hangs for more than {HANG_TIMEOUT:?}. The host \
+                     closes when that call returns: keep what the callbacks use until then",
+                    self.blocker(duty)
+                )));
+            }
+            thread::sleep(Duration::from_millis(1));
+        }
+        let began = Instant::now();
+        while !self.threads.reap().is_empty() && began.elapsed() < LOOKUP_TIMEOUT {
+            thread::sleep(Duration::from_millis(1));
+        }
+        Ok(())
+    }
+}
+
+impl Runtime {
+    /// See [`Host::try_close`](crate::Host::try_close).
+    pub(crate) fn close(&self) -> Result<(), Error> {
+        if self.link.process != this_process() {
+            return Ok(());
+        }
+        if is_host_thread() {
+            return Err(Error::misuse(
+                "closing waits for state machines and callbacks, so it cannot be done inside one: \
+                 the host stays open, close it from another thread",
+            ));
+        }
+        self.hand_over.call_once(|| self.link.hand_over());
+        self.link.tell_threads_to_end();
+        self.link.wait_for_threads()
+    }
+}
+
+impl Drop for Runtime {
+    fn drop(&mut self) {
+        // After `close` the threads have ended, or the caller has been told that one hangs.
+        if self.link.process != this_process() || self.link.is_closing() {
+            return;
+        }
+        self.link.tell_threads_to_end();
+        if !is_host_thread() {
+            // A destructor cannot report a thread that hangs.
+            let _ = self.link.wait_for_threads();
+        }
+    }
+}

@@ -1,0 +1,75 @@
+//! The engine with its environment, and the loop that drives it. Any thread of the pool may run it.
+
+use std::io;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::Link;
+use super::environment::System;
+use super::task::Task;
+use crate::engine::{Done, Engine};
+use crate::error::Error;
+
+pub(super) struct Driver {
+    engine: Engine,
+    system: System,
+}
+
+impl Driver {
+    pub(super) const fn new(engine: Engine, system: System) -> Self {
+        Self { engine, system }
+    }
+
+    pub(super) fn on_done(&mut self, done: Done) {
+        self.engine.on_done(done);
+    }
+
+    pub(super) fn take_tasks(&mut self) -> impl Iterator<Item = Task> {
+        self.system.tasks.drain(..)
+    }
+
+    /// Runs the engine until another thread has taken over, or the host ends.
+    pub(super) fn drive(self: Box<Self>, link: &Arc<Link>) {
+        // The last thread may have left a turn unfinished.
+        let mut driver = link.pool.lend(self, link);
+        let result = catch_unwind(AssertUnwindSafe(|| run(&mut driver, link)));
+        let Some(mut driver) = driver else { return };
+        let failure = match result {
+            Ok(Ok(())) => None,
+            Ok(Err(error)) => Some(error.to_string()),
+            Err(_) => Some("a thread of the host panicked".to_owned()),
+        };
+        failure.iter().for_each(|reason| link.report_failure(reason));
+        link.pool.run_aside(driver.take_tasks(), link);
+        // Destructors of state machines run here. The panic hook reports their panics.
+        let _ = catch_unwind(AssertUnwindSafe(|| drop(driver)));
+        link.end(&Error::stopped(failure.unwrap_or_else(|| "the host is closed".to_owned())));
+    }
+}
+
+/// `slot` is empty afterwards if another thread has taken over.
+fn run(slot: &mut Option<Box<Driver>>, link: &Arc<Link>) -> io::Result<()> {
+    let mut until = Duration::ZERO;
+    while let Some(driver) = slot.as_mut().filter(|_| !link.is_closing()) {
+        driver.system.wait(&mut driver.engine, until)?;
+        for stage in Engine::STAGES {
+            let Some(driver) = slot else { return Ok(()) };
+            stage(&mut driver.engine, &mut driver.system);
+            run_tasks(slot, link);
+        }
+        until = slot.as_ref().map_or(Duration::ZERO, |driver| driver.engine.next_turn());
+    }
+    Ok(())
+}
+
+/// Runs the program's code until the engine has nothing more for it.
+fn run_tasks(slot: &mut Option<Box<Driver>>, link: &Arc<Link>) {
+    while let Some(driver) = slot {
+        driver.engine.exchange(&mut driver.system);
+        if driver.system.tasks.is_empty() {
+            return;
+        }
+        *slot = slot.take().and_then(|driver| link.pool.lend(driver, link));
+    }
+}

@@ -1,0 +1,109 @@
+//! The engine's environment in a real process: sockets, clocks, callers and worker threads.
+
+use std::io;
+use std::sync::Arc;
+use std::sync::mpsc::Sender;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use bytes::BytesMut;
+
+use super::names::Dial;
+use super::sockets::Sockets;
+use super::task::Task;
+use super::{Input, Link, workers};
+use crate::calls::Answer;
+use crate::engine::{Done, Engine, Environment, Job, Operation, Request};
+use crate::event::Event;
+use crate::metrics::Metrics;
+
+pub(super) struct System {
+    sockets: Sockets,
+    link: Arc<Link>,
+    /// Jobs that only use files.
+    files: Sender<Job>,
+    /// The program's code that is to run when the engine is parked.
+    pub(super) tasks: Vec<Task>,
+}
+
+impl System {
+    /// Starts the thread for files. It ends when this is dropped.
+    pub(super) fn start(sockets: Sockets, link: &Arc<Link>) -> io::Result<Self> {
+        let files = workers::start_files(link)?;
+        Ok(Self { sockets, link: Arc::clone(link), files, tasks: Vec::new() })
+    }
+
+    /// Waits until something happens or this moment has come, and gives the engine its inputs.
+    pub(super) fn wait(&mut self, engine: &mut Engine, until: Duration) -> io::Result<()> {
+        self.sockets.wait(engine, until)?;
+        for input in self.link.take_inputs() {
+            match input {
+                Input::Done(done) => engine.on_done(done),
+                Input::Resolved(name, answer) => self.sockets.on_resolved(&name, answer),
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Environment for System {
+    fn now(&mut self) -> Duration {
+        self.link.now()
+    }
+
+    fn time(&mut self) -> Duration {
+        SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()
+    }
+
+    fn dial(&mut self, connection: u64, host: u64, address: &str) {
+        self.sockets.dial(Dial { connection, host }, address);
+    }
+
+    fn send(&mut self, connection: u64, bytes: &mut BytesMut) {
+        self.sockets.send(connection, bytes);
+    }
+
+    fn check_identity(&mut self, connection: u64, addresses: &[&str]) -> Result<(), String> {
+        self.sockets.check_identity(connection, addresses)
+    }
+
+    fn on_identified(&mut self, connection: u64) {
+        self.sockets.on_identified(connection);
+    }
+
+    fn close(&mut self, connection: u64) {
+        self.sockets.close(connection);
+    }
+
+    fn take_requests(&mut self, requests: &mut Vec<Request>) {
+        self.link.calls.take_requests(requests);
+    }
+
+    fn take_operations(&mut self, operations: &mut Vec<Operation>) {
+        self.link.calls.take_operations(operations);
+    }
+
+    fn answer(&mut self, answers: &mut Vec<(u64, Answer)>) {
+        self.link.calls.answer(answers, |reply| self.tasks.push(reply.into()));
+    }
+
+    fn run(&mut self, job: Job) {
+        if job.is_for_state_machine() {
+            self.link.pool.run_aside([job.into()], &self.link);
+        } else {
+            // The thread lives as long as its sender.
+            let _ = self.files.send(job);
+        }
+    }
+
+    fn run_now(&mut self, job: Job) -> Option<Done> {
+        self.tasks.push(job.into());
+        None
+    }
+
+    fn event(&mut self, event: Event) {
+        self.link.report(event);
+    }
+
+    /// The link shares the engine's board.
+    fn publish(&mut self, _: &Metrics) {}
+}

@@ -1,0 +1,100 @@
+//! The events that wait for the program, and the thread that delivers them. A slow receiver delays
+//! no other thread, and gets the latest events.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::io;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Condvar, Mutex, PoisonError};
+use std::time::Duration;
+
+use super::Link;
+use super::closing::Duty;
+use crate::calls::lock;
+use crate::event::{Event, Subject};
+use crate::options::OnEvent;
+
+/// Limit for the events that have no subject. Beyond it, the oldest is dropped.
+const MAX_OTHERS: usize = 1000;
+/// How often the thread joins the threads that have ended.
+const REAP_INTERVAL: Duration = Duration::from_secs(10);
+
+#[derive(Default)]
+pub(super) struct Events {
+    queue: Mutex<Queue>,
+    /// Notified when the first event is queued, and when the engine ends.
+    has_events: Condvar,
+    /// How many events the program has received. `close` sees progress in it.
+    delivered: AtomicU64,
+}
+
+/// Each event has its number in the order of all.
+#[derive(Default)]
+struct Queue {
+    count: u64,
+    latest: BTreeMap<Subject, (u64, Event)>,
+    others: VecDeque<(u64, Event)>,
+}
+
+impl Events {
+    pub(super) fn push(&self, event: Event) {
+        let mut queue = lock(&self.queue);
+        let number = queue.count;
+        queue.count += 1;
+        if let Some(subject) = event.subject() {
+            queue.latest.insert(subject, (number, event));
+        } else {
+            queue.others.retain(|(_, older)| *older != event);
+            if queue.others.len() >= MAX_OTHERS {
+                queue.others.pop_front();
+            }
+            queue.others.push_back((number, event));
+        }
+        drop(queue);
+        if number == 0 {
+            self.has_events.notify_all();
+        }
+    }
+
+    fn take(&self) -> impl Iterator<Item = Event> {
+        let Queue { latest, others, .. } = std::mem::take(&mut *lock(&self.queue));
+        let mut events: Vec<_> = latest.into_values().chain(others).collect();
+        events.sort_unstable_by_key(|(number, _)| *number);
+        events.into_iter().map(|(_, event)| event)
+    }
+
+    pub(super) fn delivered(&self) -> u64 {
+        self.delivered.load(Ordering::Relaxed)
+    }
+
+    /// Wakes the thread, after the link has ended.
+    pub(super) fn wake(&self) {
+        // Taking the lock ensures that the thread has seen the flag, or is waiting already.
+        drop(lock(&self.queue));
+        self.has_events.notify_all();
+    }
+}
+
+pub(super) fn start(link: &Arc<Link>, on_event: Option<OnEvent>) -> io::Result<()> {
+    link.spawn(Duty::Events, move |link| {
+        loop {
+            let (has_ended, events) = (link.has_ended(), &link.events);
+            for event in events.take().take_while(|_| link.may_deliver_events()) {
+                let Some(on_event) = &on_event else { break };
+                // The panic hook reports a panic, and this thread goes on.
+                let _ = catch_unwind(AssertUnwindSafe(|| on_event(&event)));
+                events.delivered.fetch_add(1, Ordering::Relaxed);
+            }
+            if has_ended {
+                return;
+            }
+            // Joining may wait for the program, which has destructors in the threads' storage.
+            link.threads.reap();
+            let queue = lock(&events.queue);
+            if queue.count == 0 && !link.has_ended() {
+                let woken = events.has_events.wait_timeout(queue, REAP_INTERVAL);
+                drop(woken.unwrap_or_else(PoisonError::into_inner));
+            }
+        }
+    })
+}

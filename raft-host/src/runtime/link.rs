@@ -1,0 +1,245 @@
+//! What the threads of a host and the handles of its groups share.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
+use std::time::{Duration, Instant};
+
+use mio::Waker;
+use raftcore_log::this_process;
+
+use super::closing::Threads;
+use super::events::Events;
+use super::names::Resolved;
+use super::pool::Pool;
+use super::task::Task;
+use crate::calls::{Call, Callback, Calls, lock};
+use crate::engine::{Ask, Board, Done, Operation, OperationKind, Request};
+use crate::error::Error;
+use crate::event::Event;
+use crate::metrics::Metrics;
+use crate::options::Options;
+use crate::status::Status;
+use crate::testing::Port;
+
+const FORKED: &str = "the host was opened before this process was forked: open another one";
+
+pub(crate) struct Link {
+    pub(crate) host: u64,
+    pub(crate) address: String,
+    pub(crate) timeout: Duration,
+    pub(crate) is_network_allowed: bool,
+    /// The addresses that the options give, by host. They count until a group has its own.
+    pub(crate) first_addresses: BTreeMap<u64, String>,
+    pub(super) hand_over_timeout: Duration,
+    /// The removals that this host has requested, as `(group, host)`. An entry ends when the
+    /// removal is refused, or when this host adds the member again.
+    removals: Mutex<BTreeSet<(u64, u64)>>,
+    /// For each group: the flag that outdates the handles of its last opening.
+    handles: Mutex<BTreeMap<u64, Arc<AtomicBool>>>,
+    pub(super) calls: Calls,
+    started: Instant,
+    /// Wakes the engine's thread. `None` if the engine does not wait for sockets.
+    waker: Option<Waker>,
+    /// Takes the calls of a simulated host, and has its clock.
+    pub(crate) port: Option<Port>,
+    inbox: Mutex<Vec<Input>>,
+    has_input: AtomicBool,
+    /// When the threads were told to end.
+    pub(super) closing_since: OnceLock<Instant>,
+    pub(super) threads: Threads,
+    pub(super) pool: Pool,
+    pub(super) events: Events,
+    board: Board,
+    /// The process that opened the host. A forked child does not have its threads.
+    pub(super) process: u32,
+    /// Whether the engine has ended. From then on `inbox` stays empty.
+    has_ended: AtomicBool,
+}
+
+/// A result that another thread sends to the engine's.
+pub(super) enum Input {
+    Done(Done),
+    /// The answer of the resolver for `name:port`.
+    Resolved(String, Resolved),
+}
+
+impl Link {
+    /// `address` is where the host listens, and `own_address` where the others reach it.
+    pub(crate) fn new(
+        options: &Options,
+        (address, own_address): (String, &str),
+        board: Board,
+        waker: Option<Waker>,
+    ) -> Self {
+        let mut first_addresses = options.members.clone();
+        if !own_address.is_empty() {
+            first_addresses.insert(options.id, own_address.to_owned());
+        }
+        Self {
+            host: options.id,
+            address,
+            timeout: options.timeout,
+            is_network_allowed: options.is_network_allowed(),
+            first_addresses,
+            hand_over_timeout: options.election_timeout.saturating_mul(2),
+            removals: Mutex::default(),
+            handles: Mutex::default(),
+            calls: Calls::default(),
+            started: Instant::now(),
+            waker,
+            port: None,
+            inbox: Mutex::default(),
+            has_input: AtomicBool::new(false),
+            closing_since: OnceLock::new(),
+            threads: Threads::default(),
+            pool: Pool::default(),
+            events: Events::default(),
+            board,
+            process: this_process(),
+            has_ended: AtomicBool::new(false),
+        }
+    }
+
+    pub(crate) fn now(&self) -> Duration {
+        self.port.as_ref().map_or_else(|| self.started.elapsed(), Port::now)
+    }
+
+    /// Queues a request for the engine. The callback gets the answer, or an error after `timeout`.
+    pub(crate) fn start(&self, group: u64, timeout: Duration, what: Ask, callback: Callback) {
+        let request = move |call, deadline| Call::Request(Request { group, call, deadline, what });
+        self.start_call((group, timeout), callback, request);
+    }
+
+    /// As [`start`](Self::start), for an operation.
+    pub(crate) fn start_operation(
+        &self,
+        group: u64,
+        timeout: Duration,
+        kind: OperationKind,
+        callback: Callback,
+    ) {
+        let operation =
+            move |call, deadline| Call::Operation(Operation::new(group, call, deadline, kind));
+        self.start_call((group, timeout), callback, operation);
+    }
+
+    fn start_call(
+        &self,
+        (group, timeout): (u64, Duration),
+        callback: Callback,
+        make: impl FnOnce(u64, Duration) -> Call + Send + 'static,
+    ) {
+        if self.process != this_process() {
+            callback(Err(Error::misuse(FORKED)));
+            return;
+        }
+        if let Some(port) = &self.port {
+            return port.call(timeout, callback, Box::new(make));
+        }
+        let deadline = self.now().saturating_add(timeout);
+        if self.calls.start(group, deadline, callback, |call| make(call, deadline)) {
+            self.wake();
+        }
+    }
+
+    pub(super) fn is_closing(&self) -> bool {
+        self.closing_since.get().is_some()
+    }
+
+    pub(super) fn has_ended(&self) -> bool {
+        self.has_ended.load(Ordering::Acquire)
+    }
+
+    pub(super) fn wake(&self) {
+        // If it fails, the thread wakes up with its next tick.
+        let _ = self.waker.as_ref().map(Waker::wake);
+    }
+
+    pub(super) fn send(&self, input: Input) {
+        let mut inbox = lock(&self.inbox);
+        if self.has_ended() {
+            // The input may own the folder and a state machine, whose destructor is the program's.
+            drop(inbox);
+            let _ = catch_unwind(AssertUnwindSafe(|| drop(input)));
+            return;
+        }
+        inbox.push(input);
+        drop(inbox);
+        if !self.has_input.swap(true, Ordering::AcqRel) {
+            self.wake();
+        }
+    }
+
+    pub(super) fn send_done(&self, done: Done) {
+        self.send(Input::Done(done));
+    }
+
+    pub(super) fn take_inputs(&self) -> Vec<Input> {
+        let has_input = self.has_input.swap(false, Ordering::AcqRel);
+        if has_input { std::mem::take(&mut *lock(&self.inbox)) } else { Vec::new() }
+    }
+
+    /// Queues an event for the program.
+    pub(super) fn report(&self, event: Event) {
+        self.events.push(event);
+    }
+
+    /// Reports that the engine has failed.
+    pub(crate) fn report_failure(&self, reason: &str) {
+        self.board.set_failure(reason);
+        self.report(Event::Stopped { group: 0, reason: reason.to_owned() });
+    }
+
+    /// The engine is gone. All calls get this error, and the threads end.
+    pub(super) fn end(self: &Arc<Self>, error: &Error) {
+        self.pool.run_aside(self.calls.close(error).into_iter().map(Task::from), self);
+        self.has_ended.store(true, Ordering::Release);
+        // The results of the last jobs own the folder and state machines.
+        let unread = std::mem::take(&mut *lock(&self.inbox));
+        let _ = catch_unwind(AssertUnwindSafe(|| drop(unread)));
+        self.pool.wake_all();
+        self.events.wake();
+    }
+
+    /// `None` in a forked process, where a thread of the parent may have left the lock held.
+    pub(crate) fn removals(&self) -> Option<MutexGuard<'_, BTreeSet<(u64, u64)>>> {
+        (self.process == this_process()).then(|| lock(&self.removals))
+    }
+
+    pub(crate) fn status(&self, group: u64) -> Status {
+        let stopped = |reason: &str| Status {
+            group,
+            host: self.host,
+            stopped: Some(reason.to_owned()),
+            ..Status::default()
+        };
+        if self.process != this_process() {
+            return stopped(FORKED);
+        }
+        self.board.status(group).unwrap_or_else(|| stopped("the group is closed"))
+    }
+
+    /// A group has new handles, which share this flag. Its earlier handles are outdated.
+    pub(crate) fn on_opened(&self, group: u64, is_outdated: Arc<AtomicBool>) {
+        if let Some(earlier) = lock(&self.handles).insert(group, is_outdated) {
+            earlier.store(true, Ordering::Relaxed);
+        }
+    }
+
+    pub(crate) fn index(&self, group: u64) -> u64 {
+        if self.process == this_process() { self.board.index(group) } else { 0 }
+    }
+
+    /// Empty in a forked process, where a thread of the parent may have left the lock held.
+    pub(crate) fn metrics(&self) -> Metrics {
+        if self.process == this_process() { self.board.metrics() } else { Metrics::default() }
+    }
+}
+
+impl std::fmt::Debug for Link {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Link").field("address", &self.address).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,52 @@
+//! Turns the lines of the log into warnings of the host.
+
+use std::sync::{Arc, Mutex, Weak};
+
+use raftcore_log::LogLine;
+
+use super::Link;
+use super::warnings::Warnings;
+use crate::calls::lock;
+use crate::event::Event;
+
+/// The folder is opened before the host starts, so its first lines wait here.
+#[derive(Default)]
+pub(crate) struct LogWarnings(Arc<Mutex<State>>);
+
+#[derive(Default)]
+struct State {
+    /// Weak, because the link can own the folder, which owns this.
+    link: Weak<Link>,
+    waiting: Vec<String>,
+    given: Warnings,
+}
+
+impl LogWarnings {
+    /// The receiver for the log's options.
+    pub(crate) fn receiver(&self) -> LogLine {
+        let state = Arc::clone(&self.0);
+        Arc::new(move |line| {
+            let mut state = lock(&state);
+            state.waiting.push(format!("the log: {line}"));
+            state.report();
+        })
+    }
+
+    /// Reports the lines that wait, and all later ones, to this host.
+    pub(crate) fn connect(self, link: &Arc<Link>) {
+        let mut state = lock(&self.0);
+        state.link = Arc::downgrade(link);
+        state.report();
+    }
+}
+
+impl State {
+    fn report(&mut self) {
+        let Some(link) = self.link.upgrade() else { return };
+        for reason in self.waiting.drain(..) {
+            if self.given.is_due(&reason, link.now()) {
+                link.report(Event::Warning { group: 0, reason });
+            }
+        }
+    }
+}

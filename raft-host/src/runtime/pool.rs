@@ -1,0 +1,354 @@
+//! The threads that run the engine and the program's code: state machines and callbacks.
+//!
+//! Most calls of the program take microseconds, less than waking a thread would. So the thread that
+//! drives the engine runs them itself, but parks the engine first. If it is not back within a few
+//! milliseconds, the watch thread gives the engine to another thread. The slow call's lane then
+//! runs on threads of its own, until it has been quick for a while.
+//!
+//! The tasks of one lane run one at a time, in order.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::io;
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use super::Link;
+use super::closing::Duty;
+use super::driver::Driver;
+use super::task::{Lane, Purpose, Task};
+use crate::calls::lock;
+use crate::engine::Done;
+use crate::event::Event;
+
+/// Limit for the threads of the pool. One of them drives the engine.
+const MAX_THREADS: usize = 64;
+/// Limit for the busy threads at which a slow state machine gets another one. The others are kept
+/// for takeovers.
+const MAX_WORKERS: usize = 56;
+/// Limit for the busy threads at which a state machine is still called. The others are kept for
+/// callbacks, so that calls end at their timeouts.
+const MAX_MACHINES: usize = 60;
+/// A thread without work ends after this time.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
+/// A task that takes longer is slow. It is also the interval at which the watch thread looks.
+pub(super) const SLOW: Duration = Duration::from_millis(5);
+/// A lane returns to the engine's thread after this many quick tasks in a row.
+const QUICK_TASKS: u32 = 32;
+/// A task that takes longer is reported.
+const LONG: Duration = Duration::from_secs(1);
+/// The pause between two reports about one lane.
+const REPORT_PAUSE: Duration = Duration::from_secs(10);
+
+#[derive(Default)]
+pub(super) struct Pool {
+    state: Mutex<State>,
+    has_work: Condvar,
+    /// Wakes the watch thread.
+    has_loan: Condvar,
+}
+
+#[derive(Default)]
+struct State {
+    /// The engine while no thread drives it. Without a loan, the next free thread takes it.
+    parked: Option<Box<Driver>>,
+    loan: Option<Loan>,
+    loans: u64,
+    /// The tasks that the engine's thread is to run, and their results.
+    inline: VecDeque<Task>,
+    results: Vec<Done>,
+    /// The lanes that do not run on the engine's thread, and those of them that wait for a thread.
+    lanes: BTreeMap<Lane, SlowLane>,
+    ready: VecDeque<Lane>,
+    threads: usize,
+    /// The threads that sleep, and those that run a lane.
+    idle: usize,
+    busy: usize,
+    /// Whether a thread was woken or started, and has not looked for work yet.
+    is_summoned: bool,
+    is_watch_asleep: bool,
+}
+
+/// The engine's thread runs a task of the program.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) struct Loan {
+    number: u64,
+    /// How many tasks it has begun since it parked the engine.
+    tasks: u64,
+    lane: Lane,
+    name: &'static str,
+}
+
+#[derive(Default)]
+struct SlowLane {
+    tasks: VecDeque<Task>,
+    /// Whether a thread runs it, or it is in `ready`.
+    is_scheduled: bool,
+    /// When its current task began, and the name of that.
+    running: Option<(Instant, &'static str)>,
+    quick_tasks_needed: u32,
+    last_report: Option<Instant>,
+    /// Whether the current task was reported before its end.
+    is_reported: bool,
+}
+
+/// What the watch thread has seen at its last look.
+#[derive(Default)]
+pub(super) struct Look {
+    loan: Option<Loan>,
+    loans: u64,
+}
+
+type Guard<'a> = MutexGuard<'a, State>;
+
+impl State {
+    fn enqueue(&mut self, task: Task) {
+        let id = task.lane;
+        let lane = self.lanes.entry(id).or_default();
+        lane.tasks.push_back(task);
+        if !std::mem::replace(&mut lane.is_scheduled, true) {
+            if id.is_for_machine() { self.ready.push_back(id) } else { self.ready.push_front(id) }
+        }
+    }
+
+    fn take_driver(&mut self) -> Option<Box<Driver>> {
+        let mut driver = self.parked.take()?;
+        self.results.drain(..).for_each(|done| driver.on_done(done));
+        Some(driver)
+    }
+
+    fn has_free_driver(&self) -> bool {
+        self.parked.is_some() && self.loan.is_none()
+    }
+
+    fn has_free_lane(&self) -> bool {
+        let limit = |lane: &Lane| if lane.is_for_machine() { MAX_WORKERS } else { MAX_THREADS - 1 };
+        self.ready.front().is_some_and(|lane| self.busy < limit(lane))
+    }
+
+    /// Whether the engine's thread may run a task of this lane: if it is slow, another thread must
+    /// be able to take over. The host's own callbacks are never slow.
+    const fn may_lend_to(&self, lane: Lane) -> bool {
+        match lane.purpose {
+            Purpose::Machine | Purpose::Snapshot => self.busy < MAX_MACHINES,
+            Purpose::Callback => self.busy + 1 < MAX_THREADS,
+            Purpose::Wake => true,
+        }
+    }
+}
+
+impl SlowLane {
+    fn may_report(&mut self) -> bool {
+        let may = self.last_report.is_none_or(|last| last.elapsed() >= REPORT_PAUSE);
+        self.last_report = if may { Some(Instant::now()) } else { self.last_report };
+        may
+    }
+}
+
+impl Pool {
+    /// Starts the first thread, which drives the engine.
+    pub(super) fn start(&self, driver: Driver, link: &Arc<Link>) -> io::Result<()> {
+        let mut state = lock(&self.state);
+        state.parked = Some(Box::new(driver));
+        // The driver refers to the link, so it must not stay here.
+        self.summon(&mut state, link).inspect_err(|_| state.parked = None)
+    }
+
+    /// Wakes or starts one thread if work waits. That thread does the same, so a queue of quick
+    /// tasks is empty before many threads have started.
+    fn summon(&self, state: &mut State, link: &Arc<Link>) -> io::Result<()> {
+        if state.is_summoned || !state.has_free_driver() && !state.has_free_lane() {
+            return Ok(());
+        }
+        if state.idle > 0 {
+            self.has_work.notify_one();
+        } else if state.threads < MAX_THREADS {
+            link.spawn(Duty::Pool, |link| link.pool.work(link))?;
+            state.threads += 1;
+        } else {
+            return Ok(());
+        }
+        state.is_summoned = true;
+        Ok(())
+    }
+
+    /// If no thread can be started, the watch thread tries again.
+    fn try_summon(&self, state: &mut State, link: &Arc<Link>) {
+        let _ = self.summon(state, link);
+    }
+
+    /// Runs tasks on other threads than the engine's.
+    pub(super) fn run_aside(&self, tasks: impl IntoIterator<Item = Task>, link: &Arc<Link>) {
+        let mut state = lock(&self.state);
+        // Earlier tasks of the same lanes may wait for the engine's thread.
+        if state.loan.is_none() {
+            std::mem::take(&mut state.inline).into_iter().for_each(|task| state.enqueue(task));
+        }
+        for task in tasks {
+            if state.loan.is_some() { state.inline.push_back(task) } else { state.enqueue(task) }
+        }
+        self.try_summon(&mut state, link);
+    }
+
+    /// Runs the driver's tasks on this thread. Returns the driver, unless another thread has it.
+    pub(super) fn lend(&self, mut driver: Box<Driver>, link: &Arc<Link>) -> Option<Box<Driver>> {
+        let mut state = lock(&self.state);
+        state.inline.extend(driver.take_tasks());
+        (state.parked, state.loans) = (Some(driver), state.loans + 1);
+        if std::mem::take(&mut state.is_watch_asleep) {
+            self.has_loan.notify_one();
+        }
+        let (number, mut tasks) = (state.loans, 0);
+        while let Some(task) = state.inline.pop_front() {
+            let lane = task.lane;
+            if !state.may_lend_to(lane) || state.lanes.contains_key(&lane) {
+                state.enqueue(task);
+                continue;
+            }
+            tasks += 1;
+            state.loan = Some(Loan { number, tasks, lane, name: task.name() });
+            drop(state);
+            let done = task.run(link);
+            state = lock(&self.state);
+            if state.loan.is_none_or(|loan| loan.number != number) {
+                drop(state);
+                done.into_iter().for_each(|done| link.send_done(done));
+                drop(self.run_lane(lock(&self.state), lane, link));
+                return None;
+            }
+            state.results.extend(done);
+        }
+        state.loan = None;
+        let driver = state.take_driver();
+        self.try_summon(&mut state, link);
+        driver
+    }
+
+    /// The life of a thread.
+    fn work(&self, link: &Arc<Link>) {
+        let (mut state, mut has_timed_out) = (lock(&self.state), false);
+        loop {
+            state.is_summoned = false;
+            if state.has_free_driver()
+                && let Some(driver) = state.take_driver()
+            {
+                self.try_summon(&mut state, link);
+                drop(state);
+                driver.drive(link);
+                (state, has_timed_out) = (lock(&self.state), false);
+            } else if state.has_free_lane()
+                && let Some(lane) = state.ready.pop_front()
+            {
+                state.busy += 1;
+                self.try_summon(&mut state, link);
+                (state, has_timed_out) = (self.run_lane(state, lane, link), false);
+            } else if has_timed_out || link.has_ended() {
+                state.threads -= 1;
+                return;
+            } else {
+                state.idle += 1;
+                let woken = self.has_work.wait_timeout(state, IDLE_TIMEOUT);
+                let (guard, timeout) = woken.unwrap_or_else(PoisonError::into_inner);
+                (state, has_timed_out) = (guard, timeout.timed_out());
+                state.idle -= 1;
+            }
+        }
+    }
+
+    /// Runs the tasks of a lane until it has none. This thread counts as busy until then.
+    fn run_lane<'a>(&'a self, mut state: Guard<'a>, id: Lane, link: &Arc<Link>) -> Guard<'a> {
+        while let Some(lane) = state.lanes.get_mut(&id) {
+            if let Some((began, name)) = lane.running.take() {
+                let took = began.elapsed();
+                let needed = lane.quick_tasks_needed.saturating_sub(1);
+                lane.quick_tasks_needed = if took >= SLOW { QUICK_TASKS } else { needed };
+                if took >= LONG && (std::mem::take(&mut lane.is_reported) || lane.may_report()) {
+                    report(id, name, "took", took, link);
+                }
+            }
+            let Some(task) = lane.tasks.pop_front() else {
+                lane.is_scheduled = false;
+                if lane.quick_tasks_needed == 0 || id.purpose == Purpose::Snapshot {
+                    state.lanes.remove(&id);
+                }
+                break;
+            };
+            lane.running = Some((Instant::now(), task.name()));
+            drop(state);
+            task.run(link).into_iter().for_each(|done| link.send_done(done));
+            state = lock(&self.state);
+        }
+        state.busy -= 1;
+        state
+    }
+
+    /// For the watch thread: takes the engine away from a thread that has had it on loan since the
+    /// last look. Then it sleeps: for [`SLOW`] while there are loans, and else for `pause` at most.
+    pub(super) fn watch(&self, last: &mut Look, pause: Duration, link: &Arc<Link>) {
+        let mut state = lock(&self.state);
+        let same_loan = |loan: &Loan| last.loan.is_some_and(|seen| seen.number == loan.number);
+        if let Some(loan) = state.loan.filter(same_loan).filter(|_| state.busy + 1 < MAX_THREADS) {
+            take_over(&mut state, loan, last.loan == Some(loan));
+        }
+        self.try_summon(&mut state, link);
+        let is_quiet = state.loans == last.loans && state.parked.is_none();
+        (last.loan, last.loans, state.is_watch_asleep) = (state.loan, state.loans, is_quiet);
+        if !link.has_ended() {
+            drop(self.has_loan.wait_timeout(state, if is_quiet { pause } else { SLOW }));
+        }
+    }
+
+    /// For the watch thread: reports the tasks that have been running for long.
+    pub(super) fn report_long_tasks(&self, link: &Link) {
+        for (id, lane) in &mut lock(&self.state).lanes {
+            let Some((began, name)) = lane.running else { continue };
+            if began.elapsed() >= LONG && !lane.is_reported && lane.may_report() {
+                lane.is_reported = true;
+                report(*id, name, "has been running for", began.elapsed(), link);
+            }
+        }
+    }
+
+    pub(super) fn is_saving_or_restoring(&self) -> bool {
+        lock(&self.state).lanes.iter().any(|(id, lane)| {
+            let is_snapshot =
+                |name| id.purpose == Purpose::Snapshot || matches!(name, "save" | "restore");
+            lane.running.is_some_and(|(_, name)| is_snapshot(name))
+        })
+    }
+
+    /// Wakes all threads, after the link has ended.
+    pub(super) fn wake_all(&self) {
+        drop(lock(&self.state));
+        self.has_work.notify_all();
+        self.has_loan.notify_all();
+    }
+}
+
+/// Frees the engine. The thread that had it keeps its lane, and other threads get the other tasks.
+fn take_over(state: &mut State, loan: Loan, is_slow: bool) {
+    let now = Instant::now();
+    let began = now.checked_sub(SLOW).filter(|_| is_slow).unwrap_or(now);
+    let lane = state.lanes.entry(loan.lane).or_default();
+    (lane.is_scheduled, lane.running) = (true, Some((began, loan.name)));
+    (state.loan, state.busy) = (None, state.busy + 1);
+    for task in std::mem::take(&mut state.inline) {
+        let has_worker = state.busy < MAX_WORKERS && task.lane.purpose != Purpose::Wake;
+        if has_worker || task.lane == loan.lane {
+            state.enqueue(task);
+        } else {
+            state.inline.push_back(task);
+        }
+    }
+}
+
+fn report(lane: Lane, name: &str, verb: &str, time: Duration, link: &Link) {
+    let (what, waiting) = match lane.purpose {
+        Purpose::Machine => (format!("the state machine's {name}"), "commands and reads"),
+        Purpose::Callback | Purpose::Wake => ("a callback".to_owned(), "later callbacks"),
+        // Nothing waits for it.
+        Purpose::Snapshot => return,
+    };
+    let seconds = time.as_secs_f64();
+    let reason = format!("{what} {verb} {seconds:.1} s: the group's {waiting} wait for it");
+    link.report(Event::Warning { group: lane.group, reason });
+}

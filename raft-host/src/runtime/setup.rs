@@ -1,0 +1,117 @@
+//! What is checked before a host touches its folder: addresses and certificates.
+//!
+//! An input that cannot work is an error. A flaw is an input that can work by luck, such as a wrong
+//! address of a host that connects by itself. Earlier releases accepted flaws, so they are errors
+//! only for a new folder, and warnings for an existing one.
+
+use std::net::SocketAddr;
+
+use super::tls::Identity;
+use crate::address::{Address, check_network, parse_peer};
+use crate::error::Error;
+use crate::options::Options;
+
+/// Options that have passed the checks, and what was found on the way.
+pub(crate) struct Setup {
+    /// Their addresses are trimmed.
+    pub(super) options: Options,
+    /// What the address to listen on resolves to. It is not empty.
+    pub(super) listen: Vec<SocketAddr>,
+    /// `None` without TLS.
+    pub(super) identity: Option<Identity>,
+    pub(super) warnings: Vec<String>,
+}
+
+impl Setup {
+    pub(crate) fn check(options: &Options, is_new_folder: bool) -> Result<Self, Error> {
+        let mut options = options.clone();
+        let addresses = options.members.values_mut();
+        for address in addresses.chain(&mut options.listen).chain(&mut options.address) {
+            *address = address.trim().to_owned();
+        }
+        let (listen, loopback_warning) = resolve_listen(&options)?;
+        let mut flaws = address_flaws(&options);
+        let load = |files| Identity::load(files, &own_names(&options));
+        let identity = options.tls.as_ref().map(load).transpose()?;
+        flaws.extend(identity.as_ref().and_then(Identity::flaw));
+        if is_new_folder && !flaws.is_empty() {
+            return Err(Error::misuse(flaws.swap_remove(0)));
+        }
+        flaws.extend(loopback_warning);
+        Ok(Self { options, listen, identity, warnings: flaws })
+    }
+}
+
+fn in_members(host: u64, text: &str, cause: &str) -> String {
+    format!("the address \"{text}\" of host {host} in `members`: {cause}")
+}
+
+/// Where the host can listen, and a warning if other machines will not reach it there.
+fn resolve_listen(options: &Options) -> Result<(Vec<SocketAddr>, Option<String>), Error> {
+    let text = options.listen_address().ok_or_else(|| {
+        let (id, members) = (options.id, options.members.keys());
+        Error::misuse(format!(
+            "the options do not say where to listen: `id` is {id}, which is not among the \
+             `members` {members:?}: correct `id`, or set `listen` for a host that is to be added"
+        ))
+    })?;
+    let about = |cause: &str| match options.listen {
+        Some(_) => format!("the address \"{text}\" in `listen`: {cause}"),
+        None => in_members(options.id, text, cause),
+    };
+    let address = Address::parse(text).map_err(|cause| Error::misuse(about(&cause)))?;
+    let resolved = super::names::lookup(text).map_err(|cause| Error::stopped(about(&cause)))?;
+    let is_allowed = options.is_network_allowed();
+    let check = |found: &SocketAddr| check_network(found.ip(), is_allowed);
+    check(&resolved[0]).map_err(|cause| Error::misuse(about(&cause)))?;
+    let is_loopback_only = resolved.iter().all(|found| found.ip().to_canonical().is_loopback());
+    let is_machine_name = address.ip().is_none() && !address.is_localhost();
+    let warning = (is_allowed && is_machine_name && is_loopback_only).then(|| {
+        format!(
+            "the name {} resolves to the loopback address {} only, so other machines cannot reach \
+             this host: correct /etc/hosts, or set `listen` to 0.0.0.0:{}",
+            address.host,
+            resolved[0].ip(),
+            address.port
+        )
+    });
+    Ok((resolved.into_iter().filter(|found| check(found).is_ok()).collect(), warning))
+}
+
+fn address_flaws(options: &Options) -> Vec<String> {
+    let mut flaws = Vec::new();
+    let mut seen: Vec<(u64, Address<'_>)> = Vec::new();
+    for (&host, text) in &options.members {
+        let parsed = if host == options.id {
+            Address::parse(text)
+        } else {
+            parse_peer(text, options.is_network_allowed())
+        };
+        match parsed {
+            Ok(address) => {
+                if let Some((other, _)) = seen.iter().find(|(_, other)| other.is_same(&address)) {
+                    let cause = format!("host {other} has it too: give each host its own address");
+                    flaws.push(in_members(host, text, &cause));
+                }
+                seen.push((host, address));
+            }
+            Err(cause) => flaws.push(in_members(host, text, &cause)),
+        }
+    }
+    // An empty `address` lets the groups keep the one that they have.
+    if let Some(text) = options.address.as_ref().filter(|text| !text.is_empty())
+        && let Err(cause) = Address::parse_reachable(text)
+    {
+        flaws.push(format!("the address \"{text}\" in `address`: {cause}"));
+    }
+    flaws
+}
+
+/// The addresses under which others may know this host. Its certificate must fit one of them.
+fn own_names(options: &Options) -> Vec<&str> {
+    let given = [options.address.as_ref(), options.members.get(&options.id)];
+    // With `address`, nobody learns where the host listens.
+    let listen = options.listen.as_ref().filter(|_| options.address.is_none());
+    let texts = given.into_iter().chain([listen]).flatten().map(String::as_str);
+    texts.filter(|text| Address::parse(text).is_ok_and(|it| !it.is_unspecified())).collect()
+}

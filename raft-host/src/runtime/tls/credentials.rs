@@ -1,0 +1,172 @@
+//! From the contents of the three files to the configurations of rustls.
+
+use std::fs::File;
+use std::io::Read;
+use std::path::Path;
+use std::sync::Arc;
+
+use rustls::client::{Resumption, verify_server_cert_signed_by_trust_anchor};
+use rustls::crypto::{CryptoProvider, ring};
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::server::danger::ClientCertVerifier;
+use rustls::server::{NoServerSessionStorage, ParsedCertificate, WebPkiClientVerifier};
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::{CertificateError, ClientConfig, RootCertStore, ServerConfig, version};
+
+use super::{Tls, explain, pem, verify_names};
+
+/// Size limit for a TLS file. All public authorities together take less than 1 MiB.
+const MAX_FILE_BYTES: u64 = 16 << 20;
+
+fn in_file(path: &Path, cause: &str) -> String {
+    format!("{}: {cause}", path.display())
+}
+
+/// The bytes of the three files.
+#[derive(Clone, PartialEq, Eq)]
+pub(super) struct Contents {
+    authority: Vec<u8>,
+    certificate: Vec<u8>,
+    key: Vec<u8>,
+}
+
+impl Contents {
+    pub(super) fn read(files: &Tls) -> Result<Self, String> {
+        Ok(Self {
+            authority: read(&files.authority, "authority")?,
+            certificate: read(&files.certificate, "certificate")?,
+            key: read(&files.key, "key")?,
+        })
+    }
+
+    /// What the files hold now. A pipe can be read only once, so its bytes stay as they are.
+    pub(super) fn read_again(&self, files: &Tls) -> Result<Self, String> {
+        let again = |path: &Path, role, old: &Vec<u8>| match path.metadata() {
+            Ok(found) if !found.is_file() && !found.is_dir() => Ok(old.clone()),
+            _ => read(path, role),
+        };
+        Ok(Self {
+            authority: again(&files.authority, "authority", &self.authority)?,
+            certificate: again(&files.certificate, "certificate", &self.certificate)?,
+            key: again(&files.key, "key", &self.key)?,
+        })
+    }
+}
+
+fn read(path: &Path, role: &str) -> Result<Vec<u8>, String> {
+    let mut bytes = Vec::new();
+    let read = File::open(path).and_then(|file| file.take(MAX_FILE_BYTES).read_to_end(&mut bytes));
+    let cause = match read {
+        Ok(len) if (len as u64) < MAX_FILE_BYTES => return Ok(bytes),
+        Ok(_) => "it is too large".to_owned(),
+        Err(error) => error.to_string(),
+    };
+    Err(in_file(
+        path,
+        &format!("the TLS {role} cannot be read: {cause}: check path and permissions"),
+    ))
+}
+
+/// Files that rustls accepts. Other hosts may still refuse them: see [`Credentials::check`].
+pub(super) struct Credentials {
+    pub(super) contents: Contents,
+    pub(super) client: Arc<ClientConfig>,
+    pub(super) server: Arc<ServerConfig>,
+    /// This host's certificate, then intermediate ones. It is not empty.
+    chain: Vec<CertificateDer<'static>>,
+    roots: Arc<RootCertStore>,
+    client_verifier: Arc<dyn ClientCertVerifier>,
+}
+
+impl Credentials {
+    pub(super) fn new(files: &Tls, contents: Contents) -> Result<Self, String> {
+        #[allow(deprecated, reason = "the newer provider is several times as large")]
+        let provider = Arc::new(ring::default_provider());
+        let roots =
+            roots(&contents.authority).map_err(|cause| in_file(&files.authority, &cause))?;
+        let key = certified_key(files, &contents, &provider)?;
+        let chain = key.cert.clone();
+        let key = Arc::new(SingleCertAndKey::from(key));
+        let text = |error: rustls::Error| error.to_string();
+
+        let mut client = ClientConfig::builder_with_provider(Arc::clone(&provider))
+            .with_protocol_versions(&[&version::TLS13])
+            .map_err(text)?
+            .with_root_certificates(Arc::clone(&roots))
+            .with_client_cert_resolver(key.clone());
+        let client_verifier =
+            WebPkiClientVerifier::builder_with_provider(Arc::clone(&roots), Arc::clone(&provider))
+                .build()
+                .map_err(|error| in_file(&files.authority, &error.to_string()))?;
+        let mut server = ServerConfig::builder_with_provider(provider)
+            .with_protocol_versions(&[&version::TLS13])
+            .map_err(text)?
+            .with_client_cert_verifier(Arc::clone(&client_verifier))
+            .with_cert_resolver(key);
+        // A resumed session skips the check of the certificate, which may have expired since.
+        client.resumption = Resumption::disabled();
+        server.session_storage = Arc::new(NoServerSessionStorage {});
+        server.send_tls13_tickets = 0;
+        let (client, server) = (Arc::new(client), Arc::new(server));
+        Ok(Self { contents, client, server, chain, roots, client_verifier })
+    }
+
+    /// Checks this host's certificate as other hosts will: dates, chain, both usages and the name.
+    pub(super) fn check(&self, files: &Tls, names: &[ServerName<'_>]) -> Result<(), String> {
+        self.verify(names).map_err(|error| {
+            let mut cause = format!("this host's certificate {}", explain::certificate(&error));
+            if error == CertificateError::UnknownIssuer.into() {
+                cause += &format!(" (the authority is {})", files.authority.display());
+            }
+            in_file(&files.certificate, &cause)
+        })
+    }
+
+    fn verify(&self, names: &[ServerName<'_>]) -> Result<(), rustls::Error> {
+        let (own, intermediates, now) = (&self.chain[0], &self.chain[1..], UnixTime::now());
+        let algorithms = self.client.crypto_provider().signature_verification_algorithms.all;
+        let parsed = ParsedCertificate::try_from(own)?;
+        let roots = &self.roots;
+        verify_server_cert_signed_by_trust_anchor(&parsed, roots, intermediates, now, algorithms)?;
+        self.client_verifier.verify_client_cert(own, intermediates, now)?;
+        if names.is_empty() { Ok(()) } else { verify_names(own, names) }
+    }
+}
+
+fn roots(bytes: &[u8]) -> Result<Arc<RootCertStore>, String> {
+    let mut roots = RootCertStore::empty();
+    for (number, root) in (1..).zip(pem::certificates(bytes)?) {
+        roots.add(root).map_err(|error| {
+            format!("certificate {number} of the authority {}", explain::certificate(&error))
+        })?;
+    }
+    Ok(Arc::new(roots))
+}
+
+fn certified_key(
+    files: &Tls,
+    contents: &Contents,
+    provider: &CryptoProvider,
+) -> Result<CertifiedKey, String> {
+    let chain = pem::certificates(&contents.certificate);
+    let chain = chain.map_err(|cause| in_file(&files.certificate, &cause))?;
+    let key = pem::key(&contents.key).map_err(|cause| in_file(&files.key, &cause))?;
+    let key = provider.key_provider.load_private_key(key).map_err(|_| {
+        let cause = "the private key is damaged or of an unsupported kind: use ECDSA with the \
+                     named curve P-256 or P-384 and the uncompressed public key in the file, \
+                     Ed25519, or RSA (not RSA-PSS) with 2048, 3072 or 4096 bits and the exponent \
+                     65537";
+        in_file(&files.key, cause)
+    })?;
+    let key = CertifiedKey::new(chain, key);
+    let cause = match key.keys_match() {
+        Ok(()) => return Ok(key),
+        Err(rustls::Error::InconsistentKeys(_)) => format!(
+            "the first certificate does not match the key in {}: use the key that it was issued \
+             for, and put this host's certificate before intermediate ones",
+            files.key.display()
+        ),
+        Err(error) => format!("this host's certificate {}", explain::certificate(&error)),
+    };
+    Err(in_file(&files.certificate, &cause))
+}

@@ -1,0 +1,139 @@
+//! Encryption and authentication of connections.
+//!
+//! Both sides show a certificate that the authority in [`Tls`] has signed. It belongs to a host if
+//! it is valid for the name or the IP address under which the group knows that host.
+
+mod credentials;
+mod explain;
+mod pem;
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use rustls::client::verify_server_name;
+use rustls::pki_types::{CertificateDer, ServerName};
+use rustls::server::ParsedCertificate;
+use rustls::{CertificateError, ClientConnection, Connection, ServerConnection};
+
+use crate::address::Address;
+use crate::error::Error;
+use crate::paths;
+use credentials::{Contents, Credentials};
+pub(super) use explain::refusal;
+
+/// Three files, in PEM or DER form. A host checks its own certificate when it opens. It reads the
+/// files again for new connections, so that renewed certificates take effect without a restart.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Tls {
+    /// The certificates of the authority that all hosts trust, and no others.
+    pub authority: PathBuf,
+    /// The certificate of this host, for the name or the IP address in its address, followed by
+    /// intermediate ones. It must be allowed for servers and for clients.
+    pub certificate: PathBuf,
+    /// Its private key, without a passphrase.
+    pub key: PathBuf,
+}
+
+/// This host's certificate and trusted authorities, reloaded when the files change.
+pub(super) struct Identity {
+    files: Tls,
+    /// The certificate must be valid for one of these. Empty if the host does not know its name.
+    names: Vec<ServerName<'static>>,
+    credentials: Credentials,
+    /// The contents of the last failed renewal, so that they are not checked again.
+    refused: Option<Contents>,
+}
+
+impl Identity {
+    /// Reads the files of a host that has these addresses.
+    pub(super) fn load(files: &Tls, addresses: &[&str]) -> Result<Self, Error> {
+        let files = Tls {
+            authority: paths::file(&files.authority)?,
+            certificate: paths::file(&files.certificate)?,
+            key: paths::file(&files.key)?,
+        };
+        let credentials = Contents::read(&files).and_then(|read| Credentials::new(&files, read));
+        let credentials = credentials.map_err(Error::misuse)?;
+        let names = addresses.iter().filter_map(|address| name_in(address).ok()).collect();
+        Ok(Self { files, names, credentials, refused: None })
+    }
+
+    /// Why other hosts would refuse the certificate in use, if they would.
+    pub(super) fn flaw(&self) -> Option<String> {
+        self.credentials.check(&self.files, &self.names).err()
+    }
+
+    /// Reloads files whose contents have changed. It ignores file times, because some tools
+    /// preserve them. Returns a warning if the new files are not used, or have a flaw.
+    pub(super) fn renew(&mut self) -> Option<String> {
+        let failed = |cause| {
+            Some(format!("the TLS files cannot be renewed, the previous ones stay in use: {cause}"))
+        };
+        let contents = match self.credentials.contents.read_again(&self.files) {
+            Ok(contents) => contents,
+            Err(cause) => return failed(cause),
+        };
+        if contents == self.credentials.contents || self.refused.as_ref() == Some(&contents) {
+            return None;
+        }
+        self.refused = Some(contents.clone());
+        let renewed = match Credentials::new(&self.files, contents) {
+            Ok(renewed) => renewed,
+            Err(cause) => return failed(cause),
+        };
+        match renewed.check(&self.files, &self.names) {
+            // A certificate that works is not replaced by one that does not.
+            Err(cause) if self.flaw().is_none() => failed(cause),
+            checked => {
+                (self.credentials, self.refused) = (renewed, None);
+                checked.err()
+            }
+        }
+    }
+
+    /// As [`renew`](Self::renew), and also for what time changes: a refused certificate can become
+    /// valid, and the one in use can expire.
+    pub(super) fn review(&mut self) -> [Option<String>; 2] {
+        self.refused = None;
+        [self.renew(), self.flaw()]
+    }
+
+    /// For a connection to the host at this address.
+    pub(super) fn client(&self, address: &str) -> Result<Connection, String> {
+        let config = Arc::clone(&self.credentials.client);
+        let connection = ClientConnection::new(config, name_in(address)?);
+        connection.map(Connection::Client).map_err(|error| error.to_string())
+    }
+
+    /// For a connection that came in.
+    pub(super) fn server(&self) -> Result<Connection, String> {
+        let connection = ServerConnection::new(Arc::clone(&self.credentials.server));
+        connection.map(Connection::Server).map_err(|error| error.to_string())
+    }
+}
+
+/// The name or IP address in `name:port`.
+fn name_in(address: &str) -> Result<ServerName<'static>, String> {
+    let name = Address::parse(address).map_err(|cause| format!("\"{address}\": {cause}"))?.host;
+    ServerName::try_from(name.to_owned())
+        .map_err(|_| format!("no certificate can be valid for {name}: use a DNS name or an IP"))
+}
+
+/// Checks that a certificate is valid for one of these names. The error is about the first one.
+fn verify_names(
+    certificate: &CertificateDer<'_>,
+    names: &[ServerName<'_>],
+) -> Result<(), rustls::Error> {
+    let certificate = ParsedCertificate::try_from(certificate)?;
+    let results = names.iter().map(|name| verify_server_name(&certificate, name));
+    let result = results.reduce(|first, next| if next.is_ok() { next } else { first });
+    result.unwrap_or_else(|| Err(CertificateError::NotValidForName.into()))
+}
+
+/// Whether the certificate that a connection has shown belongs to a host with these addresses.
+pub(super) fn check_peer(connection: &Connection, addresses: &[&str]) -> Result<(), String> {
+    let shown = connection.peer_certificates().and_then(|chain| chain.first());
+    let names: Vec<_> = addresses.iter().filter_map(|address| name_in(address).ok()).collect();
+    verify_names(shown.ok_or("it has shown no certificate")?, &names)
+        .map_err(|error| format!("its certificate {}", explain::certificate(&error)))
+}

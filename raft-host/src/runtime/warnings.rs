@@ -1,0 +1,38 @@
+//! Warnings of the runtime. A fault that lasts, or that strangers cause, must not flood the log.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+const REPEAT_AFTER: Duration = Duration::from_secs(600);
+/// At most this many different warnings are given in `REPEAT_AFTER`.
+const MAX_TOPICS: usize = 100;
+
+/// When each topic was last reported.
+#[derive(Default)]
+pub(super) struct Warnings(BTreeMap<String, Duration>);
+
+impl Warnings {
+    /// Whether a warning on this topic is to be given now.
+    pub(super) fn is_due(&mut self, topic: &str, now: Duration) -> bool {
+        self.0.retain(|_, last| now < *last + REPEAT_AFTER);
+        let is_due = self.0.len() < MAX_TOPICS && !self.0.contains_key(topic);
+        if is_due {
+            self.0.insert(topic.to_owned(), now);
+        }
+        is_due
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_topic_is_repeated_only_after_a_while_and_topics_are_limited() {
+        let (mut warnings, start) = (Warnings::default(), Duration::ZERO);
+        assert!(warnings.is_due("a", start) && !warnings.is_due("a", REPEAT_AFTER / 2));
+        let others = (0..1000).filter(|topic| warnings.is_due(&topic.to_string(), start));
+        assert_eq!(others.count(), MAX_TOPICS - 1);
+        assert!(warnings.is_due("a", REPEAT_AFTER));
+    }
+}

@@ -1,0 +1,85 @@
+//! The default receiver of events. It writes to standard error only where that is safe.
+
+use std::collections::BTreeMap;
+use std::io::{self, Write};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use crate::calls::lock;
+use crate::event::Event;
+use crate::options::OnEvent;
+
+/// Thousands of groups may wait for the same founders. One line stands for all of them for so long.
+const REPEAT_WAIT_AFTER: Duration = Duration::from_secs(10);
+
+/// The lists of missing founders that were written lately, and when.
+#[derive(Default)]
+struct Filter(BTreeMap<Vec<u64>, Instant>);
+
+impl Filter {
+    fn needs_attention(&mut self, event: &Event, now: Instant) -> bool {
+        match event {
+            Event::Warning { .. } | Event::Stopped { .. } => true,
+            // Without this line, a first start that lacks a founder looks like a hang.
+            Event::WaitsForFounders { hosts, .. } if !hosts.is_empty() => {
+                self.0.retain(|_, written| now < *written + REPEAT_WAIT_AFTER);
+                !self.0.contains_key(hosts) && self.0.insert(hosts.clone(), now).is_none()
+            }
+            _ => false,
+        }
+    }
+}
+
+/// Returns a receiver that writes the events that need an operator's attention.
+pub(crate) fn receiver(host: u64) -> OnEvent {
+    let filter = Mutex::<Filter>::default();
+    Arc::new(move |event| {
+        let needs_attention = lock(&filter).needs_attention(event, Instant::now());
+        if needs_attention && is_usable() {
+            // One write keeps the line whole. A failure cannot be reported anywhere.
+            let _ = io::stderr().write_all(format!("raftcore: host {host}: {event}\n").as_bytes());
+        }
+    })
+}
+
+#[cfg(unix)]
+fn is_usable() -> bool {
+    use rustix::event::{PollFd, PollFlags, Timespec, poll};
+    use rustix::io::{FdFlags, fcntl_getfd, retry_on_intr};
+
+    let stderr = io::stderr();
+    // If the program has closed standard error, a file or socket of the host may have its number.
+    // Those are closed on exec, and a descriptor that was inherited or set by `dup2` is not.
+    if !fcntl_getfd(&stderr).is_ok_and(|flags| !flags.contains(FdFlags::CLOEXEC)) {
+        return false;
+    }
+    // A write to a pipe without a reader raises SIGPIPE, which kills a C program. A write to a full
+    // pipe would block the thread that delivers events, and with it `close`.
+    let mut polled = [PollFd::new(&stderr, PollFlags::OUT)];
+    let patience = Timespec { tv_sec: 0, tv_nsec: 100_000_000 };
+    let is_ready = retry_on_intr(|| poll(&mut polled, Some(&patience))) == Ok(1);
+    // `NVAL` does not count: macOS gives it for terminals, which it cannot poll.
+    is_ready && !polled[0].revents().intersects(PollFlags::ERR | PollFlags::HUP)
+}
+
+#[cfg(not(unix))]
+const fn is_usable() -> bool {
+    true
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn groups_that_wait_for_the_same_founders_share_one_line() {
+        let (mut filter, start) = (Filter::default(), Instant::now());
+        let mut lines = |hosts: &[u64], now| {
+            let events =
+                (1..=100).map(|group| Event::WaitsForFounders { group, hosts: hosts.to_vec() });
+            events.filter(|event| filter.needs_attention(event, now)).count()
+        };
+        assert_eq!([lines(&[2, 3], start), lines(&[3], start), lines(&[2, 3], start)], [1, 1, 0]);
+        assert_eq!(lines(&[3], start + REPEAT_WAIT_AFTER), 1);
+    }
+}

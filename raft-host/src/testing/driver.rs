@@ -1,0 +1,142 @@
+//! The thread that runs a simulation. It does one task after the other, each to its end, so a run
+//! depends on the order of the test's calls and not on the speed of its threads.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
+use std::sync::{Arc, Mutex};
+use std::thread::{self, JoinHandle};
+use std::time::Duration;
+
+use super::world::World;
+use crate::calls::{
+    Answer, Call, Callback, check_may_wait, enter_host_thread, is_host_thread, lock,
+};
+use crate::engine::guarded;
+use crate::error::Error;
+use crate::pending::Pending;
+
+pub(super) const ENDED: &str = "the simulation has ended";
+
+/// After so much real time without a task, the test is probably blocked in a watch.
+const MAX_IDLE: Duration = Duration::from_secs(30);
+
+/// Makes a call from its number and its deadline.
+pub(super) type MakeCall = Box<dyn FnOnce(u64, Duration) -> Call + Send>;
+
+enum Task {
+    /// A call on a member in one of its lives.
+    Call((u64, u64), Duration, Reply, MakeCall),
+    Run(Box<dyn FnOnce(&mut World) + Send>),
+    End,
+}
+
+/// The callback of a call. It gets an error if the simulation ends without an answer.
+pub(super) struct Reply(Option<Callback>);
+
+impl Reply {
+    pub(super) fn send(&mut self, answer: Answer) {
+        if let Some(callback) = self.0.take() {
+            // The panic hook reports a panic, and the simulation goes on.
+            let _ = guarded(|| callback(answer));
+        }
+    }
+}
+
+impl Drop for Reply {
+    fn drop(&mut self) {
+        if self.0.is_some() {
+            self.send(Err(Error::stopped(ENDED)));
+        }
+    }
+}
+
+/// Takes the calls of the handles of one member, in one of its lives.
+pub(crate) struct Port {
+    member: u64,
+    pub(super) life: u64,
+    tasks: Sender<Task>,
+    /// The virtual time of its last turn, in microseconds since its start.
+    clock: AtomicU64,
+}
+
+impl Port {
+    pub(crate) fn now(&self) -> Duration {
+        Duration::from_micros(self.clock.load(Ordering::Relaxed))
+    }
+
+    pub(super) fn set_now(&self, micros: u64) {
+        self.clock.store(micros, Ordering::Relaxed);
+    }
+
+    pub(crate) fn call(&self, timeout: Duration, callback: Callback, make: MakeCall) {
+        let task = Task::Call((self.member, self.life), timeout, Reply(Some(callback)), make);
+        let _ = self.tasks.send(task);
+    }
+}
+
+pub(super) struct Driver {
+    tasks: Sender<Task>,
+    /// `None` only while this is dropped.
+    thread: Option<JoinHandle<()>>,
+    starts: u64,
+}
+
+impl Driver {
+    pub(super) fn start(mut world: World) -> Result<Self, Error> {
+        let (tasks, queued) = channel();
+        let run = move || {
+            enter_host_thread();
+            loop {
+                match queued.recv_timeout(MAX_IDLE) {
+                    Ok(Task::Call(to, limit, reply, make)) => world.call(to, limit, reply, make),
+                    Ok(Task::Run(act)) => act(&mut world),
+                    Err(RecvTimeoutError::Timeout) => world.refuse_watches(),
+                    Ok(Task::End) | Err(_) => break,
+                }
+            }
+        };
+        let thread = thread::Builder::new().name("raftcore-sim".to_owned()).spawn(run);
+        let thread = thread.map_err(|error| Error::stopped(error.to_string()))?;
+        Ok(Self { tasks, thread: Some(thread), starts: 0 })
+    }
+
+    /// Makes the port for the next life of a member.
+    pub(super) fn port(&mut self, member: u64) -> Port {
+        self.starts += 1;
+        Port { member, life: self.starts, tasks: self.tasks.clone(), clock: AtomicU64::new(0) }
+    }
+
+    /// Runs a function on the simulation's thread, and waits for its result.
+    pub(super) fn run<T: Send + 'static>(
+        &self,
+        act: impl FnOnce(&mut World) -> T + Send + 'static,
+    ) -> Result<T, Error> {
+        check_may_wait()?;
+        let result = Arc::new(Mutex::new(None));
+        let slot = Arc::clone(&result);
+        self.run_boxed(Box::new(move |world| *lock(&slot) = Some(act(world))));
+        lock(&result).take().ok_or_else(|| Error::stopped(ENDED))
+    }
+
+    /// Not generic, so that the library has one copy of it.
+    fn run_boxed(&self, act: Box<dyn FnOnce(&mut World) + Send>) {
+        let (pending, callback) = Pending::new();
+        let reply = Reply(Some(callback));
+        let _ = self.tasks.send(Task::Run(Box::new(move |world| {
+            act(world);
+            drop(reply);
+        })));
+        // The reply comes also if the task is dropped.
+        let _ = pending.wait();
+    }
+}
+
+impl Drop for Driver {
+    fn drop(&mut self) {
+        let _ = self.tasks.send(Task::End);
+        if let Some(thread) = self.thread.take().filter(|_| !is_host_thread()) {
+            // The panic hook has reported a panic.
+            let _ = thread.join();
+        }
+    }
+}

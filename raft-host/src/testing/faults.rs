@@ -1,0 +1,56 @@
+//! The faults that a seed chooses. A majority stays up and connected, so that calls succeed.
+
+use super::world::{Event, MILLIS, SECONDS, World};
+
+/// What a step leaves to the test's thread, which makes the state machines.
+pub(super) struct Step {
+    /// The member that is to make a snapshot first.
+    pub(super) snapshot: Option<u64>,
+    pub(super) restarts: Vec<u64>,
+    /// How long the cluster then runs.
+    pub(super) pause: u64,
+    /// The member that gets the next calls. It is not down after the restarts.
+    pub(super) client: u64,
+    pub(super) number: u64,
+}
+
+impl World {
+    /// Injects the next fault, if any.
+    pub(super) fn disturb(&mut self) -> Step {
+        self.crash_if_planned();
+        let all: Vec<u64> = (1..=self.size()).collect();
+        let is_healthy = |member: &u64| self.is_up(*member) && !self.is_cut(*member);
+        let mut healthy: Vec<u64> = all.iter().copied().filter(is_healthy).collect();
+        let is_spare = healthy.len() > all.len() / 2 + 1;
+        let leader = self.leader().filter(|_| self.random.percent(50));
+        let victim = leader.unwrap_or_else(|| self.random.pick(&all));
+        let (mut snapshot, mut restarts, mut is_doomed) = (None, Vec::new(), false);
+        let is_stuck = healthy.len() <= all.len() / 2;
+        match if is_stuck { 0 } else { self.random.between(0, 100) } {
+            0..12 => {
+                self.heal();
+                restarts.extend(all.iter().filter(|member| !self.is_up(**member)));
+                healthy.clone_from(&all);
+            }
+            12..20 if is_spare => self.cut(victim),
+            20..28 if is_spare => is_doomed = true,
+            28..38 => (snapshot, restarts) = (Some(victim), vec![victim]),
+            38..42 => restarts.push(victim),
+            42..44 => {
+                all.iter().for_each(|member| self.crash(*member));
+                restarts.clone_from(&all);
+            }
+            _ => {}
+        }
+        healthy.retain(|member| !(self.is_cut(*member) || is_doomed && *member == victim));
+        let longest = if self.random.percent(10) { 5 * SECONDS } else { 100 * MILLIS };
+        let pause = self.random.between(0, longest);
+        if is_doomed {
+            // The crash falls into the calls that follow the pause.
+            let after = pause + self.random.between(1, 2 * MILLIS);
+            self.add(after, Event::Crash(victim));
+        }
+        let (client, number) = (self.random.pick(&healthy), self.random.next());
+        Step { snapshot, restarts, pause, client, number }
+    }
+}

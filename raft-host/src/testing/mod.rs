@@ -1,0 +1,57 @@
+//! Tests a state machine on simulated hosts: the real engine with a simulated disk and network, in
+//! virtual time.
+//!
+//! ```
+//! # use raftcore_host::{ApplyError, At, StateMachine};
+//! # use std::io::{self, Read, Write};
+//! # #[derive(Default)]
+//! # struct Log(Vec<u8>);
+//! # impl StateMachine for Log {
+//! #     fn apply(&mut self, command: &[u8], _: At) -> Result<Vec<u8>, ApplyError> {
+//! #         self.0.extend(command);
+//! #         Ok(Vec::new())
+//! #     }
+//! #     fn save(&self, out: &mut dyn Write) -> io::Result<()> {
+//! #         out.write_all(&self.0)
+//! #     }
+//! #     fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
+//! #         self.0.clear();
+//! #         from.read_to_end(&mut self.0).map(drop)
+//! #     }
+//! # }
+//! use raftcore_host::testing::{Setup, Simulation};
+//!
+//! let mut simulation = Simulation::new(&Setup::new(7), |_member| Log::default())?;
+//! simulation.run(50, |group, number| drop(group.propose(number.to_string())))?;
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! After each command and each `restore`, the simulation compares the result, the state and the
+//! next deadline with those of the member that applied the command first.
+//!
+//! # Time
+//!
+//! Time passes only in the methods of [`Simulation`], and in calls on its groups. Each call runs to
+//! its answer before the next one begins, also if its caller does not wait. So the same seed with
+//! the same calls gives the same run.
+//!
+//! The exceptions are `wait_for_newer` and `watch_leadership`: they let no time pass, and end
+//! during a later call. Use their forms that return at once.
+
+mod driver;
+mod faults;
+// The host's own simulator in tests/sim includes these two files, and uses all that they have.
+#[allow(dead_code)]
+mod network;
+mod observed;
+mod process;
+#[allow(dead_code)]
+mod random;
+mod referee;
+mod simulation;
+mod world;
+
+pub(crate) use self::driver::Port;
+pub use self::observed::Subject;
+pub use self::referee::Failure;
+pub use self::simulation::{Setup, Simulation, Start};

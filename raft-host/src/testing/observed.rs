@@ -1,0 +1,195 @@
+//! Wraps a program's state machine, and tells the referee what it has after each command.
+
+use std::io::{self, Read, Write};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use super::referee::{Observation, Referee, Value};
+use crate::calls::lock;
+use crate::engine::guarded;
+use crate::state_machine::{ApplyError, At, Frozen, StateMachine};
+
+/// A state machine under test, with the forms in which it is compared and shown. Typed layers and
+/// language bindings implement it.
+#[doc(hidden)]
+pub trait Subject: Send {
+    /// The state machine.
+    fn machine(&self) -> &dyn StateMachine;
+
+    /// The same, to change it.
+    fn machine_mut(&mut self) -> &mut dyn StateMachine;
+
+    /// Bytes that are equal for equal states. `None`: those that `save` writes.
+    fn digest(&self) -> Option<io::Result<Vec<u8>>>;
+
+    /// Comes before each command, and with `None` before each deadline.
+    fn prepare(&mut self, command: Option<&[u8]>, at: At) {
+        let _ = (command, at);
+    }
+
+    /// A command as a report shows it.
+    fn show_command(&self, command: &[u8]) -> Vec<u8> {
+        command.to_vec()
+    }
+
+    /// Bytes that are equal for equal results, or for equal rejections.
+    fn show_result(&self, result: &[u8], is_rejection: bool) -> Vec<u8> {
+        let _ = is_rejection;
+        result.to_vec()
+    }
+}
+
+type Outcome = Result<Vec<u8>, ApplyError>;
+
+/// Snapshots and marks start with the index of the last command, so that a restored state can be
+/// compared at once.
+pub(super) struct Observed {
+    pub(super) subject: Box<dyn Subject>,
+    pub(super) member: u64,
+    pub(super) referee: Arc<Mutex<Referee>>,
+    pub(super) compare_results: bool,
+    /// The index of the last command in the state.
+    pub(super) index: u64,
+    pub(super) restored: Option<u64>,
+}
+
+impl Observed {
+    /// The digest of the state, and its next deadline. A failure goes to the referee.
+    fn look(&self) -> Option<(Value, Value)> {
+        let machine = self.subject.machine();
+        let saved = || {
+            let mut bytes = Vec::new();
+            machine.save(&mut bytes).map(|()| bytes)
+        };
+        let digest = guarded(|| self.subject.digest().unwrap_or_else(saved));
+        match digest.unwrap_or_else(|panic| Err(io::Error::other(panic.to_string()))) {
+            Ok(digest) => {
+                let deadline = format!("{:?}", machine.next_deadline());
+                Some((Value::new(&digest), Value::new(deadline.as_bytes())))
+            }
+            Err(error) => {
+                let (member, index) = (self.member, self.index);
+                let reason = format!(
+                    "`save` or the digest of member {member} failed after command {index}: {error}"
+                );
+                lock(&self.referee).fail(None, reason);
+                None
+            }
+        }
+    }
+
+    /// Runs a command, or with `None` a deadline, and reports what it leaves.
+    fn observe(
+        &mut self,
+        command: Option<&[u8]>,
+        at: At,
+        apply: &mut dyn FnMut(&mut dyn StateMachine) -> Outcome,
+    ) -> Outcome {
+        self.subject.prepare(command, at);
+        let shown = command.map(|command| self.subject.show_command(command));
+        let shown = Value::new(shown.as_deref().unwrap_or(b"on_deadline"));
+        lock(&self.referee).on_applying(self.member, at.index, shown.clone());
+        let outcome = apply(self.subject.machine_mut());
+        let is_compared = self.compare_results && command.is_some();
+        let result = match &outcome {
+            Err(ApplyError::Failed(_)) => return outcome,
+            Ok(result) if is_compared => self.subject.show_result(result, false),
+            Ok(_) => b"accepted".to_vec(),
+            Err(ApplyError::Rejected(why)) if is_compared => {
+                [&b"rejected: "[..], &self.subject.show_result(why, true)].concat()
+            }
+            Err(_) => b"rejected".to_vec(),
+        };
+        self.index = at.index;
+        if let Some((state, deadline)) = self.look() {
+            let (member, restored, result) = (self.member, self.restored, Value::new(&result));
+            let seen = Observation { member, restored, command: shown, result, state, deadline };
+            lock(&self.referee).on_applied(at.index, seen);
+        }
+        outcome
+    }
+}
+
+impl StateMachine for Observed {
+    fn apply(&mut self, command: &[u8], at: At) -> Outcome {
+        self.observe(Some(command), at, &mut |machine| machine.apply(command, at))
+    }
+
+    /// Each batch of the state machine has one command, so that each command is compared.
+    fn apply_many(&mut self, commands: &[(&[u8], At)], results: &mut Vec<Outcome>) {
+        for &(command, at) in commands {
+            let outcome = self.observe(Some(command), at, &mut |machine| {
+                let mut one = Vec::new();
+                machine.apply_many(&[(command, at)], &mut one);
+                let wrong = ApplyError::Failed(format!("{} results for one command", one.len()));
+                one.pop().filter(|_| one.is_empty()).unwrap_or(Err(wrong))
+            });
+            results.push(outcome);
+            if matches!(results.last(), Some(Err(ApplyError::Failed(_)))) {
+                return;
+            }
+        }
+    }
+
+    fn read(&self, query: &[u8]) -> Vec<u8> {
+        self.subject.machine().read(query)
+    }
+
+    fn next_deadline(&self) -> Option<Duration> {
+        self.subject.machine().next_deadline()
+    }
+
+    fn on_deadline(&mut self, at: At) -> io::Result<()> {
+        let outcome = self.observe(None, at, &mut |machine| {
+            machine.on_deadline(at)?;
+            Ok(Vec::new())
+        });
+        match outcome {
+            Err(ApplyError::Failed(reason)) => Err(io::Error::other(reason)),
+            _ => Ok(()),
+        }
+    }
+
+    fn save(&self, out: &mut dyn Write) -> io::Result<()> {
+        out.write_all(&self.index.to_le_bytes())?;
+        self.subject.machine().save(out)
+    }
+
+    fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
+        let mut index = [0; 8];
+        from.read_exact(&mut index)?;
+        self.subject.machine_mut().restore(from)?;
+        self.index = u64::from_le_bytes(index);
+        self.restored = Some(self.index);
+        if let Some((state, deadline)) = self.look() {
+            lock(&self.referee).on_restored(self.index, self.member, state, deadline);
+        }
+        Ok(())
+    }
+
+    fn freeze(&self) -> Option<Frozen> {
+        let (index, write) = (self.index, self.subject.machine().freeze()?);
+        Some(Box::new(move |out| {
+            out.write_all(&index.to_le_bytes())?;
+            write(out)
+        }))
+    }
+
+    fn persist(&mut self, mark: &[u8]) -> io::Result<bool> {
+        let mark = [&self.index.to_le_bytes(), mark].concat();
+        self.subject.machine_mut().persist(&mark)
+    }
+
+    fn persisted(&mut self) -> io::Result<Option<Vec<u8>>> {
+        let stored = self.subject.machine_mut().persisted()?;
+        let Some((index, mark)) = stored.as_deref().and_then(<[u8]>::split_first_chunk) else {
+            return Ok(stored);
+        };
+        self.index = u64::from_le_bytes(*index);
+        Ok(Some(mark.to_vec()))
+    }
+
+    fn set_format_version(&mut self, version: u32) {
+        self.subject.machine_mut().set_format_version(version);
+    }
+}

@@ -1,0 +1,187 @@
+//! Compares what the members' state machines do, and keeps the first difference.
+
+use std::collections::BTreeMap;
+use std::fmt::{self, Write};
+
+/// So many bytes of each value are kept for the report. A checksum covers all of them.
+const KEPT_BYTES: usize = 4096;
+/// A report shows so many bytes of a value.
+const SHOWN_BYTES: usize = 200;
+
+/// What a [`Simulation`](super::Simulation) has found. Its text is the whole report.
+#[derive(Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Failure {
+    /// The seed that repeats the run.
+    pub seed: u64,
+    /// The `at.index` of the first command after which the members differ. `None` for other
+    /// failures, such as a member that has stopped.
+    pub index: Option<u64>,
+    /// What happened.
+    pub reason: String,
+}
+
+impl fmt::Display for Failure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "seed {}: {}", self.seed, self.reason)
+    }
+}
+
+/// `unwrap` and `?` in a test print this form, so it keeps the lines of the report.
+impl fmt::Debug for Failure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
+    }
+}
+
+impl std::error::Error for Failure {}
+
+/// A command, a result or a state, of any size.
+#[derive(Clone, PartialEq, Eq, Default)]
+pub(super) struct Value {
+    start: Vec<u8>,
+    len: usize,
+    checksum: u32,
+}
+
+impl Value {
+    pub(super) fn new(bytes: &[u8]) -> Self {
+        let start = bytes[..bytes.len().min(KEPT_BYTES)].to_vec();
+        Self { start, len: bytes.len(), checksum: crc32c::crc32c(bytes) }
+    }
+
+    /// The text of the bytes from an offset on. Bytes that are no text are escaped.
+    pub(super) fn show(&self, from: usize) -> String {
+        let end = self.start.len().min(from + SHOWN_BYTES);
+        let mut text = String::from(if from > 0 { "..." } else { "" });
+        for chunk in self.start[from..end].utf8_chunks() {
+            for letter in chunk.valid().chars() {
+                if letter.is_control() {
+                    let _ = write!(text, "\\x{:02x}", u32::from(letter));
+                } else {
+                    text.push(letter);
+                }
+            }
+            let _ = write!(text, "{}", chunk.invalid().escape_ascii());
+        }
+        if end < self.len {
+            let _ = write!(text, "... ({} bytes, checksum {:08x})", self.len, self.checksum);
+        }
+        text
+    }
+
+    /// The offset from which a report shows the first difference.
+    fn offset_of_difference(&self, other: &Self) -> usize {
+        let same = self.start.iter().zip(&other.start).take_while(|(a, b)| a == b).count();
+        same.saturating_sub(SHOWN_BYTES / 2)
+    }
+}
+
+/// What one member had after a command.
+#[derive(Clone)]
+pub(super) struct Observation {
+    pub(super) member: u64,
+    /// The last command of the snapshot that this state machine restored last.
+    pub(super) restored: Option<u64>,
+    pub(super) command: Value,
+    pub(super) result: Value,
+    pub(super) state: Value,
+    pub(super) deadline: Value,
+}
+
+pub(super) struct Referee {
+    seed: u64,
+    /// The first observation of each command, by its index.
+    history: BTreeMap<u64, Observation>,
+    /// The command that each member has begun and not finished, with its index.
+    unfinished: BTreeMap<u64, (u64, Value)>,
+    failure: Option<Failure>,
+}
+
+impl Referee {
+    pub(super) const fn new(seed: u64) -> Self {
+        Self { seed, history: BTreeMap::new(), unfinished: BTreeMap::new(), failure: None }
+    }
+
+    pub(super) fn has_commands(&self) -> bool {
+        !self.history.is_empty()
+    }
+
+    pub(super) fn verdict(&self) -> Result<(), Failure> {
+        self.failure.clone().map_or(Ok(()), Err)
+    }
+
+    /// Notes a failure. Returns the first one, which may be the cause of this one.
+    pub(super) fn fail(&mut self, index: Option<u64>, reason: String) -> Failure {
+        self.failure.get_or_insert(Failure { seed: self.seed, index, reason }).clone()
+    }
+
+    pub(super) fn on_stopped(&mut self, member: u64, reason: &str) {
+        let mut text = format!("member {member} has stopped: {reason}");
+        if let Some((index, command)) = self.unfinished.get(&member) {
+            let _ = write!(text, "\n  command {index}: {}", command.show(0));
+        }
+        self.fail(None, text);
+    }
+
+    pub(super) fn on_applying(&mut self, member: u64, index: u64, command: Value) {
+        self.unfinished.insert(member, (index, command));
+    }
+
+    pub(super) fn on_applied(&mut self, index: u64, seen: Observation) {
+        self.unfinished.remove(&seen.member);
+        let first = self.history.entry(index).or_insert_with(|| seen.clone());
+        let Some(differences) = differences(first, &seen) else { return };
+        let mut text = format!("the members differ after command {index}{differences}");
+        text += "\n  `apply` must not depend on a clock, random numbers, or the order of a set or \
+                 map.";
+        for one in [&*first, &seen] {
+            if let Some(restored) = one.restored {
+                let _ = write!(
+                    text,
+                    "\n  Member {} has restored the snapshot of command {restored}: `save` and \
+                     `restore` must cover every field.",
+                    one.member
+                );
+            }
+        }
+        self.fail(Some(index), text);
+    }
+
+    /// A member has restored the snapshot that was made after the command with this index.
+    pub(super) fn on_restored(&mut self, index: u64, member: u64, state: Value, deadline: Value) {
+        let Some(first) = self.history.get(&index) else { return };
+        let seen = Observation { member, state, deadline, ..first.clone() };
+        let Some(differences) = differences(first, &seen) else { return };
+        let text = format!(
+            "member {member} differs after it has restored the snapshot of command \
+             {index}{differences}\n  `save` and `restore` must cover every field."
+        );
+        self.fail(Some(index), text);
+    }
+}
+
+/// The lines of a report about two observations of one command. `None` if they agree.
+fn differences(first: &Observation, second: &Observation) -> Option<String> {
+    let mut text = String::new();
+    for (what, a, b) in [
+        ("result", &first.result, &second.result),
+        ("state", &first.state, &second.state),
+        ("next deadline", &first.deadline, &second.deadline),
+    ] {
+        if a != b {
+            let from = a.offset_of_difference(b);
+            let again = if first.member == second.member { ", the second time" } else { "" };
+            let _ = write!(text, "\n  {what} on member {}: {}", first.member, a.show(from));
+            let _ = write!(text, "\n  {what} on member {}{again}: {}", second.member, b.show(from));
+        }
+    }
+    if text.is_empty() {
+        return None;
+    }
+    if first.result == second.result && first.state != second.state {
+        text += "\n  If these states are equal and only their bytes differ, give the simulation a \
+                 digest.";
+    }
+    Some(format!("\n  command: {}{text}", first.command.show(0)))
+}

@@ -1,0 +1,306 @@
+//! The handle of a simulation. It makes the state machines on the test's thread.
+
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+use std::{fmt, io};
+
+use super::driver::Driver;
+use super::observed::{Observed, Subject};
+use super::referee::{Failure, Referee};
+use super::world::World;
+use crate::calls::lock;
+use crate::engine::OperationKind;
+use crate::error::Error;
+use crate::group::Group;
+use crate::pending::Pending;
+use crate::state_machine::StateMachine;
+
+/// The id of the simulated group.
+pub(super) const GROUP: u64 = 1;
+const MAX_MEMBERS: u64 = 9;
+/// The longest time for one [`Simulation::advance`]. Heartbeats go on, so time costs work.
+const MAX_ADVANCE: Duration = Duration::from_secs(7 * 24 * 3600);
+/// A healthy cluster answers within this virtual time.
+const PATIENCE: Duration = Duration::from_secs(120);
+
+/// How a [`Simulation`] of the state machine `M` is set up.
+#[non_exhaustive]
+pub struct Setup<M> {
+    /// Decides the timing, the elections, and the faults of [`Simulation::step`].
+    pub seed: u64,
+    /// The number of members, 1 to 9. Their ids count from one. Default 3.
+    pub members: u64,
+    /// Returns bytes that are equal for equal states, best a text. Default none: the members are
+    /// compared by what `save` writes, which must then not depend on the order of a `HashMap`.
+    pub digest: Option<fn(&M) -> Vec<u8>>,
+    /// Whether the bytes of results and rejections are compared. Default on.
+    pub compare_results: bool,
+}
+
+impl<M> Setup<M> {
+    /// The defaults, with this seed.
+    #[must_use]
+    pub const fn new(seed: u64) -> Self {
+        Self { seed, members: 3, digest: None, compare_results: true }
+    }
+}
+
+impl<M> fmt::Debug for Setup<M> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { seed, members, .. } = self;
+        f.debug_struct("Setup")
+            .field("seed", seed)
+            .field("members", members)
+            .finish_non_exhaustive()
+    }
+}
+
+/// A new state machine, and the function that makes the program's handle of its group.
+#[doc(hidden)]
+pub type Start<G> = (Box<dyn Subject>, Box<dyn FnOnce(Group) -> G>);
+
+/// A group whose members are simulated hosts. `G` is the handle of a member's group.
+///
+/// All methods fail with [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) for a member that does not
+/// exist, and inside a state machine or a callback.
+pub struct Simulation<G = Group> {
+    driver: Driver,
+    referee: Arc<Mutex<Referee>>,
+    make: Box<dyn FnMut(u64) -> Result<Start<G>, String> + Send>,
+    /// The latest handles of each member, in the order of their ids.
+    groups: Vec<(Group, G)>,
+    compare_results: bool,
+    has_stepped: bool,
+}
+
+/// A state machine that takes and returns bytes.
+struct Plain<M>(M, Option<fn(&M) -> Vec<u8>>);
+
+impl<M: StateMachine> Subject for Plain<M> {
+    fn machine(&self) -> &dyn StateMachine {
+        &self.0
+    }
+
+    fn machine_mut(&mut self) -> &mut dyn StateMachine {
+        &mut self.0
+    }
+
+    fn digest(&self) -> Option<io::Result<Vec<u8>>> {
+        self.1.map(|digest| Ok(digest(&self.0)))
+    }
+}
+
+impl Simulation {
+    /// Starts the members, and runs until they have a leader. `make` gets the id of a member at
+    /// each of its starts, and returns its state machine as a new process would make it.
+    ///
+    /// # Errors
+    /// The number of members is wrong, or a state machine fails at its start.
+    pub fn new<M: StateMachine + 'static>(
+        setup: &Setup<M>,
+        mut make: impl FnMut(u64) -> M + Send + 'static,
+    ) -> Result<Self, Error> {
+        let digest = setup.digest;
+        Self::of_subjects(setup, move |member| {
+            Ok((Box::new(Plain(make(member), digest)), Box::new(|group| group)))
+        })
+    }
+}
+
+impl<G> Simulation<G> {
+    /// As `new`, for typed layers and language bindings. It ignores the digest of `setup`.
+    #[doc(hidden)]
+    pub fn of_subjects<M>(
+        setup: &Setup<M>,
+        make: impl FnMut(u64) -> Result<Start<G>, String> + Send + 'static,
+    ) -> Result<Self, Error> {
+        let &Setup { seed, members, compare_results, .. } = setup;
+        if !(1..=MAX_MEMBERS).contains(&members) {
+            let reason = format!("a simulation has 1 to {MAX_MEMBERS} members, not {members}");
+            return Err(Error::misuse(reason));
+        }
+        let referee = Arc::new(Mutex::new(Referee::new(seed)));
+        let driver = Driver::start(World::new(seed, members, Arc::clone(&referee)))?;
+        let (make, groups) = (Box::new(make), Vec::new());
+        let mut this = Self { driver, referee, make, groups, compare_results, has_stepped: false };
+        for member in 1..=members {
+            let handles = this.start(member)?;
+            this.groups.push(handles);
+        }
+        this.catch_up()?;
+        Ok(this)
+    }
+
+    /// The group on a member. Every restart makes a new handle; older ones answer with errors.
+    ///
+    /// # Errors
+    /// There is no such member.
+    pub fn group(&self, member: u64) -> Result<&G, Error> {
+        Ok(&self.groups[self.place(member)?].1)
+    }
+
+    /// The member that leads in the latest term, if one does. One that is cut off needs up to two
+    /// election timeouts to step down.
+    #[must_use]
+    pub fn leader(&self) -> Option<u64> {
+        self.driver.run(|world| world.leader()).ok()?
+    }
+
+    /// Lets virtual time pass, a week at most.
+    ///
+    /// # Errors
+    /// The time is too long.
+    pub fn advance(&mut self, time: Duration) -> Result<(), Error> {
+        if time > MAX_ADVANCE {
+            return Err(Error::misuse(format!("{time:?} is too long: advance by a week at most")));
+        }
+        self.driver.run(move |world| world.run_for(time.as_micros() as u64))
+    }
+
+    /// Cuts a member off from all others, until [`heal`](Self::heal).
+    ///
+    /// # Errors
+    /// There is no such member.
+    pub fn cut(&mut self, member: u64) -> Result<(), Error> {
+        self.place(member)?;
+        self.driver.run(move |world| world.cut(member))
+    }
+
+    /// Ends all cuts.
+    ///
+    /// # Errors
+    /// See [`Simulation`].
+    pub fn heal(&mut self) -> Result<(), Error> {
+        self.driver.run(World::heal)
+    }
+
+    /// Cuts the power of a member: its state machine is dropped, and its disk loses what was not
+    /// synced.
+    ///
+    /// # Errors
+    /// There is no such member.
+    pub fn crash(&mut self, member: u64) -> Result<(), Error> {
+        self.place(member)?;
+        self.driver.run(move |world| world.crash(member))
+    }
+
+    /// Starts a member again with a new state machine. A member that runs is crashed first.
+    ///
+    /// # Errors
+    /// There is no such member, or its state cannot be restored.
+    pub fn restart(&mut self, member: u64) -> Result<(), Error> {
+        self.crash(member)?;
+        self.groups[member as usize - 1] = self.start(member)?;
+        Ok(())
+    }
+
+    /// Lets the seed make `steps` [steps](Self::step), and then [checks](Self::check). After each
+    /// step, `client` gets the group on a member and a random number, from which it makes a call or
+    /// a few. Calls may fail, because there are faults.
+    ///
+    /// # Errors
+    /// The first difference between members, or a member that has stopped.
+    pub fn run(&mut self, steps: u64, mut client: impl FnMut(&G, u64)) -> Result<(), Failure> {
+        for _ in 0..steps {
+            let (member, number) = self.step()?;
+            client(&self.groups[member as usize - 1].1, number);
+        }
+        self.check()
+    }
+
+    /// Lets the seed cut, heal, crash, snapshot or restart a member, or do nothing, and lets some
+    /// time pass. Returns a member that runs, and a random number for the next command.
+    ///
+    /// # Errors
+    /// As [`run`](Self::run), about what has happened so far.
+    pub fn step(&mut self) -> Result<(u64, u64), Failure> {
+        self.has_stepped = true;
+        self.checked(|this| {
+            let step = this.driver.run(World::disturb)?;
+            step.snapshot.inspect(|member| this.snapshot(*member));
+            step.restarts.iter().try_for_each(|member| this.restart(*member))?;
+            this.advance(Duration::from_micros(step.pause))?;
+            Ok((step.client, step.number))
+        })
+    }
+
+    /// Heals all cuts, restarts the members that are down, and lets all catch up. Then each member
+    /// makes a snapshot and is restarted from it.
+    ///
+    /// # Errors
+    /// As [`run`](Self::run), about the whole simulation. Steps without any command fail too.
+    pub fn check(&mut self) -> Result<(), Failure> {
+        self.checked(|this| {
+            this.driver.run(World::crash_if_planned)?;
+            this.heal()?;
+            let members = 1..=this.groups.len() as u64;
+            for member in members.clone() {
+                if !this.driver.run(move |world| world.is_up(member))? {
+                    this.restart(member)?;
+                }
+            }
+            this.catch_up()?;
+            for member in members {
+                this.groups[member as usize - 1].0.snapshot()?;
+                this.restart(member)?;
+            }
+            this.catch_up()?;
+            if this.has_stepped && !lock(&this.referee).has_commands() {
+                return Err(Error::misuse("no command was applied: let the client propose some"));
+            }
+            Ok(())
+        })
+    }
+
+    /// Runs a part of the simulation unless it has failed, and returns its first failure.
+    fn checked<T>(&mut self, act: fn(&mut Self) -> Result<T, Error>) -> Result<T, Failure> {
+        lock(&self.referee).verdict()?;
+        let result = act(self);
+        let mut referee = lock(&self.referee);
+        referee.verdict()?;
+        result.map_err(|error| referee.fail(None, error.reason))
+    }
+
+    fn place(&self, member: u64) -> Result<usize, Error> {
+        let size = self.groups.len();
+        if (1..=size as u64).contains(&member) {
+            return Ok(member as usize - 1);
+        }
+        Err(Error::misuse(format!("there is no member {member}: the members are 1 to {size}")))
+    }
+
+    fn snapshot(&self, member: u64) {
+        // A member that is down makes none.
+        let _ = self.groups[member as usize - 1].0.snapshot();
+    }
+
+    /// Runs until every member has applied what is committed.
+    fn catch_up(&self) -> Result<(), Error> {
+        self.groups.iter().try_for_each(|(it, _)| it.with_timeout(PATIENCE).barrier().map(drop))
+    }
+
+    fn start(&mut self, member: u64) -> Result<(Group, G), Error> {
+        let (subject, wrap) = (self.make)(member).map_err(|reason| {
+            Error::stopped(format!("the state machine of member {member} was not made: {reason}"))
+        })?;
+        let (referee, compare_results) = (Arc::clone(&self.referee), self.compare_results);
+        let machine =
+            Observed { subject, member, referee, compare_results, index: 0, restored: None };
+        let port = self.driver.port(member);
+        let link = self.driver.run(move |world| world.start(member, port))??;
+        let group = Group::new(GROUP, Arc::clone(&link), link.timeout);
+        let open = OperationKind::Open { machine: Box::new(machine), members: None };
+        if let Err(error) = Pending::of(|reply| group.start(open, reply)).wait() {
+            self.driver.run(move |world| world.crash(member))?;
+            let reason = format!("member {member} does not start: {}", error.reason);
+            return Err(Error { reason, ..error });
+        }
+        Ok((group.clone(), wrap(group)))
+    }
+}
+
+impl<G> fmt::Debug for Simulation<G> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Simulation").field("members", &self.groups.len()).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,109 @@
+//! MessagePack with the names of fields and variants, so that types can grow. An error names the
+//! path to the value.
+
+use std::io::{self, BufReader, BufWriter, Read, Write};
+
+use rmp_serde::{Deserializer, Serializer};
+use serde::Serialize;
+use serde::de::{Deserialize, DeserializeOwned, IgnoredAny};
+
+use crate::error::Error;
+
+/// The deepest nesting of a command. Decoding is recursive: a command that fits the caller's stack
+/// must not overflow that of a host's thread, on every member and at every restart.
+const MAX_COMMAND_DEPTH: usize = 128;
+
+/// MessagePack never uses this byte. It starts an answer that could not be encoded.
+const NOT_ENCODED: u8 = 0xc1;
+
+/// Encodes a command, and checks that the members can decode it.
+pub(super) fn encode_command<T: Serialize + DeserializeOwned>(
+    command: &T,
+) -> Result<Vec<u8>, Error> {
+    let refusal = |what, why| Error::misuse(format!("the command cannot be {what}: {why}"));
+    let bytes = encode(command).map_err(|why| refusal("encoded", why))?;
+    let decoded = check_depth(&bytes).and_then(|()| decode::<T>(&bytes));
+    decoded.map_err(|why| refusal("decoded again", why))?;
+    Ok(bytes)
+}
+
+/// Encodes a result or a rejection. A failure goes to the caller, and does not stop the member:
+/// all members would stop at this command.
+pub(super) fn encode_answer(answer: &impl Serialize) -> Vec<u8> {
+    encode(answer).unwrap_or_else(|why| [&[NOT_ENCODED], why.as_bytes()].concat())
+}
+
+pub(super) fn decode_answer<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
+    match bytes {
+        [NOT_ENCODED, why @ ..] => {
+            Err(format!("cannot be encoded: {}", String::from_utf8_lossy(why)))
+        }
+        _ => decode(bytes).map_err(|why| format!("cannot be decoded: {why}")),
+    }
+}
+
+fn encode(value: &impl Serialize) -> Result<Vec<u8>, String> {
+    let mut bytes = Vec::new();
+    let Err(error) = rmp_serde::encode::write_named(&mut bytes, value) else { return Ok(bytes) };
+    // The output ends before the value that failed, so reading it gives the path. Tracking the
+    // encoder would lose the path inside a variant such as `Put(Item)`.
+    let mut written = Deserializer::from_read_ref(&bytes);
+    written.set_max_depth(MAX_COMMAND_DEPTH);
+    Err(match serde_path_to_error::deserialize::<_, IgnoredAny>(&mut written) {
+        Err(end) if end.path().iter().len() > 0 => format!("{}: {error}", end.path()),
+        _ => error.to_string(),
+    })
+}
+
+pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
+    let mut rest = bytes;
+    // Tracking the path costs time, so only a second attempt does it.
+    let value = T::deserialize(&mut Deserializer::new(&mut rest)).map_err(|first| {
+        let second = serde_path_to_error::deserialize::<_, T>(&mut Deserializer::new(bytes));
+        second.map_or_else(|error| error.to_string(), |_| first.to_string())
+    })?;
+    match rest.len() {
+        0 => Ok(value),
+        len => Err(format!("{len} bytes follow the value")),
+    }
+}
+
+/// The decoder's own limit skips enums, unless it reads the value without its type.
+fn check_depth(bytes: &[u8]) -> Result<(), String> {
+    // Each level takes a byte at least.
+    if bytes.len() <= MAX_COMMAND_DEPTH {
+        return Ok(());
+    }
+    let mut deserializer = Deserializer::from_read_ref(bytes);
+    deserializer.set_max_depth(MAX_COMMAND_DEPTH + 1);
+    match IgnoredAny::deserialize(&mut deserializer) {
+        Err(rmp_serde::decode::Error::DepthLimitExceeded) => {
+            Err(format!("it is nested more than {MAX_COMMAND_DEPTH} levels deep"))
+        }
+        // The typed decoding reports other errors, with their path.
+        _ => Ok(()),
+    }
+}
+
+pub(super) fn write_state(state: &impl Serialize, out: &mut dyn Write) -> io::Result<()> {
+    let mut out = BufWriter::new(out);
+    let mut serializer = Serializer::new(&mut out).with_struct_map();
+    serde_path_to_error::serialize(state, &mut serializer)
+        .map_err(|error| invalid("the state cannot be written", &error))?;
+    out.flush()
+}
+
+pub(super) fn read_state<T: DeserializeOwned>(from: &mut dyn Read) -> io::Result<T> {
+    let mut deserializer = Deserializer::new(BufReader::new(from));
+    // The encoder has no limit, and what it wrote must be readable.
+    deserializer.set_max_depth(usize::MAX);
+    serde_path_to_error::deserialize(&mut deserializer)
+        .map_err(|error| invalid("the state cannot be read", &error))
+}
+
+/// Keeps the innermost cause, such as a full disk, which the encoder's own text leaves out.
+fn invalid(what: &str, error: &dyn std::error::Error) -> io::Error {
+    let cause = std::iter::successors(error.source(), |error| error.source()).last();
+    let cause = cause.map(|cause| format!(": {cause}")).unwrap_or_default();
+    io::Error::new(io::ErrorKind::InvalidData, format!("{what}: {error}{cause}"))
+}

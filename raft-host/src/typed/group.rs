@@ -1,0 +1,184 @@
+//! The handle of a typed group.
+
+use std::fmt;
+use std::ops::Deref;
+use std::sync::{Mutex, Weak};
+use std::time::Duration;
+
+use super::answer::{Answer, Proposal, Reading, decode, decoding};
+use super::codec::encode_command;
+use super::machine::StateMachine;
+use super::session::Session;
+use crate::calls::lock;
+use crate::error::Error;
+use crate::pending::Pending;
+
+/// A [group](crate::Group) whose commands and reads have the types of its state machine. It also
+/// has the calls of that group that need no types, such as `status`, `lead` and `add_member`.
+pub struct Group<S> {
+    group: crate::Group,
+    /// The host owns the state, and drops it when the group closes.
+    state: Weak<Mutex<S>>,
+}
+
+impl<S: StateMachine> Group<S> {
+    pub(super) const fn new(group: crate::Group, state: Weak<Mutex<S>>) -> Self {
+        Self { group, state }
+    }
+
+    /// As [`crate::Group::with_timeout`].
+    #[must_use]
+    pub fn with_timeout(&self, timeout: Duration) -> Self {
+        Self::new(self.group.with_timeout(timeout), self.state.clone())
+    }
+
+    /// As [`crate::Group::local`].
+    #[must_use]
+    pub fn local(&self, min_index: u64) -> Self {
+        Self::new(self.group.local(min_index), self.state.clone())
+    }
+
+    /// As [`crate::Group::propose`].
+    ///
+    /// # Errors
+    /// Also [`ErrorKind::Misuse`](crate::ErrorKind::Misuse), with the path to the value, when the
+    /// command cannot be encoded and decoded again, or is nested more than 128 levels deep.
+    pub fn propose(&self, command: &S::Command) -> Answer<S> {
+        decode::<S>(self.group.propose(encode_command(command)?))
+    }
+
+    /// As [`propose`](Self::propose), without waiting.
+    pub fn propose_async(&self, command: &S::Command) -> Proposal<S> {
+        Proposal::new(encode_command(command).map(|bytes| self.group.propose_async(bytes)))
+    }
+
+    /// As [`propose`](Self::propose). The answer goes to a callback, on a thread of the host.
+    pub fn propose_with(
+        &self,
+        command: &S::Command,
+        callback: impl FnOnce(Answer<S>) + Send + 'static,
+    ) {
+        match encode_command(command) {
+            Ok(bytes) => self.group.propose_with(bytes, decoding::<S>(callback)),
+            Err(error) => callback(Err(error.into())),
+        }
+    }
+
+    /// As [`crate::Group::propose_once`]. A repeated command must encode to the same bytes, which
+    /// a `HashMap` does not.
+    ///
+    /// # Errors
+    /// Also those of [`propose`](Self::propose).
+    pub fn propose_once(&self, request_id: impl AsRef<[u8]>, command: &S::Command) -> Answer<S> {
+        decode::<S>(self.group.propose_once(request_id.as_ref(), encode_command(command)?))
+    }
+
+    /// As [`propose_once`](Self::propose_once), without waiting.
+    pub fn propose_once_async(
+        &self,
+        request_id: impl AsRef<[u8]>,
+        command: &S::Command,
+    ) -> Proposal<S> {
+        let bytes = encode_command(command);
+        Proposal::new(bytes.map(|bytes| self.group.propose_once_async(request_id.as_ref(), bytes)))
+    }
+
+    /// As [`propose_once`](Self::propose_once), with a callback for the answer.
+    pub fn propose_once_with(
+        &self,
+        request_id: impl AsRef<[u8]>,
+        command: &S::Command,
+        callback: impl FnOnce(Answer<S>) + Send + 'static,
+    ) {
+        match encode_command(command) {
+            Ok(bytes) => {
+                self.group.propose_once_with(request_id.as_ref(), bytes, decoding::<S>(callback));
+            }
+            Err(error) => callback(Err(error.into())),
+        }
+    }
+
+    /// Runs a function on the state, and returns its result. The state has every command that any
+    /// member has acknowledged before this call, unless the handle is [`local`](Self::local).
+    ///
+    /// The function runs on a thread of the host, never beside `apply`. It may run, or be dropped,
+    /// after the call has timed out.
+    ///
+    /// # Errors
+    /// As [`crate::Group::read_fn`].
+    pub fn read<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&S) -> T + Send + 'static,
+    ) -> Result<T, Error> {
+        self.group.read_fn(self.on_state(read))?
+    }
+
+    /// As [`read`](Self::read), without waiting.
+    pub fn read_async<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&S) -> T + Send + 'static,
+    ) -> Reading<T> {
+        Reading(self.group.read_fn_async(self.on_state(read)))
+    }
+
+    /// As [`read`](Self::read). The answer goes to a callback, on a thread of the host.
+    pub fn read_with<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&S) -> T + Send + 'static,
+        callback: impl FnOnce(Result<T, Error>) + Send + 'static,
+    ) {
+        let callback = |answer: Result<_, _>| callback(answer.and_then(|answer| answer));
+        self.group.read_fn_with(self.on_state(read), Box::new(callback));
+    }
+
+    fn on_state<T, F: FnOnce(&S) -> T>(
+        &self,
+        read: F,
+    ) -> impl FnOnce() -> Result<T, Error> + use<S, T, F> {
+        let state = self.state.clone();
+        move || {
+            let closed = "this handle's group was closed: use the handle from opening it again";
+            let state = state.upgrade().ok_or_else(|| Error::misuse(closed))?;
+            let result = read(&lock(&state));
+            Ok(result)
+        }
+    }
+
+    /// As [`crate::Group::session`].
+    ///
+    /// # Errors
+    /// As [`crate::Group::propose`].
+    pub fn session(&self) -> Result<Session<S>, Error> {
+        self.group.session().map(Session::new)
+    }
+
+    /// As [`session`](Self::session), without waiting.
+    pub fn session_async(&self) -> Pending<Session<S>> {
+        Pending::of(|callback| self.session_with(callback))
+    }
+
+    /// As [`session`](Self::session), with a callback for the answer.
+    pub fn session_with(&self, callback: impl FnOnce(Result<Session<S>, Error>) + Send + 'static) {
+        self.group.session_with(Box::new(|session| callback(session.map(Session::new))));
+    }
+}
+
+impl<S> Deref for Group<S> {
+    type Target = crate::Group;
+
+    fn deref(&self) -> &crate::Group {
+        &self.group
+    }
+}
+
+impl<S> Clone for Group<S> {
+    fn clone(&self) -> Self {
+        Self { group: self.group.clone(), state: self.state.clone() }
+    }
+}
+
+impl<S> fmt::Debug for Group<S> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.group.fmt(f)
+    }
+}

@@ -1,0 +1,89 @@
+//! The handle of a session with typed commands.
+
+use std::fmt;
+use std::marker::PhantomData;
+
+use super::answer::{Answer, Proposal, decode, decoding};
+use super::codec::encode_command;
+use super::machine::StateMachine;
+
+/// A [session](crate::Session) of a typed group. A command that is refused before it is sent has
+/// the number 0.
+pub struct Session<S> {
+    session: crate::Session,
+    machine: PhantomData<fn() -> S>,
+}
+
+impl<S: StateMachine> Session<S> {
+    pub(super) const fn new(session: crate::Session) -> Self {
+        Self { session, machine: PhantomData }
+    }
+
+    /// As [`crate::Session::propose`].
+    pub fn propose(&self, command: &S::Command) -> (u64, Answer<S>) {
+        let (number, answer) = match encode_command(command) {
+            Ok(bytes) => self.session.propose(bytes),
+            Err(error) => (0, Err(error)),
+        };
+        (number, decode::<S>(answer))
+    }
+
+    /// As [`propose`](Self::propose), without waiting.
+    pub fn propose_async(&self, command: &S::Command) -> (u64, Proposal<S>) {
+        let sent = encode_command(command).map(|bytes| self.session.propose_async(bytes));
+        (sent.as_ref().map_or(0, |(number, _)| *number), Proposal::new(sent.map(|sent| sent.1)))
+    }
+
+    /// As [`propose`](Self::propose). The answer goes to a callback, on a thread of the host.
+    pub fn propose_with(
+        &self,
+        command: &S::Command,
+        callback: impl FnOnce(Answer<S>) + Send + 'static,
+    ) -> u64 {
+        match encode_command(command) {
+            Ok(bytes) => self.session.propose_with(bytes, decoding::<S>(callback)),
+            Err(error) => {
+                callback(Err(error.into()));
+                0
+            }
+        }
+    }
+
+    /// As [`crate::Session::repeat`].
+    ///
+    /// # Errors
+    /// About this attempt only: an earlier one may have been applied.
+    pub fn repeat(&self, number: u64, command: &S::Command) -> Answer<S> {
+        decode::<S>(self.session.repeat(number, encode_command(command)?))
+    }
+
+    /// As [`repeat`](Self::repeat), without waiting.
+    pub fn repeat_async(&self, number: u64, command: &S::Command) -> Proposal<S> {
+        Proposal::new(encode_command(command).map(|bytes| self.session.repeat_async(number, bytes)))
+    }
+
+    /// As [`repeat`](Self::repeat). The answer goes to a callback, on a thread of the host.
+    pub fn repeat_with(
+        &self,
+        number: u64,
+        command: &S::Command,
+        callback: impl FnOnce(Answer<S>) + Send + 'static,
+    ) {
+        match encode_command(command) {
+            Ok(bytes) => self.session.repeat_with(number, bytes, decoding::<S>(callback)),
+            Err(error) => callback(Err(error.into())),
+        }
+    }
+}
+
+impl<S> Clone for Session<S> {
+    fn clone(&self) -> Self {
+        Self { session: self.session.clone(), machine: PhantomData }
+    }
+}
+
+impl<S> fmt::Debug for Session<S> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.session.fmt(f)
+    }
+}

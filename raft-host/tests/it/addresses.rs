@@ -1,0 +1,170 @@
+//! Addresses as operators write them, in the options and in `add_member`.
+
+use std::sync::atomic::Ordering;
+
+use raftcore_host::{Error, ErrorKind, Host};
+
+use crate::support::{Cluster, free_address, votes, wait_for};
+
+/// Wrong addresses of another host, and a word of the explanation.
+const WRONG: [(&str, &str); 13] = [
+    ("", "empty"),
+    ("tcp://127.0.0.1:7", "leave out tcp://"),
+    ("127.0.0.1", "no port"),
+    ("127.0.0.1:", "no port"),
+    ("[::1]", "no port"),
+    ("::1", "[::1]:7100"),
+    (":7", "no name"),
+    ("127.0.0.1:71010", "65535"),
+    ("127.0.0.1:7/raft", "not a port"),
+    ("127.0.0.1:0", "port 0"),
+    ("127.0.0.1:7,127.0.0.1:8", "neither a name nor an IP"),
+    ("0.0.0.0:7", "all interfaces"),
+    ("192.0.2.1:7", "allow_unencrypted_network"),
+];
+
+fn assert_explains(error: &Error, words: &[&str]) {
+    assert_eq!(error.kind, ErrorKind::Misuse, "{error}");
+    assert!(words.iter().all(|word| error.reason.contains(word)), "{words:?}: {error}");
+}
+
+#[test]
+fn a_wrong_address_in_members_is_explained_and_no_folder_is_made() {
+    let cluster = Cluster::new(&[1]);
+    let duplicate = (cluster.addresses[&1].as_str(), "host 1 has it too");
+    for (address, cause) in WRONG.into_iter().chain([duplicate]) {
+        let mut options = cluster.options(1);
+        options.members.insert(2, address.to_owned());
+        let error = Host::open(cluster.path(1), &options).unwrap_err();
+        assert_explains(&error, &[address, "host 2", "`members`", cause]);
+        assert!(!cluster.path(1).exists());
+    }
+}
+
+#[test]
+fn a_wrong_address_of_the_host_itself_names_its_option() {
+    let cluster = Cluster::new(&[1]);
+    let [mut listen, mut address] = [1, 1].map(|host| cluster.options(host));
+    listen.listen = Some("7100".to_owned());
+    address.address = Some("db1".to_owned());
+    for (options, name) in [(listen, "`listen`"), (address, "`address`")] {
+        assert_explains(&Host::open(cluster.path(1), &options).unwrap_err(), &[name, "no port"]);
+    }
+}
+
+#[test]
+fn a_wrong_address_in_members_is_only_a_warning_for_an_existing_folder() {
+    let mut cluster = Cluster::started(&[1, 2]);
+    cluster.group(1).propose("a").unwrap();
+    cluster.stop(1);
+    let mut options = cluster.options(1);
+    options.members.insert(2, "127.0.0.1".to_owned());
+    cluster.start_with(1, &options);
+    cluster.wait_for_event("of host 2 in `members`: it has no port");
+    assert_eq!(cluster.group(1).read(""), Ok(b"a".to_vec()));
+}
+
+#[test]
+fn add_member_explains_a_wrong_address_and_changes_nothing() {
+    let cluster = Cluster::started(&[1]);
+    let group = cluster.group(1);
+    wait_for("its address", || group.status().members.iter().any(|it| !it.address.is_empty()));
+    let duplicate = (cluster.addresses[&1].as_str(), "host 1 has it");
+    for (address, cause) in WRONG.into_iter().chain([duplicate]) {
+        assert_explains(&group.add_member(2, address).unwrap_err(), &[address, "host 2", cause]);
+    }
+    assert_eq!(group.add_member(3, "127.0.0.1:1"), Ok(2), "no member number was used up");
+}
+
+#[test]
+fn add_member_refuses_the_address_of_a_founder_in_a_new_group() {
+    for founders in [&[1][..], &[1, 2]] {
+        let mut cluster = Cluster::new(founders);
+        founders.iter().for_each(|&host| cluster.start(host));
+        let last = founders.len() as u64;
+        let error = cluster.group(1).add_member(3, &cluster.addresses[&last]).unwrap_err();
+        assert_explains(&error, &[&format!("host {last} has it")]);
+    }
+}
+
+#[test]
+fn an_id_that_is_not_among_the_members_is_named() {
+    let cluster = Cluster::new(&[1]);
+    for id in [0, 11] {
+        let mut options = cluster.options(1);
+        (options.id, options.listen) = (id, None);
+        let error = Host::open(cluster.path(1), &options).unwrap_err();
+        assert_explains(&error, &[&format!("`id` is {id}"), "`members` [1]", "`listen`"]);
+    }
+}
+
+#[test]
+fn the_address_of_a_removed_member_is_free_at_once() {
+    let cluster = Cluster::started(&[1]);
+    let group = cluster.group(1);
+    group.add_member(2, "127.0.0.1:1").unwrap();
+    wait_for("the member", || group.status().members.len() == 2);
+    group.remove_member(2).unwrap();
+    assert_eq!(group.add_member(3, "127.0.0.1:1"), Ok(3));
+}
+
+#[test]
+fn the_address_of_a_removed_member_is_free_on_a_host_that_is_behind() {
+    let mut cluster = Cluster::new(&[1, 2, 3]);
+    cluster.change = |options| options.election_timeout *= 5;
+    (1..=3).for_each(|host| cluster.start(host));
+    let (leader, address) = (cluster.leader(), free_address());
+    let behind = leader % 3 + 1;
+    cluster.group(leader).add_member(4, &address).unwrap();
+    wait_for("the member", || cluster.group(behind).status().members.len() == 4);
+    cluster.group(leader).propose(format!("hang {behind}")).unwrap();
+    cluster.group(leader).remove_member(4).unwrap();
+    let added = cluster.group(behind).add_member_async(5, &address);
+    cluster.is_released.store(true, Ordering::Relaxed);
+    assert_eq!(added.wait(), Ok(5));
+}
+
+#[test]
+fn a_member_whose_removal_was_refused_keeps_its_address() {
+    let cluster = Cluster::started(&[1]);
+    let group = cluster.group(1);
+    wait_for("its address", || group.status().members.iter().any(|it| !it.address.is_empty()));
+    assert_eq!(group.remove_member(1).unwrap_err().kind, ErrorKind::Rejected);
+    assert_explains(&group.add_member(2, &cluster.addresses[&1]).unwrap_err(), &["host 1 has it"]);
+}
+
+#[test]
+fn a_folder_with_only_the_programs_own_log_files_is_new() {
+    let cluster = Cluster::new(&[1]);
+    std::fs::create_dir_all(cluster.path(1)).unwrap();
+    for name in ["service.log", "20310517.log"] {
+        std::fs::write(cluster.path(1).join(name), "started").unwrap();
+    }
+    let mut options = cluster.options(1);
+    options.members.insert(2, "127.0.0.1".to_owned());
+    assert_explains(&Host::open(cluster.path(1), &options).unwrap_err(), &["no port"]);
+}
+
+#[test]
+fn spaces_around_addresses_are_ignored() {
+    let mut cluster = Cluster::new(&[1, 2]);
+    cluster.add_address(3);
+    let clean = cluster.addresses.clone();
+    cluster.addresses.values_mut().for_each(|address| *address = format!(" {address}\r\n"));
+    (1..=3).for_each(|host| cluster.start(host));
+    cluster.group(1).add_member(3, &cluster.addresses[&3]).unwrap();
+    wait_for("its vote", || votes(&cluster, 1, 3));
+    wait_for("the clean addresses", || {
+        let members = cluster.group(1).status().members;
+        members.iter().all(|member| member.address == clean[&member.host])
+    });
+}
+
+#[test]
+fn a_closed_port_is_reported_with_the_cure() {
+    let mut cluster = Cluster::new(&[1, 2]);
+    // Windows takes two seconds to find a port closed.
+    cluster.change = |options| options.election_timeout *= 10;
+    cluster.start(1);
+    cluster.wait_for_event("start that host, or correct its address");
+}

@@ -1,0 +1,82 @@
+//! The engine asks for no more turns than it needs. These tests drive it in virtual time.
+
+use std::time::Duration;
+
+use bytes::BytesMut;
+use raftcore_host::engine::{Engine, Environment, Job, Operation, OperationKind, Request};
+use raftcore_host::{Answer, ErrorKind, Event, FirstStart, Metrics};
+use raftcore_log::Folder;
+
+use crate::support::{Cluster, List};
+
+/// The environment of a host that has no peers and makes no snapshots.
+#[derive(Default)]
+struct Alone {
+    now: Duration,
+    operations: Vec<Operation>,
+    answers: Vec<(u64, Answer)>,
+    is_resting: bool,
+}
+
+impl Environment for Alone {
+    fn now(&mut self) -> Duration {
+        self.now
+    }
+
+    fn time(&mut self) -> Duration {
+        self.now
+    }
+
+    fn dial(&mut self, _: u64, _: u64, _: &str) {}
+
+    fn send(&mut self, _: u64, _: &mut BytesMut) {}
+
+    fn close(&mut self, _: u64) {}
+
+    fn take_requests(&mut self, _: &mut Vec<Request>) {}
+
+    fn take_operations(&mut self, operations: &mut Vec<Operation>) {
+        operations.append(&mut self.operations);
+    }
+
+    fn answer(&mut self, answers: &mut Vec<(u64, Answer)>) {
+        self.answers.append(answers);
+    }
+
+    fn run(&mut self, job: Job) {
+        panic!("an unexpected job: {job:?}");
+    }
+
+    fn event(&mut self, _: Event) {}
+
+    fn publish(&mut self, metrics: &Metrics) {
+        self.is_resting = metrics.groups.iter().any(|status| status.is_resting);
+    }
+}
+
+#[test]
+fn a_watch_in_a_resting_group_ends_at_its_deadline_without_a_busy_loop() {
+    let cluster = Cluster::new(&[1]);
+    let mut options = cluster.options(1);
+    options.first_start = FirstStart::Found;
+    let folder = Folder::open(cluster.path(1), &options.log).unwrap();
+    let mut engine = Engine::new(&options, folder, &cluster.addresses[&1], 1).unwrap();
+    let open = OperationKind::Open { machine: Box::new(List::default()), members: None };
+    // It lies between two ticks.
+    let deadline = Duration::from_millis(3001);
+    let watch = Operation::new(1, 1, deadline, OperationKind::WaitForNewer(0));
+    let operations = vec![Operation::new(1, 0, Duration::MAX, open), watch];
+    let mut alone = Alone { operations, ..Alone::default() };
+    // That is 100 ticks. Time passes only if the engine asks for a later turn.
+    for _ in 0..200 {
+        engine.turn(&mut alone);
+        if !alone.answers.is_empty() {
+            break;
+        }
+        alone.now = alone.now.max(engine.next_turn());
+    }
+    let kinds: Vec<_> = alone.answers.into_iter().map(|(_, it)| it.unwrap_err().kind).collect();
+    assert_eq!(kinds, [ErrorKind::NotAccepted]);
+    assert!(alone.is_resting);
+    assert!((deadline..=deadline + options.election_timeout / 10).contains(&alone.now));
+}

@@ -1,0 +1,200 @@
+//! Certificate files as operators make them and replace them.
+
+use std::fs::{self, File};
+use std::net::TcpStream;
+use std::path::Path;
+
+use raftcore_host::{Error, ErrorKind, Host, Tls};
+use raftcore_log::Folder;
+use rcgen::ExtendedKeyUsagePurpose::{ClientAuth, ServerAuth};
+use rcgen::PKCS_ECDSA_P256_SHA256;
+use rcgen::{BasicConstraints, Certificate, CertificateParams, IsCa, KeyPair, date_time_ymd};
+
+use crate::authority::{Authority, client};
+use crate::support::Cluster;
+
+const IP: &str = "127.0.0.1";
+
+/// One host with good files, which a test then changes.
+struct Site {
+    cluster: Cluster,
+    authority: Authority,
+    issued: (Certificate, KeyPair),
+    tls: Tls,
+}
+
+impl Site {
+    fn new() -> Self {
+        let mut cluster = Cluster::new(&[1]);
+        // Under an emulator, a handshake takes longer than the usual timeout of these tests.
+        cluster.change = |options| options.election_timeout *= 10;
+        let authority = Authority::new(&cluster.folder);
+        let issued = authority.issue(IP, |_| {});
+        let tls = authority.write(1, &issued);
+        Self { cluster, authority, issued, tls }
+    }
+
+    fn open(&self) -> Result<Host, Error> {
+        let mut options = self.cluster.options(1);
+        options.tls = Some(self.tls.clone());
+        Host::open(self.cluster.path(1), &options)
+    }
+
+    /// Whether the host shows this certificate to a client, after a whole handshake.
+    fn shows(&self, certificate: &Certificate) -> bool {
+        let mut socket = TcpStream::connect(&self.cluster.addresses[&1]).unwrap();
+        let mut session = client(&self.authority.client_config(IP));
+        session.complete_io(&mut socket).unwrap();
+        session.peer_certificates().unwrap()[0] == *certificate.der()
+    }
+
+    /// Opening fails, names the file and the cause, and creates no folder.
+    fn refuses(&self, file: &Path, cause: &str) {
+        let error = self.open().unwrap_err();
+        let names_file = error.reason.starts_with(&format!("{}: ", file.display()));
+        assert!(names_file && error.reason.contains(cause), "{file:?}, {cause}: {error}");
+        assert_eq!(error.kind, ErrorKind::Misuse);
+        assert!(!self.cluster.path(1).exists());
+    }
+}
+
+#[test]
+fn pem_works_in_the_forms_of_editors_and_shells() {
+    let forms: [fn(&str) -> Vec<u8>; 5] = [
+        |text| format!("\u{feff}{text}").into(),
+        |text| text.lines().flat_map(|line| ["  \t", line, " \r\n"]).collect::<String>().into(),
+        |text| format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect(),
+        |text| format!("0 is how this note begins\n{text}").into(),
+        |text| format!("-----BEGIN OTHER-----\nAAAA\n-----END OTHER-----{text}").into(),
+    ];
+    for form in forms {
+        let site = Site::new();
+        for file in [&site.tls.authority, &site.tls.certificate, &site.tls.key] {
+            fs::write(file, form(&fs::read_to_string(file).unwrap())).unwrap();
+        }
+        let _host = site.open().unwrap();
+        assert!(site.shows(&site.issued.0));
+    }
+}
+
+#[test]
+fn der_works() {
+    let site = Site::new();
+    fs::write(&site.tls.authority, site.authority.certificate.der()).unwrap();
+    fs::write(&site.tls.certificate, site.issued.0.der()).unwrap();
+    fs::write(&site.tls.key, site.issued.1.serialize_der()).unwrap();
+    let _host = site.open().unwrap();
+    assert!(site.shows(&site.issued.0));
+}
+
+#[test]
+fn a_file_that_cannot_be_used_is_named_with_the_cause() {
+    let site = Site::new();
+    let Tls { authority, certificate, key } = &site.tls;
+    let (pem, key_pem) = (site.issued.0.pem(), site.issued.1.serialize_pem());
+    let encrypted = key_pem.replace("PRIVATE KEY", "ENCRYPTED PRIVATE KEY");
+    let with_header = key_pem.replacen("KEY-----", "KEY-----\nProc-Type: 4,ENCRYPTED", 1);
+    // The identifier of the curve P-256 ends with these bytes.
+    let mut other_curve = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).unwrap().serialize_der();
+    let place = other_curve.windows(4).position(|bytes| bytes == [0x3d, 3, 1, 7]).unwrap();
+    other_curve[place + 3] = 6;
+    let wrong_order = site.authority.certificate.pem() + &pem;
+    let pkcs12 = b"\x30\x82\x05\xcc\x02\x01\x03\x30\x82\x05\x82";
+    for (file, bytes, cause) in [
+        (authority, &b""[..], "empty"),
+        (authority, b"0123", "damaged"),
+        (certificate, b"some text", "no certificate"),
+        (certificate, key_pem.as_bytes(), "PRIVATE KEY"),
+        (certificate, &pem.as_bytes()[..200], "no END line"),
+        (certificate, wrong_order.as_bytes(), "does not match the key"),
+        (key, pem.as_bytes(), "no private key"),
+        (key, encrypted.as_bytes(), "encrypted"),
+        (key, with_header.as_bytes(), "encrypted"),
+        (key, &other_curve, "P-256 or P-384 and the uncompressed public key"),
+        (authority, pkcs12, "openssl pkcs12"),
+        (certificate, pkcs12, "openssl pkcs12"),
+        (key, pkcs12, "openssl pkcs12"),
+    ] {
+        let good = fs::read(file).unwrap();
+        fs::write(file, bytes).unwrap();
+        site.refuses(file, cause);
+        fs::write(file, good).unwrap();
+    }
+}
+
+fn expire(params: &mut CertificateParams) {
+    params.not_after = date_time_ymd(2021, 3, 4);
+}
+
+#[test]
+fn a_certificate_that_peers_would_refuse_stops_a_new_folder_and_warns_in_an_old_one() {
+    type Change = fn(&mut CertificateParams);
+    let flaws: [(&str, Change, &str); 7] = [
+        (IP, expire, "expired on 2021-03-04"),
+        (IP, |it| it.not_before = date_time_ymd(2999, 1, 2), "not valid before 2999-01-02"),
+        (IP, |it| it.extended_key_usages = vec![ClientAuth], "allow server authentication"),
+        (IP, |it| it.extended_key_usages = vec![ServerAuth], "allow client authentication"),
+        (IP, |it| it.is_ca = IsCa::Ca(BasicConstraints::Unconstrained), "CA:TRUE"),
+        (IP, |it| it.subject_alt_names.clear(), "subjectAltName"),
+        ("elsewhere.example", |_| {}, "not valid for 127.0.0.1"),
+    ];
+    for (name, change, cause) in flaws {
+        let site = Site::new();
+        site.authority.write(1, &site.authority.issue(name, change));
+        site.refuses(&site.tls.certificate, cause);
+        drop(Folder::open(site.cluster.path(1), &site.cluster.options(1).log).unwrap());
+        let _host = site.open().unwrap();
+        site.cluster.wait_for_event(cause);
+    }
+}
+
+#[test]
+fn a_certificate_of_another_authority_is_refused() {
+    let site = Site::new();
+    site.authority.write(1, &Authority::new(&site.cluster.folder.join("b")).issue(IP, |_| {}));
+    site.refuses(&site.tls.certificate, "issuer");
+}
+
+#[test]
+fn a_renewal_is_noticed_when_the_file_times_stay_the_same() {
+    let site = Site::new();
+    let _host = site.open().unwrap();
+    let files = [&site.tls.certificate, &site.tls.key];
+    let times = files.map(|file| file.metadata().unwrap().modified().unwrap());
+    let renewed = site.authority.issue(IP, |_| {});
+    site.authority.write(1, &renewed);
+    for (file, time) in files.into_iter().zip(times) {
+        File::options().write(true).open(file).unwrap().set_modified(time).unwrap();
+    }
+    assert!(site.shows(&renewed.0));
+}
+
+#[test]
+fn a_failed_renewal_is_reported_once_and_the_old_certificate_stays() {
+    let site = Site::new();
+    let _host = site.open().unwrap();
+    let renewed = site.authority.issue(IP, |_| {});
+    let fails_with = |cause: &str| {
+        assert!(site.shows(&site.issued.0) && site.shows(&site.issued.0));
+        site.cluster.wait_for_event(cause);
+    };
+    fs::write(&site.tls.certificate, renewed.0.pem()).unwrap();
+    fails_with("does not match the key");
+    fs::remove_file(&site.tls.key).unwrap();
+    fails_with("key cannot be read");
+    site.authority.write(1, &site.authority.issue(IP, expire));
+    fails_with("has expired");
+    site.authority.write(1, &renewed);
+    assert!(site.shows(&renewed.0));
+    let told = site.cluster.told();
+    let count = |cause: &str| told.iter().filter(|line| line.contains(cause)).count();
+    assert_eq!([count("key cannot be read"), count("has expired")], [1, 1], "{told:#?}");
+}
+
+#[test]
+fn a_failed_renewal_is_reported_without_a_new_connection() {
+    let site = Site::new();
+    let _host = site.open().unwrap();
+    fs::write(&site.tls.key, "").unwrap();
+    site.cluster.wait_for_event("cannot be renewed");
+}

@@ -1,0 +1,207 @@
+//! What a program can rely on after it has closed a host.
+
+use std::io::{self, Read, Write};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::SeqCst};
+use std::sync::{Arc, mpsc};
+use std::thread;
+use std::time::Duration;
+
+use raftcore_host::{ApplyError, At, ErrorKind, Host, StateMachine};
+
+use crate::support::{Cluster, List, wait_for};
+
+/// Counts the callbacks that have begun. They return when it is open.
+#[derive(Default)]
+struct Gate {
+    entered: AtomicU32,
+    is_open: AtomicBool,
+}
+
+impl Gate {
+    fn pass(&self) {
+        self.entered.fetch_add(1, SeqCst);
+        wait_for("the gate", || self.is_open.load(SeqCst));
+    }
+
+    fn wait_for_a_callback(&self) {
+        wait_for("a callback", || self.entered.load(SeqCst) > 0);
+    }
+}
+
+/// Its `save` waits at the gate, and so does the command "wait".
+struct Gated(Arc<Gate>);
+
+impl StateMachine for Gated {
+    fn apply(&mut self, command: &[u8], _: At) -> Result<Vec<u8>, ApplyError> {
+        if command == b"wait" {
+            self.0.pass();
+        }
+        Ok(Vec::new())
+    }
+
+    fn read(&self, _query: &[u8]) -> Vec<u8> {
+        Vec::new()
+    }
+
+    fn save(&self, _out: &mut dyn Write) -> io::Result<()> {
+        self.0.pass();
+        Ok(())
+    }
+
+    fn restore(&mut self, _from: &mut dyn Read) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+fn open(cluster: &Cluster) -> Host {
+    let mut options = cluster.options(1);
+    options.snapshot_bytes = 5000;
+    Host::open(cluster.path(1), &options).unwrap()
+}
+
+#[test]
+fn saves_that_are_queued_do_not_begin_after_close() {
+    let (cluster, gate) = (Cluster::new(&[1]), Arc::<Gate>::default());
+    let host = open(&cluster);
+    let group = |id| host.group(id, Box::new(Gated(Arc::clone(&gate)))).unwrap();
+    let groups: Vec<_> = (1..=40).map(group).collect();
+    for group in &groups {
+        group.propose(vec![b'x'; 6000]).unwrap();
+    }
+    gate.wait_for_a_callback();
+    host.close();
+    let entered = gate.entered.load(SeqCst);
+    gate.is_open.store(true, SeqCst);
+    wait_for("the state machines to be dropped", || Arc::strong_count(&gate) == 1);
+    assert_eq!(gate.entered.load(SeqCst), entered);
+    wait_for("the folder", || Host::open(cluster.path(1), &cluster.options(1)).is_ok());
+}
+
+/// Closing reports the callback that waits at the gate, and succeeds once that has returned.
+fn close_reports(blocker: &str, cluster: &Cluster, host: &Host, gate: &Arc<Gate>) {
+    gate.wait_for_a_callback();
+    let error = host.try_close().unwrap_err();
+    assert_eq!(error.kind, ErrorKind::CannotContinue, "{error}");
+    assert!(error.reason.contains(blocker), "{error}");
+    assert!(!error.reason.contains("again"), "a C program must not close twice: {error}");
+    gate.is_open.store(true, SeqCst);
+    wait_for("closing to succeed", || host.try_close().is_ok());
+    assert_eq!(Arc::strong_count(gate), 1, "the host still has a callback");
+    drop(open(cluster));
+}
+
+#[test]
+fn close_reports_a_command_or_a_save_that_hangs() {
+    let cases = [(b"wait".to_vec(), "a state machine, "), (vec![b'x'; 6000], "that saves")];
+    thread::scope(|scope| {
+        for (command, blocker) in cases {
+            scope.spawn(move || {
+                let (cluster, gate) = (Cluster::new(&[1]), Arc::<Gate>::default());
+                let host = open(&cluster);
+                host.group(1, Box::new(Gated(Arc::clone(&gate)))).unwrap().propose_async(command);
+                close_reports(blocker, &cluster, &host, &gate);
+            });
+        }
+    });
+}
+
+#[test]
+fn close_reports_a_receiver_of_events_that_hangs() {
+    let (cluster, gate) = (Cluster::new(&[1]), Arc::<Gate>::default());
+    let (mut options, inner) = (cluster.options(1), Arc::clone(&gate));
+    options.on_event = Some(Arc::new(move |_| inner.pass()));
+    let host = Host::open(cluster.path(1), &options).unwrap();
+    drop(options);
+    host.group(1, Box::new(List::default())).unwrap();
+    close_reports("the receiver of events", &cluster, &host, &gate);
+}
+
+#[test]
+fn a_slow_receiver_gets_no_event_after_close() {
+    let (cluster, received) = (Cluster::new(&[1]), Arc::new(()));
+    let (mut options, held) = (cluster.options(1), Arc::clone(&received));
+    options.on_event = Some(Arc::new(move |_| {
+        let _ = &held;
+        thread::sleep(Duration::from_millis(500));
+    }));
+    let host = Host::open(cluster.path(1), &options).unwrap();
+    drop(options);
+    // Each group has an event for its leader.
+    let groups: Vec<_> =
+        (1..=60).map(|id| host.group(id, Box::new(List::default())).unwrap()).collect();
+    for group in &groups {
+        group.propose("a").unwrap();
+    }
+    host.close();
+    assert_eq!(Arc::strong_count(&received), 1, "the host still has the receiver");
+}
+
+#[test]
+fn close_inside_a_callback_is_refused_and_the_host_goes_on() {
+    let cluster = Cluster::new(&[1]);
+    let host = Arc::new(open(&cluster));
+    let group = host.group(1, Box::new(List::default())).unwrap();
+    let ((sender, results), inner) = (mpsc::channel(), Arc::clone(&host));
+    group.propose_with("a", Box::new(move |_| sender.send(inner.try_close()).unwrap()));
+    assert_eq!(results.recv().unwrap().unwrap_err().kind, ErrorKind::Misuse);
+    assert_eq!(group.propose("b"), Ok(b"1".to_vec()));
+}
+
+#[test]
+fn each_of_several_threads_that_close_finds_the_folder_free() {
+    let cluster = Cluster::new(&[1]);
+    let (host, gate) = (open(&cluster), Arc::<Gate>::default());
+    host.group(1, Box::new(Gated(Arc::clone(&gate)))).unwrap();
+    thread::scope(|scope| {
+        for _ in 0..4 {
+            scope.spawn(|| {
+                wait_for("closing to succeed", || host.try_close().is_ok());
+                assert_eq!(Arc::strong_count(&gate), 1);
+            });
+        }
+    });
+    drop(open(&cluster));
+}
+
+struct PanicsWhenDropped;
+
+impl StateMachine for PanicsWhenDropped {
+    fn apply(&mut self, _command: &[u8], _: At) -> Result<Vec<u8>, ApplyError> {
+        Ok(Vec::new())
+    }
+
+    fn save(&self, _out: &mut dyn Write) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn restore(&mut self, _from: &mut dyn Read) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+impl Drop for PanicsWhenDropped {
+    fn drop(&mut self) {
+        panic!("on purpose");
+    }
+}
+
+#[test]
+fn a_destructor_that_panics_does_not_keep_the_host_open() {
+    let cluster = Cluster::new(&[1]);
+    let host = open(&cluster);
+    let group = host.group(1, Box::new(PanicsWhenDropped)).unwrap();
+    wait_for("closing to succeed", || host.try_close().is_ok());
+    assert_eq!(group.propose("a").unwrap_err().kind, ErrorKind::CannotContinue);
+    drop(open(&cluster));
+}
+
+#[test]
+fn a_panic_that_ends_the_host_shows_in_an_event_and_in_the_status() {
+    let cluster = Cluster::started(&[1]);
+    cluster.leader();
+    // The group is open already, so the host drops this state machine at once.
+    cluster.hosts[&1].0.group(1, Box::new(PanicsWhenDropped)).unwrap_err();
+    cluster.wait_for_event("this host has stopped: a thread of the host panicked");
+    let status = cluster.group(1).status();
+    assert!(status.stopped.is_some() && status.leader.is_none(), "{status:?}");
+}

@@ -1,0 +1,136 @@
+//! Wrong lists of members and wrong addresses can be corrected.
+
+use std::time::Duration;
+
+use raftcore_host::{Group, Options};
+
+use crate::authority::Authority;
+use crate::operator::{for_each_case, write};
+use crate::support::{Cluster, List, free_address, wait_for};
+
+const fn small_snapshots(options: &mut Options) {
+    options.snapshot_entries = 10;
+}
+
+/// Writes until a new member needs a snapshot.
+fn outrun(cluster: &Cluster, group: &Group) {
+    let made = format!("group {}: snapshot", group.id());
+    let count = || cluster.told().iter().filter(|line| line.contains(&made)).count();
+    let goal = count() + 3 * cluster.hosts.len();
+    wait_for("snapshots", || {
+        write(group, ["x"; 10]);
+        count() >= goal
+    });
+}
+
+#[test]
+fn a_new_host_that_names_itself_as_a_founder_is_told_so_and_joins() {
+    for_each_case([false, true], |is_corrected| {
+        let mut cluster = Cluster::founded(&[1, 2]);
+        cluster.members.push(3);
+        cluster.start_new(3);
+        cluster.wait_until_told(3, "the group has started without host 3");
+        if is_corrected {
+            cluster.members.pop();
+            cluster.restart(3);
+        }
+        cluster.add(1, 3);
+        assert_eq!(cluster.list(3), "a");
+        assert!(!cluster.told().iter().any(|line| line.contains("disk")), "{:#?}", cluster.told());
+    });
+}
+
+#[test]
+fn founders_with_different_lists_wait_and_start_after_the_correction() {
+    let mut cluster = Cluster::new(&[1, 2, 3]);
+    cluster.start_with(2, &cluster.founder_options(2));
+    cluster.members.pop();
+    cluster.start_with(1, &cluster.founder_options(1));
+    [1, 2].into_iter().for_each(|host| cluster.wait_until_told(host, "the same `members`"));
+    cluster.assert_serves_nothing(1);
+    cluster.stop(2);
+    cluster.start_with(2, &cluster.founder_options(2));
+    cluster.write(1, "a");
+    assert_eq!(cluster.list(2), "a");
+}
+
+/// Starts host 2 so that it dials nobody: the address in `add_member` is the only way to it.
+fn start_without_a_way_to_the_group(cluster: &mut Cluster) {
+    cluster.add_address(2);
+    let mut options = cluster.options(2);
+    options.members = [(9, free_address())].into();
+    cluster.start_with(2, &options);
+}
+
+#[test]
+fn adding_a_host_again_corrects_its_address() {
+    let mut cluster = Cluster::founded_with(&[1], small_snapshots);
+    outrun(&cluster, cluster.group(1));
+    start_without_a_way_to_the_group(&mut cluster);
+    let number = cluster.group(1).add_member(2, &free_address()).unwrap();
+    cluster.wait_until_told(1, "not connected");
+    cluster.add(1, 2);
+    let member = cluster.member(1, 2).unwrap();
+    assert_eq!((member.member, &member.address), (number, &cluster.addresses[&2]));
+    assert_eq!(cluster.list(2), cluster.list(1));
+    cluster.wait_until_told(2, "received");
+}
+
+#[test]
+fn a_wrong_address_in_one_group_does_not_harm_another() {
+    for_each_case([(0, 1), (1, 0)], |(right, wrong)| {
+        let mut cluster = Cluster::founded_with(&[1], small_snapshots);
+        start_without_a_way_to_the_group(&mut cluster);
+        let [first, second] = [1, 2].map(|host| {
+            let (host, group) = &cluster.hosts[&host];
+            [group.clone(), host.group(2, Box::new(List::default())).unwrap()]
+        });
+        outrun(&cluster, &first[right]);
+        first[wrong].add_member(2, &free_address()).unwrap();
+        first[right].add_member(2, &cluster.addresses[&2]).unwrap();
+        first[right].wait_until_voter(2).unwrap();
+        // A later mistake does not displace the right address either.
+        first[wrong].add_member(2, &free_address()).unwrap();
+        write(&second[right], ["b"]);
+        assert_eq!(second[right].read("").unwrap(), first[right].read("").unwrap());
+    });
+}
+
+#[test]
+fn a_member_that_moved_and_has_a_certificate_for_its_new_name_takes_part_again() {
+    let mut cluster = Cluster::new(&[1, 2, 3]);
+    let authority = Authority::new(&cluster.folder);
+    let start = |cluster: &mut Cluster, host, name| {
+        let mut options = cluster.founder_options(host);
+        options.tls = Some(authority.sign(host, name));
+        // Under an emulator, a handshake takes longer than the usual timeout of these tests.
+        options.election_timeout = Duration::from_secs(1);
+        cluster.start_with(host, &options);
+    };
+    (1..=3).for_each(|host| start(&mut cluster, host, "127.0.0.1"));
+    cluster.write(3, "a");
+    cluster.group(1).transfer_leadership(1).unwrap();
+    cluster.stop(3);
+    cluster.addresses.insert(3, free_address().replace("127.0.0.1", "localhost"));
+    start(&mut cluster, 3, "localhost");
+    cluster.wait_for_event("call add_member with its new address");
+    assert_eq!(cluster.group(1).add_member(3, &cluster.addresses[&3]), Ok(3));
+    cluster.stop(2);
+    cluster.write(3, "b");
+    assert_eq!(cluster.list(1), "a b");
+}
+
+#[test]
+fn a_member_that_cannot_be_dialed_is_reported_and_receives_its_snapshot() {
+    let mut cluster = Cluster::new(&[1, 2, 3]);
+    cluster.change = small_snapshots;
+    cluster.hidden.insert(3, free_address());
+    cluster.found();
+    cluster.stop(3);
+    outrun(&cluster, cluster.group(1));
+    cluster.start(3);
+    assert_eq!(cluster.list(3), cluster.list(1));
+    cluster.wait_for_event("host 3 cannot be dialed to send it a snapshot");
+    cluster.stop(2);
+    cluster.write(3, "b");
+}

@@ -1,0 +1,235 @@
+//! State machines with a database of their own, which outlives the host.
+
+use std::io::{self, Read, Write};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use raftcore_host::{ApplyError, At, Error, ErrorKind, Host, Options, StateMachine};
+
+use crate::operator::{copy, for_each_case, write};
+use crate::support::{Cluster, wait_for};
+
+/// The commands and the mark that were stored last.
+type Database = Arc<Mutex<(String, Option<Vec<u8>>)>>;
+
+/// Keeps every command, with spaces in between.
+struct Durable {
+    /// Loaded at the start, when the host asks for the mark.
+    commands: String,
+    database: Database,
+    /// Runs before each restore.
+    on_restore: Box<dyn FnMut() -> io::Result<()> + Send>,
+}
+
+impl Durable {
+    fn on(database: &Database) -> Self {
+        Self {
+            commands: String::new(),
+            database: Arc::clone(database),
+            on_restore: Box::new(|| Ok(())),
+        }
+    }
+}
+
+impl StateMachine for Durable {
+    fn apply(&mut self, command: &[u8], _: At) -> Result<Vec<u8>, ApplyError> {
+        self.commands.extend([" ", &String::from_utf8_lossy(command)]);
+        Ok(Vec::new())
+    }
+
+    fn read(&self, _query: &[u8]) -> Vec<u8> {
+        self.commands.trim_start().into()
+    }
+
+    fn save(&self, out: &mut dyn Write) -> io::Result<()> {
+        out.write_all(self.commands.as_bytes())
+    }
+
+    fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
+        (self.on_restore)()?;
+        self.commands = io::read_to_string(from)?;
+        Ok(())
+    }
+
+    fn persist(&mut self, mark: &[u8]) -> io::Result<bool> {
+        *self.database.lock().unwrap() = (self.commands.clone(), Some(mark.to_vec()));
+        Ok(true)
+    }
+
+    fn persisted(&mut self) -> io::Result<Option<Vec<u8>>> {
+        let (commands, mark) = self.database.lock().unwrap().clone();
+        self.commands = commands;
+        Ok(mark)
+    }
+}
+
+/// Closes a host if it runs. Its state machine then stores what it has applied.
+fn close(cluster: &mut Cluster, host: u64) {
+    cluster.hosts.remove(&host).into_iter().for_each(|(host, _)| host.close());
+}
+
+/// Starts or restarts a host with this state machine.
+fn open(cluster: &mut Cluster, host: u64, machine: Durable) -> Result<(), Error> {
+    close(cluster, host);
+    let is_first = !cluster.path(host).exists();
+    let options = if is_first { cluster.founder_options(host) } else { cluster.options(host) };
+    let opened = Host::open(cluster.path(host), &options)?;
+    let group = opened.group(1, Box::new(machine))?;
+    cluster.hosts.insert(host, (opened, group));
+    Ok(())
+}
+
+/// Hosts 1 to `N`, whose databases have the command "a".
+fn founded<const N: usize>(change: fn(&mut Options)) -> (Cluster, [Database; N]) {
+    let mut cluster = Cluster::new(&(1..=N as u64).collect::<Vec<_>>());
+    cluster.change = change;
+    let databases: [Database; N] = std::array::from_fn(|_| Database::default());
+    for (host, database) in (1..).zip(&databases) {
+        open(&mut cluster, host, Durable::on(database)).unwrap();
+    }
+    cluster.write(1, "a");
+    for (host, database) in (1..).zip(&databases) {
+        assert_eq!(cluster.list(host), "a");
+        open(&mut cluster, host, Durable::on(database)).unwrap();
+        assert_eq!(database.lock().unwrap().0, " a");
+    }
+    (cluster, databases)
+}
+
+fn snapshots_made(cluster: &Cluster, host: u64) -> usize {
+    let about = format!("host {host}: group 1: snapshot");
+    cluster.told().iter().filter(|line| line.contains(&about) && line.contains(": made")).count()
+}
+
+#[test]
+fn an_emptied_database_is_rebuilt_with_the_members_and_sessions() {
+    let changes: [fn(&mut Options); 2] = [|_| {}, |options| options.snapshot_entries = 10];
+    for_each_case(changes, |change| {
+        let (mut cluster, _) = founded::<2>(change);
+        let session = cluster.group(1).session().unwrap();
+        let (number, _) = session.propose("once");
+        write(cluster.group(2), ["x"; 25]);
+        open(&mut cluster, 2, Durable::on(&Database::default())).unwrap();
+        session.repeat(number, "once").unwrap();
+        session.propose("b").1.unwrap();
+        assert_eq!(cluster.list(2), format!("a once{} b", " x".repeat(25)));
+        cluster.wait_for_voters(2, &[1, 2]);
+        cluster.add_address(3);
+        assert_eq!(cluster.group(2).add_member(3, &cluster.addresses[&3]), Ok(3));
+    });
+}
+
+#[test]
+fn an_old_copy_of_a_database_catches_up() {
+    let changes: [fn(&mut Options); 2] = [|_| {}, |options| options.snapshot_entries = 10];
+    for_each_case(changes, |change| {
+        let (mut cluster, [database]) = founded(change);
+        let backup = Database::new(database.lock().unwrap().clone().into());
+        write(cluster.group(1), ["x"; 25]);
+        open(&mut cluster, 1, Durable::on(&backup)).unwrap();
+        assert_eq!(cluster.list(1), format!("a{}", " x".repeat(25)));
+    });
+}
+
+#[test]
+fn a_database_that_is_ahead_of_the_log_is_explained_and_unchanged() {
+    let (mut cluster, [database]) = founded(|_| {});
+    let (backup, current) = (cluster.folder.join("backup"), cluster.folder.join("current"));
+    cluster.stop(1);
+    copy(&cluster.path(1), &backup);
+    open(&mut cluster, 1, Durable::on(&database)).unwrap();
+    cluster.write(1, "b");
+    close(&mut cluster, 1);
+    std::fs::rename(cluster.path(1), &current).unwrap();
+    copy(&backup, &cluster.path(1));
+    let error = open(&mut cluster, 1, Durable::on(&database)).unwrap_err();
+    assert_eq!(error.kind, ErrorKind::CannotContinue, "{error}");
+    assert!(error.reason.contains("Use the folder that belongs to this database"), "{error}");
+    cluster.wipe(1);
+    std::fs::rename(&current, cluster.path(1)).unwrap();
+    open(&mut cluster, 1, Durable::on(&database)).unwrap();
+    assert_eq!(cluster.list(1), "a b");
+}
+
+#[test]
+fn the_database_of_another_group_is_refused() {
+    let (cluster, [database]) = founded(|_| {});
+    let group = cluster.hosts[&1].0.group(2, Box::new(Durable::on(&database)));
+    let error = group.and_then(|group| group.read("")).unwrap_err();
+    assert!(error.reason.contains("belongs to group 1"), "{error}");
+}
+
+#[test]
+fn the_database_of_another_member_or_of_a_lost_folder_is_refused() {
+    let (mut cluster, [first, second, _]) = founded(|_| {});
+    let error = open(&mut cluster, 2, Durable::on(&first)).unwrap_err();
+    assert!(error.reason.contains("empty it first"), "{error}");
+    cluster.wipe(2);
+    cluster.group(1).add_member(2, &cluster.addresses[&2]).unwrap();
+    match open(&mut cluster, 2, Durable::on(&second)) {
+        Ok(()) => cluster.wait_until_told(2, "empty it first"),
+        Err(error) => assert!(error.reason.contains("empty it first"), "{error}"),
+    }
+    open(&mut cluster, 2, Durable::on(&Database::default())).unwrap();
+    assert_eq!(cluster.list(2), "a");
+}
+
+#[test]
+fn the_log_is_compacted_when_no_single_start_reaches_the_limit() {
+    let changes: [fn(&mut Options); 2] =
+        [|options| options.snapshot_entries = 30, |options| options.snapshot_bytes = 30_000];
+    for_each_case(changes, |change| {
+        let (mut cluster, [database]) = founded(change);
+        let command = "x".repeat(1000);
+        for _ in 0..4 {
+            open(&mut cluster, 1, Durable::on(&database)).unwrap();
+            write(cluster.group(1), [&command; 10]);
+        }
+        wait_for("a snapshot", || snapshots_made(&cluster, 1) > 0);
+    });
+}
+
+/// Stops host 3, and writes until it needs a snapshot.
+fn leave_behind(cluster: &mut Cluster) {
+    close(cluster, 3);
+    // A leader keeps the entries after a snapshot that it has sent, while the receiver is active.
+    wait_for("host 3 to be silent", || {
+        let silence = |host| cluster.member(host, 3).and_then(|member| member.last_contact);
+        [1, 2].into_iter().all(|host| silence(host).is_none_or(|time| time.as_secs() >= 2))
+    });
+    let goals = [1, 2].map(|host| (host, snapshots_made(cluster, host) + 3));
+    wait_for("snapshots", || {
+        write(cluster.group(1), ["x"; 10]);
+        goals.iter().all(|&(host, goal)| snapshots_made(cluster, host) >= goal)
+    });
+}
+
+#[test]
+fn a_member_whose_restores_failed_twice_starts_when_the_cause_is_removed() {
+    let (mut cluster, [_, _, database]) = founded(|options| options.snapshot_entries = 10);
+    let no_space = || Err(io::Error::other("the database has no space"));
+    leave_behind(&mut cluster);
+    open(&mut cluster, 3, Durable { on_restore: Box::new(no_space), ..Durable::on(&database) })
+        .unwrap();
+    assert!(cluster.wait_for_stop(3).contains("no space"));
+
+    // The start restores the first snapshot. A second one arrives, and fails before the database
+    // has stored anything.
+    leave_behind(&mut cluster);
+    let mut is_second = false;
+    let on_restore = Box::new(move || {
+        if std::mem::replace(&mut is_second, true) {
+            return no_space();
+        }
+        std::thread::sleep(Duration::from_millis(500));
+        Ok(())
+    });
+    let opened = open(&mut cluster, 3, Durable { on_restore, ..Durable::on(&database) });
+    let reason = opened.map_or_else(|error| error.reason, |()| cluster.wait_for_stop(3));
+    assert!(reason.contains("no space"), "{reason}");
+
+    for _ in 0..2 {
+        open(&mut cluster, 3, Durable::on(&database)).unwrap();
+        assert_eq!(cluster.list(3), cluster.list(1));
+    }
+}

@@ -1,0 +1,231 @@
+//! Many groups on a host: opening, own first members, closing, deleting, and spreading leaders.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftcore_host::{ErrorKind, FirstStart, Group, Host, NewGroup, Options};
+
+use crate::operator::IN_VAIN;
+use crate::probe::{
+    Controls, PROBES, Probe, assert_times_out, commands, in_some_attempt, index_of, kind,
+};
+use crate::support::{Cluster, wait_for};
+
+fn new_group(id: u64) -> NewGroup {
+    NewGroup::new(id, Probe::boxed(&Arc::default()))
+}
+
+fn open(host: &Host, ids: RangeInclusive<u64>) -> Vec<Group> {
+    host.groups(ids.map(new_group)).unwrap()
+}
+
+/// A debug build on a busy machine cannot serve many groups within a short election timeout.
+pub(crate) const fn patient(options: &mut Options) {
+    options.election_timeout = Duration::from_secs(1);
+}
+
+/// How many groups each host leads, by its own account.
+fn leaders(cluster: &Cluster) -> Vec<usize> {
+    let count = |host: &Host| {
+        host.metrics().groups.iter().filter(|status| status.leader == Some(status.host)).count()
+    };
+    cluster.hosts.values().map(|(host, _)| count(host)).collect()
+}
+
+#[test]
+fn many_groups_open_with_shared_syncs_and_keep_their_own_commands() {
+    const IDS: RangeInclusive<u64> = 2..=101;
+    let mut cluster = Cluster::founded_with(&[1, 2, 3], patient);
+    let syncs = cluster.host(1).metrics().log.syncs;
+    let first = open(cluster.host(1), IDS);
+    let syncs = cluster.host(1).metrics().log.syncs - syncs;
+    assert!(syncs < 50, "{syncs} syncs");
+    assert!(first.iter().map(Group::id).eq(IDS));
+
+    let _others = [2, 3].map(|host| open(cluster.host(host), IDS));
+    let writes: Vec<_> = first.iter().map(|it| it.propose_async(it.id().to_string())).collect();
+    writes.into_iter().for_each(|write| assert_eq!(write.wait(), Ok(b"1".to_vec())));
+    cluster.restart(2);
+    let reads: Vec<_> = open(cluster.host(2), IDS).iter().map(|it| it.read_async("")).collect();
+    for (id, read) in IDS.zip(reads) {
+        assert_eq!(read.wait(), Ok(id.to_string().into()));
+    }
+}
+
+#[test]
+fn one_wrong_group_in_a_list_opens_none() {
+    let cluster = Cluster::founded(&[1]);
+    let malformed = new_group(3).with_members([(1, "no port")]);
+    // Group 1 is open, and 2 is in the list already.
+    for wrong in [new_group(0), new_group(1), new_group(2), malformed] {
+        assert_eq!(kind(cluster.host(1).groups(vec![new_group(2), wrong])), ErrorKind::Misuse);
+    }
+    assert_eq!(cluster.host(1).metrics().groups.len(), 1);
+    assert_eq!(index_of(&open(cluster.host(1), 2..=3)[0], "x"), 1);
+    assert!(cluster.host(1).groups(Vec::new()).unwrap().is_empty());
+}
+
+#[test]
+fn groups_with_their_own_first_members_live_on_those_hosts_only() {
+    let mut cluster = Cluster::founded(&[1, 2, 3]);
+    // The option `members` does not name this host.
+    cluster.start_new(4);
+    for (id, hosts) in [(2, [1, 2]), (3, [3, 4])] {
+        let members = hosts.map(|host| (host, cluster.addresses[&host].clone()));
+        let groups = hosts.map(|host| {
+            let group = new_group(id).with_members(members.clone());
+            cluster.host(host).groups(vec![group]).unwrap().remove(0)
+        });
+        index_of(&groups[0], "x");
+        assert_eq!(commands(&groups[1]), "x");
+        assert!(groups[1].status().members.iter().map(|member| member.host).eq(hosts));
+    }
+}
+
+#[test]
+fn own_first_members_find_each_other_after_a_restart_before_the_first_election() {
+    let cluster = Cluster::new(&[1, 2]);
+    let start = |election_timeout| {
+        [1, 2].map(|id| {
+            let mut options = cluster.options(id);
+            options.members.retain(|host, _| *host == id);
+            (options.first_start, options.election_timeout) = (FirstStart::Found, election_timeout);
+            let host = Host::open(cluster.path(id), &options).unwrap();
+            let group = new_group(1).with_members(cluster.addresses.clone());
+            (host.groups([group]).unwrap().remove(0), host)
+        })
+    };
+    // Ticks are so slow that the hosts stop before they have replicated their addresses.
+    let first = start(Duration::from_secs(3));
+    wait_for("the seats", || first.iter().all(|(group, _)| group.status().member != 0));
+    drop(first);
+    let second = start(Duration::from_millis(300));
+    assert_eq!(index_of(&second[0].0, "x"), 1);
+}
+
+#[test]
+fn a_closed_group_hands_over_persists_and_opens_again() {
+    let cluster = Cluster::founded(&[1, 2, 3]);
+    let closed = cluster.probe_with(1, Controls::durable());
+    let others = [2, 3].map(|host| cluster.probe(host).group);
+    index_of(&closed.group, "x");
+    closed.group.transfer_leadership(1).unwrap();
+    closed.group.close().unwrap();
+    assert_eq!(closed.controls.stored().as_deref(), Some("x"));
+    assert_eq!(Arc::strong_count(&closed.controls), 1, "the state machine is dropped");
+    assert!(matches!(kind(closed.group.read("")), ErrorKind::Misuse | ErrorKind::CannotContinue));
+    assert!(cluster.host(1).metrics().groups.iter().all(|status| status.group != PROBES));
+
+    index_of(&others[0], "y");
+    cluster.write(1, "b");
+    let reopened = cluster.probe_with(1, closed.controls);
+    assert_eq!(commands(&reopened.group), "x y");
+    assert_eq!(reopened.controls.apply.passed(), 2, "each command is applied once");
+    assert_eq!(kind(closed.group.delete()), ErrorKind::Misuse, "an old handle does not reach it");
+}
+
+#[test]
+fn an_old_handle_does_not_reach_a_group_that_is_opening_again() {
+    let (cluster, controls) = (Cluster::founded(&[1]), Arc::<Controls>::default());
+    let old = cluster.probe(1).group;
+    index_of(&old, "x");
+    old.snapshot().unwrap();
+    old.close().unwrap();
+    let held = controls.restore.hold();
+    let opening = cluster.host(1).group_async(PROBES, Probe::boxed(&controls));
+    held.wait_for_a_call();
+    let (read, command) = (old.read_fn_async(|| 7), old.propose_async("y"));
+    drop(held);
+    assert_eq!([kind(read.wait()), kind(command.wait())], [ErrorKind::Misuse; 2]);
+    assert_eq!(commands(&opening.wait().unwrap()), "x");
+}
+
+#[test]
+fn closing_a_group_ends_the_calls_that_wait() {
+    let cluster = Cluster::founded(&[1]);
+    let group = cluster.group(1).with_timeout(Duration::from_secs(3600));
+    let term = group.watch_leadership(0).unwrap();
+    let (newer, local) = (group.wait_for_newer_async(9), group.local(9).read_async(""));
+    let watch = group.watch_leadership_async(term);
+    group.close().unwrap();
+    assert!(newer.wait().is_err() && local.wait().is_err());
+    assert_ne!(watch.wait(), Ok(term));
+}
+
+#[test]
+fn a_deleted_group_stays_deleted_after_a_restart_and_others_keep_their_data() {
+    let mut cluster = Cluster::founded(&[1]);
+    let deleted = cluster.probe(1);
+    index_of(&deleted.group, "gone");
+    deleted.group.snapshot().unwrap();
+    index_of(&deleted.group, "gone");
+    deleted.group.delete().unwrap();
+    assert_eq!(Arc::strong_count(&deleted.controls), 1, "the state machine is dropped");
+    cluster.restart(1);
+    assert_eq!(cluster.list(1), "a");
+    let controls = Arc::<Controls>::default();
+    let reopened = cluster.host(1).group(PROBES, Probe::boxed(&controls)).unwrap();
+    assert_times_out(reopened.with_timeout(IN_VAIN).propose("new"));
+    assert_eq!([controls.restore.passed(), controls.apply.passed()], [0, 0]);
+}
+
+#[test]
+fn leaders_spread_evenly_over_the_hosts_that_are_up() {
+    const IDS: RangeInclusive<u64> = 2..=12;
+    let mut cluster = Cluster::founded_with(&[1, 2, 3], |options| options.balance_leaders = true);
+    let groups: BTreeMap<_, _> = [1, 2, 3].map(|host| (host, open(cluster.host(host), IDS))).into();
+    let wait_for_balance = |cluster: &Cluster| {
+        wait_for("even shares", || {
+            let leaders = leaders(cluster);
+            let share = 12 / leaders.len();
+            leaders.iter().sum::<usize>() == 12 && leaders.iter().all(|n| n.abs_diff(share) <= 1)
+        });
+    };
+    groups[&1].iter().for_each(|group| assert_eq!(index_of(group, "x"), 1));
+    wait_for_balance(&cluster);
+    cluster.stop(3);
+    wait_for_balance(&cluster);
+    cluster.start(3);
+    open(cluster.host(3), IDS);
+    wait_for_balance(&cluster);
+}
+
+#[test]
+fn closing_a_host_moves_all_its_leaders_first() {
+    const IDS: RangeInclusive<u64> = 2..=8;
+    let mut cluster = Cluster::founded(&[1, 2, 3]);
+    let _others = [2, 3].map(|host| open(cluster.host(host), IDS));
+    in_some_attempt("new leaders when the host is closed", || {
+        let mut groups = open(cluster.host(1), IDS);
+        groups.push(cluster.group(1).clone());
+        groups.iter().for_each(|group| assert!(group.barrier().is_ok()));
+        let moves: Vec<_> = groups.iter().map(|group| group.transfer_leadership_async(1)).collect();
+        moves.into_iter().for_each(|moved| moved.wait().unwrap());
+        let (host, _) = cluster.hosts.remove(&1).unwrap();
+        host.try_close().unwrap();
+        // Only a hand-over lets the host itself hear of its successors.
+        let successors = host.metrics().groups.into_iter().map(|status| status.leader);
+        let moved = successors.filter(|leader| matches!(leader, Some(2 | 3))).count();
+        cluster.start(1);
+        moved == groups.len()
+    });
+}
+
+#[test]
+fn snapshots_of_many_groups_take_turns() {
+    let (cluster, controls) = (Cluster::founded(&[1]), Arc::<Controls>::default());
+    let groups = (2..=101).map(|id| NewGroup::new(id, Probe::boxed(&controls)));
+    let groups = cluster.host(1).groups(groups).unwrap();
+    let writes: Vec<_> = groups.iter().map(|group| group.propose_async("x")).collect();
+    writes.into_iter().for_each(|write| drop(write.wait().unwrap()));
+    let held = controls.save.hold();
+    let snapshots: Vec<_> = groups.iter().map(Group::snapshot_async).collect();
+    held.wait_for_a_call();
+    cluster.write(1, "b");
+    assert!(controls.save.blocked() <= 16, "{} saves at once", controls.save.blocked());
+    drop(held);
+    snapshots.into_iter().for_each(|snapshot| assert!(snapshot.wait().is_ok()));
+    assert_eq!(controls.save.passed(), 100);
+}

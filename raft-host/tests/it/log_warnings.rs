@@ -1,0 +1,48 @@
+//! What the log tells an operator reaches the host's program.
+
+use std::fs;
+use std::sync::{Arc, Mutex};
+
+use raftcore_log::Folder;
+
+use crate::support::Cluster;
+
+const CUT: &str = "cut off a write that never finished";
+
+/// A stopped host whose last write lacks a sector, as after a power failure.
+fn with_an_unfinished_write() -> Cluster {
+    let mut cluster = Cluster::started(&[1]);
+    cluster.group(1).propose("a").unwrap();
+    cluster.stop(1);
+    let folder = Folder::open(cluster.path(1), &cluster.options(1).log).unwrap();
+    folder.group(1).unwrap().write_records(&[(999, &[b'x'; 3000])]).unwrap();
+    folder.sync().unwrap();
+    drop(folder);
+    let file = cluster.path(1).join("0000000001.log");
+    let mut bytes = fs::read(&file).unwrap();
+    let is_in_record = |sector: &&mut [u8]| sector[100..400] == [b'x'; 300];
+    bytes.chunks_exact_mut(512).rfind(is_in_record).unwrap().fill(0);
+    fs::write(file, bytes).unwrap();
+    cluster
+}
+
+#[test]
+fn an_unfinished_write_is_a_warning() {
+    let mut cluster = with_an_unfinished_write();
+    cluster.start(1);
+    cluster.wait_for_event(CUT);
+    assert_eq!(cluster.group(1).read(""), Ok(b"a".to_vec()));
+}
+
+#[test]
+fn a_receiver_in_the_options_of_the_log_gets_its_lines_instead() {
+    let mut cluster = with_an_unfinished_write();
+    let (mut options, lines) = (cluster.options(1), Arc::new(Mutex::new(String::new())));
+    let kept = Arc::clone(&lines);
+    options.log.log = Some(Arc::new(move |line| kept.lock().unwrap().push_str(line)));
+    cluster.start_with(1, &options);
+    cluster.group(1).read("").unwrap();
+    cluster.stop(1);
+    assert!(lines.lock().unwrap().contains(CUT));
+    assert!(!cluster.told().iter().any(|line| line.contains(CUT)));
+}

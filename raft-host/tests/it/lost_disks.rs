@@ -1,0 +1,140 @@
+//! A host that lost its disk does not count, and `add_member` brings it back.
+
+use std::time::Duration;
+
+use raftcore_host::{ErrorKind, FirstStart};
+
+use crate::operator::IN_VAIN;
+use crate::support::{Cluster, wait_for};
+
+/// A group that began with host 1, and has grown to three.
+fn grown() -> Cluster {
+    let mut cluster = Cluster::founded(&[1]);
+    for host in [2, 3] {
+        cluster.start_new(host);
+        cluster.add(1, host);
+    }
+    [2, 3].into_iter().for_each(|host| cluster.wait_for_voters(host, &[1, 2, 3]));
+    cluster
+}
+
+/// Adds a host again through `at`, and checks that the two are a majority without `third`.
+fn cure(cluster: &mut Cluster, at: u64, host: u64, third: u64) {
+    let old = cluster.member(at, host).unwrap().member;
+    cluster.add(at, host);
+    wait_for("one new member", || {
+        let is_new = cluster.member(at, host).is_some_and(|it| it.member > old && !it.is_lost);
+        is_new && cluster.group(at).status().members.len() == 3
+    });
+    cluster.stop(third);
+    cluster.write(host, "b");
+    assert_eq!(cluster.list(host), "a b");
+}
+
+#[test]
+fn a_lone_founder_that_lost_its_disk_serves_no_second_history() {
+    let mut cluster = grown();
+    cluster.wipe(1);
+    // On a busy machine the members need longer to connect than the usual wait.
+    let mut options = cluster.options(1);
+    options.election_timeout = Duration::from_secs(3);
+    cluster.start_with(1, &options);
+    cluster.assert_serves_nothing(1);
+    let reason = cluster.wait_for_stop(1);
+    assert!(reason.contains("add_member"), "{reason}");
+
+    // It remembers the earlier group when no member is there to tell it.
+    cluster.hosts.clear();
+    cluster.start(1);
+    cluster.assert_serves_nothing(1);
+    [2, 3].into_iter().for_each(|host| cluster.start(host));
+    assert_eq!(cluster.list(2), "a");
+    cure(&mut cluster, 2, 1, 3);
+}
+
+#[test]
+fn a_lone_founder_that_is_told_to_join_needs_no_member_to_warn_it() {
+    let mut cluster = grown();
+    cluster.hosts.clear();
+    cluster.wipe(1);
+    cluster.change = |options| options.first_start = FirstStart::Join;
+    cluster.start(1);
+    cluster.assert_serves_nothing(1);
+    [2, 3].into_iter().for_each(|host| cluster.start(host));
+    assert_eq!(cluster.list(2), "a");
+    cure(&mut cluster, 2, 1, 3);
+}
+
+#[test]
+fn a_later_member_that_lost_its_disk_is_shown_as_lost_until_it_is_added_again() {
+    let mut cluster = grown();
+    cluster.wipe(3);
+    cluster.start(3);
+    for at in [1, 2] {
+        wait_for("the loss to show", || cluster.member(at, 3).is_some_and(|it| it.is_lost));
+        let members = cluster.group(at).status().members;
+        assert!(members.iter().all(|it| it.is_lost == (it.host == 3)), "{members:?}");
+        assert_eq!(members[2].lag, None);
+    }
+    cluster.wait_for_event("host 3 runs on another folder");
+    let error = cluster.group(1).with_timeout(IN_VAIN).wait_until_voter(3).unwrap_err();
+    assert_eq!(error.kind, ErrorKind::OutcomeUnknown, "{error}");
+    cure(&mut cluster, 1, 3, 2);
+}
+
+#[test]
+fn a_leader_that_lost_its_disk_makes_no_majority_with_a_member_that_is_behind() {
+    let mut cluster = Cluster::founded(&[1, 2, 3]);
+    cluster.group(1).transfer_leadership(1).unwrap();
+    cluster.stop(3);
+    cluster.write(1, "b");
+    cluster.stop(2);
+    cluster.wipe(1);
+    [1, 3].into_iter().for_each(|host| cluster.start(host));
+    cluster.assert_serves_nothing(3);
+    cluster.start(2);
+    cluster.add(3, 1);
+    assert_eq!(cluster.list(1), "a b");
+}
+
+#[test]
+fn the_last_founder_comes_back_when_no_host_in_its_members_is_left() {
+    let mut cluster = Cluster::founded(&[1, 2, 3]);
+    for (old, new) in [(1, 4), (2, 5)] {
+        cluster.start_new(new);
+        cluster.add(3, new);
+        cluster.remove(3, old);
+        cluster.stop(old);
+    }
+    cluster.wait_for_voters(4, &[3, 4, 5]);
+    cluster.wipe(3);
+    cluster.start(3);
+    cure(&mut cluster, 4, 3, 5);
+}
+
+#[test]
+fn adding_a_member_that_has_kept_its_disk_changes_nothing() {
+    let mut cluster = Cluster::founded(&[1, 2, 3]);
+    cluster.stop(3);
+    assert_eq!(cluster.group(1).add_member(3, &cluster.addresses[&3]), Ok(3));
+    cluster.start(3);
+    cluster.group(1).wait_until_voter(3).unwrap();
+    assert_eq!(cluster.list(3), "a");
+    assert_eq!(cluster.group(3).status().member, 3);
+}
+
+#[test]
+fn errors_name_the_cure_for_one_lost_disk_and_for_too_many() {
+    let mut cluster = Cluster::founded(&[1, 2, 3]);
+    let impatient = cluster.group(1).with_timeout(Duration::from_millis(100));
+    cluster.wipe(2);
+    cluster.start(2);
+    wait_for("the cure for one", || {
+        impatient.wait_until_voter(2).is_err_and(|error| error.reason.contains("add it again"))
+    });
+    cluster.wipe(3);
+    cluster.start(3);
+    wait_for("the cure for a majority", || {
+        impatient.read("").is_err_and(|error| error.reason.contains("recover_lost_quorum"))
+    });
+}

@@ -1,0 +1,238 @@
+//! A state machine whose methods a test can hold up and count.
+
+use std::collections::BTreeMap;
+use std::io::{self, Read, Write};
+use std::sync::{Arc, Condvar, Mutex};
+use std::time::Duration;
+
+use raftcore_host::{ApplyError, At, ErrorKind, Group, Host, Pending, StateMachine};
+
+use crate::support::{Cluster, wait_for};
+
+/// Counts the calls that pass it, and blocks them while it is held.
+#[derive(Default)]
+pub(crate) struct Gate {
+    state: Mutex<GateState>,
+    released: Condvar,
+}
+
+#[derive(Default)]
+struct GateState {
+    is_held: bool,
+    blocked: u32,
+    passed: u32,
+}
+
+/// Releases its gate when it is dropped, also when a test fails.
+pub(crate) struct Held(Arc<Gate>);
+
+impl Gate {
+    pub(crate) fn pass(&self) {
+        let mut state = self.state.lock().unwrap();
+        state.blocked += 1;
+        state = self.released.wait_while(state, |state| state.is_held).unwrap();
+        state.blocked -= 1;
+        state.passed += 1;
+    }
+
+    pub(crate) fn hold(self: &Arc<Self>) -> Held {
+        self.state.lock().unwrap().is_held = true;
+        Held(Arc::clone(self))
+    }
+
+    pub(crate) fn passed(&self) -> u32 {
+        self.state.lock().unwrap().passed
+    }
+
+    pub(crate) fn blocked(&self) -> u32 {
+        self.state.lock().unwrap().blocked
+    }
+}
+
+impl Held {
+    pub(crate) fn wait_for_a_call(&self) {
+        wait_for("a call at the gate", || self.0.blocked() > 0);
+    }
+}
+
+impl Drop for Held {
+    fn drop(&mut self) {
+        self.0.state.lock().unwrap().is_held = false;
+        self.0.released.notify_all();
+    }
+}
+
+/// What a test shares with a [`Probe`]. It outlives the probe, as a database does.
+#[derive(Default)]
+pub(crate) struct Controls {
+    pub(crate) apply: Arc<Gate>,
+    pub(crate) read: Arc<Gate>,
+    pub(crate) save: Arc<Gate>,
+    pub(crate) restore: Arc<Gate>,
+    pub(crate) persist: Arc<Gate>,
+    is_durable: bool,
+    /// The mark and the state of the last `persist`.
+    database: Mutex<Option<(Vec<u8>, State)>>,
+}
+
+impl Controls {
+    pub(crate) fn durable() -> Arc<Self> {
+        Arc::new(Self { is_durable: true, ..Self::default() })
+    }
+
+    /// The commands that the last `persist` has stored.
+    pub(crate) fn stored(&self) -> Option<String> {
+        self.database.lock().unwrap().as_ref().map(|(_, state)| state.commands.join(" "))
+    }
+}
+
+#[derive(Clone, Default)]
+struct State {
+    commands: Vec<String>,
+    deadline: Option<Duration>,
+}
+
+/// Keeps every command, and answers with its index. "timer:MILLISECONDS" sets a deadline, at which
+/// it adds "fired@INDEX".
+pub(crate) struct Probe {
+    state: State,
+    controls: Arc<Controls>,
+}
+
+impl Probe {
+    pub(crate) fn boxed(controls: &Arc<Controls>) -> Box<Self> {
+        Box::new(Self { state: State::default(), controls: Arc::clone(controls) })
+    }
+}
+
+impl StateMachine for Probe {
+    fn apply(&mut self, command: &[u8], at: At) -> Result<Vec<u8>, ApplyError> {
+        self.controls.apply.pass();
+        let command = String::from_utf8_lossy(command).into_owned();
+        if command == "reject" {
+            return Err(ApplyError::rejected(at.index));
+        }
+        if let Some(delay) = command.strip_prefix("timer:") {
+            self.state.deadline = Some(at.time + Duration::from_millis(delay.parse().unwrap()));
+        }
+        self.state.commands.push(command);
+        Ok(at.index.to_string().into())
+    }
+
+    fn next_deadline(&self) -> Option<Duration> {
+        self.state.deadline
+    }
+
+    fn on_deadline(&mut self, at: At) -> io::Result<()> {
+        if self.state.commands.last().is_some_and(|last| last == "keep the deadline") {
+            return Ok(());
+        }
+        if self.state.deadline.take().is_none_or(|deadline| at.time < deadline) {
+            return Err(io::Error::other("no deadline is due"));
+        }
+        if self.state.commands.iter().any(|command| command == "break") {
+            return Err(io::Error::other("the timer is broken"));
+        }
+        self.state.commands.push(format!("fired@{}", at.index));
+        Ok(())
+    }
+
+    fn read(&self, _query: &[u8]) -> Vec<u8> {
+        self.controls.read.pass();
+        self.state.commands.join(" ").into()
+    }
+
+    fn save(&self, out: &mut dyn Write) -> io::Result<()> {
+        self.controls.save.pass();
+        let deadline = self.state.deadline.map(|time| time.as_micros().to_string());
+        write!(out, "{}\n{}", deadline.unwrap_or_default(), self.state.commands.join("\n"))
+    }
+
+    fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
+        self.controls.restore.pass();
+        let text = io::read_to_string(from)?;
+        let mut lines = text.lines();
+        let deadline = lines.next().unwrap().parse().ok().map(Duration::from_micros);
+        self.state = State { deadline, commands: lines.map(str::to_owned).collect() };
+        Ok(())
+    }
+
+    fn persist(&mut self, mark: &[u8]) -> io::Result<bool> {
+        if self.controls.is_durable {
+            self.controls.persist.pass();
+            *self.controls.database.lock().unwrap() = Some((mark.to_vec(), self.state.clone()));
+        }
+        Ok(self.controls.is_durable)
+    }
+
+    fn persisted(&mut self) -> io::Result<Option<Vec<u8>>> {
+        let (mark, state) = self.controls.database.lock().unwrap().clone().unzip();
+        self.state = state.unwrap_or_default();
+        Ok(mark)
+    }
+}
+
+/// One host's member of a group of probes.
+pub(crate) struct Member {
+    pub(crate) group: Group,
+    pub(crate) controls: Arc<Controls>,
+}
+
+/// The number of the group of probes. Group 1 is the cluster's list.
+pub(crate) const PROBES: u64 = 2;
+
+impl Cluster {
+    pub(crate) fn host(&self, host: u64) -> &Host {
+        &self.hosts[&host].0
+    }
+
+    pub(crate) fn probe_with(&self, host: u64, controls: Arc<Controls>) -> Member {
+        Member { group: self.host(host).group(PROBES, Probe::boxed(&controls)).unwrap(), controls }
+    }
+
+    pub(crate) fn probe(&self, host: u64) -> Member {
+        self.probe_with(host, Arc::default())
+    }
+
+    /// Opens the group of probes on all running hosts, and waits until it has started on each.
+    pub(crate) fn probes(&self) -> BTreeMap<u64, Member> {
+        let probes: BTreeMap<_, _> = self.hosts.keys().map(|&id| (id, self.probe(id))).collect();
+        probes.values().for_each(|probe| assert_eq!(probe.group.barrier(), Ok(0)));
+        probes
+    }
+}
+
+/// The commands of a probe or a list, as a read through this handle sees them.
+pub(crate) fn commands(group: &Group) -> String {
+    String::from_utf8(group.read("").unwrap()).unwrap()
+}
+
+/// Applies a command to a probe, and returns its index.
+pub(crate) fn index_of(group: &Group, command: &str) -> u64 {
+    String::from_utf8(group.propose(command).unwrap()).unwrap().parse().unwrap()
+}
+
+pub(crate) fn kind<T: std::fmt::Debug>(answer: Result<T, raftcore_host::Error>) -> ErrorKind {
+    answer.unwrap_err().kind
+}
+
+/// Checks that a call was not accepted in time. A host whose engine has stalled for a second, as on
+/// a busy machine, cannot know that, and says so.
+pub(crate) fn assert_times_out<T: std::fmt::Debug>(answer: Result<T, raftcore_host::Error>) {
+    let error = answer.unwrap_err();
+    let has_stalled = error.reason.contains("the disk of this host hangs");
+    assert!(error.kind == ErrorKind::NotAccepted || has_stalled, "{error}");
+}
+
+/// Checks that a call has no answer yet.
+pub(crate) fn assert_waits<T: std::fmt::Debug>(pending: &mut Pending<T>) {
+    let mut context = std::task::Context::from_waker(std::task::Waker::noop());
+    let answer = std::pin::Pin::new(pending).poll(&mut context);
+    assert!(answer.is_pending(), "{answer:?}");
+}
+
+/// Repeats an experiment that an election can spoil, as a busy machine causes them. A fault spoils
+/// every attempt.
+pub(crate) fn in_some_attempt(what: &str, attempt: impl FnMut() -> bool) {
+    wait_for(what, attempt);
+}

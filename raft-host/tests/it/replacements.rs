@@ -1,0 +1,126 @@
+//! `replace_member` and `wait_until_voter`.
+
+use std::time::Duration;
+
+use raftcore_host::ErrorKind;
+
+use crate::network::Relays;
+use crate::operator::{IN_VAIN, for_each_case};
+use crate::support::{Cluster, wait_for};
+
+/// Replaces a member through `at`. On a busy machine the removal may be refused at first.
+fn replace(cluster: &Cluster, at: u64, old: u64, new: u64) {
+    let call = || cluster.group(at).replace_member(old, new, &cluster.addresses[&new]);
+    wait_for("the replacement", || match call() {
+        Err(error) if error.reason.contains("no majority") => false,
+        answer => answer.map(|()| true).unwrap(),
+    });
+}
+
+#[test]
+fn the_only_member_replaces_itself() {
+    let mut cluster = Cluster::founded(&[1]);
+    cluster.start_new(2);
+    replace(&cluster, 1, 1, 2);
+    cluster.stop(1);
+    cluster.write(2, "b");
+    assert_eq!(cluster.list(2), "a b");
+}
+
+#[test]
+fn a_new_host_replaces_a_dead_one_at_its_address() {
+    let mut cluster = Cluster::founded(&[1, 2, 3]);
+    cluster.stop(3);
+    let address = cluster.addresses[&3].clone();
+    cluster.addresses.insert(4, address);
+    cluster.members = vec![1, 2];
+    cluster.start(4);
+    replace(&cluster, 1, 3, 4);
+    cluster.stop(2);
+    assert_eq!(cluster.list(4), "a");
+    cluster.wait_for_voters(4, &[1, 2, 4]);
+}
+
+#[test]
+fn a_host_that_lost_its_disk_replaces_its_own_member() {
+    let mut cluster = Cluster::founded(&[1, 2, 3]);
+    cluster.wipe(3);
+    cluster.start(3);
+    replace(&cluster, 1, 3, 3);
+    cluster.stop(2);
+    assert_eq!(cluster.list(3), "a");
+    assert_eq!(cluster.group(3).status().member, 4);
+}
+
+#[test]
+fn a_replacement_keeps_the_old_member_until_the_new_one_votes_and_can_be_repeated() {
+    let mut cluster = Cluster::founded(&[1, 2]);
+    cluster.add_address(3);
+    let hasty = cluster.group(1).with_timeout(IN_VAIN);
+    wait_for("the replacement to begin", || {
+        let error = hasty.replace_member(2, 3, &cluster.addresses[&3]).unwrap_err();
+        error.kind == ErrorKind::OutcomeUnknown && error.reason.contains("has begun")
+    });
+    assert_eq!(cluster.voters(1), [1, 2]);
+    cluster.start(3);
+    replace(&cluster, 1, 2, 3);
+    cluster.wait_for_voters(1, &[1, 3]);
+    replace(&cluster, 1, 2, 3);
+    assert_eq!(cluster.member(1, 3).unwrap().member, 3);
+}
+
+#[test]
+fn a_wrong_replacement_changes_nothing() {
+    let mut cluster = Cluster::founded(&[1]);
+    cluster.add_address(2);
+    cluster.wait_for_voters(1, &[1]);
+    let address = cluster.addresses[&2].as_str();
+    for (old, new, address, kind) in [
+        (7, 2, address, ErrorKind::Rejected),
+        (1, 0, address, ErrorKind::Misuse),
+        (1, 2, "no port", ErrorKind::Misuse),
+    ] {
+        let error = cluster.group(1).replace_member(old, new, address).unwrap_err();
+        assert_eq!(error.kind, kind, "{error}");
+    }
+    cluster.write(1, "b");
+    assert_eq!(cluster.group(1).status().members.len(), 1);
+}
+
+#[test]
+fn waiting_for_a_voter_ends_on_each_host_only_when_it_votes() {
+    let mut cluster = Cluster::founded(&[1, 2]);
+    cluster.add_address(3);
+    cluster.group(1).add_member(3, &cluster.addresses[&3]).unwrap();
+    let hasty = cluster.group(1).with_timeout(Duration::from_millis(100));
+    assert_eq!(hasty.wait_until_voter(3).unwrap_err().kind, ErrorKind::OutcomeUnknown);
+    cluster.start(3);
+    for (host, wait) in [1, 2, 3].map(|at| (at, cluster.group(at).wait_until_voter_async(3))) {
+        wait.wait().unwrap();
+        assert_eq!(cluster.voters(host), [1, 2, 3], "on host {host}");
+    }
+}
+
+#[test]
+fn a_replacement_through_a_host_that_is_behind_removes_the_old_member() {
+    for_each_case([true, false], |is_new_known| {
+        let mut cluster = Cluster::new(&[1, 2, 3]);
+        let Relays { network, .. } = &Relays::new(&mut cluster, &[1, 2, 3, 4, 5]);
+        cluster.found();
+        cluster.group(1).transfer_leadership(1).unwrap();
+        [4, 5].into_iter().for_each(|host| cluster.start(host));
+        if is_new_known {
+            cluster.add(2, 5);
+        }
+        [1, 3, 4, 5].into_iter().for_each(|host| network.hold(host, 2));
+        cluster.add(1, 4);
+        let replacement = cluster.group(2).replace_member_async(4, 5, &cluster.addresses[&5]);
+        [1, 3, 4, 5].into_iter().for_each(|host| network.release(host, 2));
+        match replacement.wait() {
+            Err(error) if error.reason.contains("no majority") => replace(&cluster, 2, 4, 5),
+            answer => answer.unwrap(),
+        }
+        cluster.write(2, "b");
+        assert_eq!(cluster.voters(2), [1, 2, 3, 5]);
+    });
+}

@@ -1,0 +1,333 @@
+//! The test kit: what it finds in state machines, and what it accepts.
+
+use std::collections::{BTreeSet, HashSet};
+use std::io::{self, Read, Write};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, SystemTime};
+
+use raftcore_host::testing::{Failure, Setup, Simulation};
+use raftcore_host::{ApplyError, At, ErrorKind, Group, StateMachine};
+
+const LEASE: Duration = Duration::from_secs(30);
+
+#[derive(Clone, Copy, PartialEq, Default)]
+enum Mistake {
+    #[default]
+    None,
+    ReadsTheClock,
+    TakesFromASet,
+    RestoreForgetsAField,
+    SnapshotLacksAField,
+    Panics,
+}
+
+/// Workers wait for a job. All leave 30 seconds after the last command.
+#[derive(Default)]
+struct Workers {
+    mistake: Mistake,
+    waiting: HashSet<u8>,
+    /// How many have got a job.
+    served: u8,
+    expiry: u64,
+}
+
+impl Workers {
+    fn digest(&self) -> Vec<u8> {
+        format!("{:?}", (self.waiting.iter().collect::<BTreeSet<_>>(), self.expiry)).into()
+    }
+}
+
+impl StateMachine for Workers {
+    /// 0 gives a job to a worker. Any other byte is a worker that waits.
+    fn apply(&mut self, command: &[u8], at: At) -> Result<Vec<u8>, ApplyError> {
+        let now = match self.mistake {
+            Mistake::ReadsTheClock => SystemTime::UNIX_EPOCH.elapsed().unwrap() + at.time,
+            Mistake::Panics => panic!("on purpose"),
+            _ => at.time,
+        };
+        if command[0] != 0 {
+            self.waiting.insert(command[0]);
+            self.expiry = (now + LEASE).as_micros() as u64;
+            return Ok(Vec::new());
+        }
+        let mut waiting = self.waiting.iter().copied();
+        let next =
+            if self.mistake == Mistake::TakesFromASet { waiting.next() } else { waiting.min() };
+        let next = next.ok_or(ApplyError::rejected("nobody waits"))?;
+        self.waiting.remove(&next);
+        self.served += 1;
+        Ok(vec![next, self.served])
+    }
+
+    fn read(&self, _query: &[u8]) -> Vec<u8> {
+        vec![self.waiting.len() as u8]
+    }
+
+    fn next_deadline(&self) -> Option<Duration> {
+        (self.expiry > 0).then(|| Duration::from_micros(self.expiry))
+    }
+
+    fn on_deadline(&mut self, _: At) -> io::Result<()> {
+        (self.waiting, self.expiry) = Default::default();
+        Ok(())
+    }
+
+    /// Equal states give different bytes, because the set has no order.
+    fn save(&self, out: &mut dyn Write) -> io::Result<()> {
+        let served = if self.mistake == Mistake::SnapshotLacksAField { 0 } else { self.served };
+        out.write_all(&self.expiry.to_le_bytes())?;
+        out.write_all(&[served])?;
+        out.write_all(&self.waiting.iter().copied().collect::<Vec<_>>())
+    }
+
+    fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
+        let mut bytes = Vec::new();
+        from.read_to_end(&mut bytes)?;
+        if self.mistake != Mistake::RestoreForgetsAField {
+            self.expiry = u64::from_le_bytes(bytes[..8].try_into().unwrap());
+        }
+        (self.served, self.waiting) = (bytes[8], bytes[9..].iter().copied().collect());
+        Ok(())
+    }
+}
+
+fn simulate(seed: u64, mistake: Mistake) -> Simulation {
+    let mut setup = Setup::new(seed);
+    setup.digest = Some(Workers::digest);
+    Simulation::new(&setup, move |_| Workers { mistake, ..Workers::default() }).unwrap()
+}
+
+fn client(group: &Group, number: u64) {
+    let command = if number.is_multiple_of(3) { 0 } else { (number >> 8) as u8 };
+    let _ = group.propose([command]);
+}
+
+fn failure_of(mistake: Mistake) -> Failure {
+    simulate(1, mistake).run(100, client).unwrap_err()
+}
+
+#[test]
+fn a_correct_state_machine_passes() -> Result<(), Box<dyn std::error::Error>> {
+    // ANCHOR: run
+    for seed in 0..3 {
+        let mut setup = Setup::new(seed);
+        setup.digest = Some(Workers::digest);
+        let mut simulation = Simulation::new(&setup, |_member| Workers::default())?;
+        simulation.run(100, |group, number| drop(group.propose([number as u8 % 4])))?;
+    }
+    // ANCHOR_END: run
+    Ok(())
+}
+
+#[test]
+fn every_size_passes() {
+    for members in [1, 2, 5] {
+        let mut setup = Setup::new(members);
+        setup.members = members;
+        setup.digest = Some(Workers::digest);
+        Simulation::new(&setup, |_| Workers::default()).unwrap().run(40, client).unwrap();
+    }
+}
+
+#[test]
+fn reading_the_clock_is_found_at_the_first_command() {
+    let mut simulation = simulate(1, Mistake::ReadsTheClock);
+    simulation.group(1).unwrap().propose("a").unwrap();
+    simulation.restart(1).unwrap();
+    let failure = simulation.check().unwrap_err();
+    assert_eq!(failure.index, Some(1), "{failure}");
+    let start = "seed 1: the members differ after command 1\n  command: a\n  state on member";
+    assert!(failure.to_string().starts_with(start), "{failure}");
+}
+
+#[test]
+fn the_order_of_a_set_is_found() {
+    let failure = failure_of(Mistake::TakesFromASet);
+    assert!(failure.reason.contains("command: \\x00\n  result on member"), "{failure}");
+}
+
+#[test]
+fn a_field_that_restore_forgets_is_found_at_the_restore() {
+    let failure = failure_of(Mistake::RestoreForgetsAField);
+    assert!(failure.reason.contains("differs after it has restored the snapshot"), "{failure}");
+}
+
+#[test]
+fn a_field_that_neither_snapshot_nor_digest_has_is_found_by_a_result() {
+    let failure = failure_of(Mistake::SnapshotLacksAField);
+    assert!(failure.reason.contains("result on member"), "{failure}");
+    assert!(failure.reason.contains("has restored the snapshot of command"), "{failure}");
+}
+
+#[test]
+fn a_member_that_stops_is_reported_with_its_command() {
+    let failure = failure_of(Mistake::Panics);
+    assert!(failure.reason.contains("panicked: on purpose\n  command 1: "), "{failure}");
+    assert_eq!(failure.index, None);
+}
+
+#[test]
+fn equal_states_with_different_bytes_need_a_digest() {
+    let mut simulation = Simulation::new(&Setup::new(1), |_| Workers::default()).unwrap();
+    let failure = simulation.run(100, client).unwrap_err();
+    assert!(failure.reason.contains("give the simulation a digest"), "{failure}");
+}
+
+#[test]
+fn the_same_seed_gives_the_same_run() {
+    let trace = |seed| {
+        let mut trace = Vec::new();
+        let traced = |group: &Group, number: u64| {
+            // A call that nobody waits for must not race with the next one.
+            drop(group.propose_async([number as u8]));
+            trace.push((group.propose([0]), group.status()));
+        };
+        simulate(seed, Mistake::None).run(40, traced).unwrap();
+        trace
+    };
+    assert_eq!(trace(5), trace(5));
+    assert_ne!(trace(5), trace(6));
+}
+
+#[test]
+fn a_timer_fires_in_virtual_time_after_the_leader_has_crashed() -> Result<(), raftcore_host::Error>
+{
+    let mut simulation = simulate(1, Mistake::None);
+    let leader = simulation.leader().unwrap();
+    let other = simulation.group(leader % 3 + 1)?.clone();
+    other.propose("a")?;
+    let watch = other.with_timeout(2 * LEASE).wait_for_newer_async(other.index());
+    simulation.crash(leader)?;
+    simulation.advance(LEASE - Duration::from_secs(1))?;
+    assert_eq!(other.read("")?, [1]);
+    simulation.advance(Duration::from_secs(2))?;
+    assert_eq!((watch.wait()?, other.read("")?), (2, vec![0]));
+    simulation.check().unwrap();
+    Ok(())
+}
+
+#[test]
+fn a_member_that_is_cut_off_cannot_write_until_it_is_healed() -> Result<(), raftcore_host::Error> {
+    let mut simulation = simulate(1, Mistake::None);
+    let leader = simulation.leader().unwrap();
+    let group = simulation.group(leader)?.clone();
+    simulation.cut(leader)?;
+    assert_eq!(group.propose("a").unwrap_err().kind, ErrorKind::OutcomeUnknown);
+    assert_ne!(simulation.leader().unwrap(), leader);
+    simulation.heal()?;
+    group.propose("b")?;
+    assert_eq!(group.read("")?, [1]);
+    Ok(())
+}
+
+#[test]
+fn a_handle_ends_with_the_life_of_its_member() {
+    let mut simulation = simulate(1, Mistake::None);
+    let old = simulation.group(1).unwrap().clone();
+    simulation.restart(1).unwrap();
+    assert_eq!(old.propose("a").unwrap_err().kind, ErrorKind::CannotContinue);
+    assert!(old.status().stopped.is_some());
+    let new = simulation.group(1).unwrap().clone();
+    new.propose("a").unwrap();
+    drop(simulation);
+    assert_eq!(new.propose("a").unwrap_err().kind, ErrorKind::CannotContinue);
+}
+
+#[test]
+fn a_run_without_commands_and_an_unknown_member_are_refused() {
+    let mut simulation = simulate(1, Mistake::None);
+    assert_eq!(simulation.crash(4).unwrap_err().kind, ErrorKind::Misuse);
+    assert!(simulation.run(3, |_, _| {}).unwrap_err().reason.contains("no command"));
+}
+
+/// Counts commands in a database that outlives it.
+struct Durable {
+    count: u8,
+    database: Arc<Mutex<(u8, Option<Vec<u8>>)>>,
+}
+
+impl StateMachine for Durable {
+    fn apply(&mut self, _: &[u8], _: At) -> Result<Vec<u8>, ApplyError> {
+        self.count += 1;
+        Ok(vec![self.count])
+    }
+
+    fn save(&self, out: &mut dyn Write) -> io::Result<()> {
+        out.write_all(&[self.count])
+    }
+
+    fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
+        from.read_exact(std::slice::from_mut(&mut self.count))
+    }
+
+    fn persist(&mut self, mark: &[u8]) -> io::Result<bool> {
+        *self.database.lock().unwrap() = (self.count, Some(mark.to_vec()));
+        Ok(true)
+    }
+
+    fn persisted(&mut self) -> io::Result<Option<Vec<u8>>> {
+        let mark;
+        (self.count, mark) = self.database.lock().unwrap().clone();
+        Ok(mark)
+    }
+}
+
+#[test]
+fn a_durable_state_machine_continues_from_its_database() {
+    let databases: [Arc<Mutex<_>>; 3] = Default::default();
+    let make = move |id| Durable { count: 0, database: databases[id as usize - 1].clone() };
+    Simulation::new(&Setup::new(1), make).unwrap().run(100, client).unwrap();
+}
+
+#[cfg(feature = "serde")]
+mod typed {
+    use raftcore_host::typed::{ApplyError, StateMachine};
+    use serde::{Deserialize, Serialize};
+
+    use super::{At, Setup, Simulation};
+
+    #[derive(Debug, Serialize, Deserialize)]
+    struct Deposit(u64);
+
+    #[derive(Default, Serialize, Deserialize)]
+    struct Account {
+        balance: u64,
+        #[serde(skip)]
+        deposits: u64,
+    }
+
+    impl StateMachine for Account {
+        type Command = Deposit;
+        type Output = (u64, u64);
+        type Rejection = ();
+
+        fn apply(&mut self, deposit: Deposit, _: At) -> Result<(u64, u64), ApplyError<()>> {
+            (self.balance, self.deposits) = (self.balance + deposit.0, self.deposits + 1);
+            Ok((self.balance, self.deposits))
+        }
+    }
+
+    #[test]
+    fn a_report_shows_the_values_of_the_program() {
+        let mut simulation = Simulation::typed(&Setup::new(1), |_| Account::default()).unwrap();
+        assert_eq!(simulation.group(1).unwrap().propose(&Deposit(5)), Ok((5, 1)));
+        simulation.group(2).unwrap().barrier().unwrap();
+        simulation.group(2).unwrap().snapshot().unwrap();
+        simulation.restart(2).unwrap();
+        simulation.group(1).unwrap().propose(&Deposit(2)).unwrap();
+        let report = simulation.check().unwrap_err().reason;
+        for part in ["command 2\n  command: Deposit(2)", ": (7, 2)\n", "member 2: (7, 1)\n"] {
+            assert!(report.contains(part), "{report}");
+        }
+    }
+
+    #[test]
+    fn results_can_be_left_out_of_the_comparison() {
+        let mut setup = Setup::new(1);
+        setup.compare_results = false;
+        let mut simulation = Simulation::typed(&setup, |_| Account::default()).unwrap();
+        simulation.run(50, |group, _| drop(group.propose(&Deposit(1)))).unwrap();
+        let balance = simulation.group(3).unwrap().read(|account| account.balance).unwrap();
+        assert!((25..=50).contains(&balance), "{balance}");
+    }
+}

@@ -1,0 +1,98 @@
+//! A forked worker that never touches the host keeps nothing of it.
+
+use std::io::{self, PipeWriter, Read};
+use std::net::TcpStream;
+use std::os::fd::AsRawFd;
+
+use raftcore_host::Host;
+
+use crate::in_own_process;
+use crate::support::{Cluster, TIMEOUT, wait_for};
+
+/// Runs `child` in a forked process, which ends with the number that it returns.
+fn fork(child: impl FnOnce() -> i32) -> libc::pid_t {
+    // SAFETY: the child ends without running anything else of the parent's.
+    unsafe {
+        let id = libc::fork();
+        assert!(id >= 0);
+        if id == 0 {
+            libc::_exit(child());
+        }
+        id
+    }
+}
+
+fn exit_status(child: libc::pid_t) -> i32 {
+    let mut status = -1;
+    // SAFETY: a child of this process, and a place for its status.
+    assert_eq!(unsafe { libc::waitpid(child, &raw mut status, 0) }, child);
+    status
+}
+
+/// A function that forks a worker. Workers run until the other result is dropped.
+fn workers() -> (impl Fn() -> libc::pid_t, PipeWriter) {
+    let (reader, writer) = io::pipe().unwrap();
+    let inherited = writer.as_raw_fd();
+    let work = move || {
+        // SAFETY: the worker's copy of the writing end, which nothing in it uses.
+        unsafe { libc::close(inherited) };
+        i32::from((&reader).read(&mut [0]).is_err())
+    };
+    (move || fork(&work), writer)
+}
+
+#[test]
+fn a_closed_host_frees_its_port_and_connections_while_a_worker_runs() {
+    in_own_process(|| {
+        let (start_worker, running) = workers();
+        let mut cluster = Cluster::new(&[1]);
+        cluster.change = |options| options.election_timeout = TIMEOUT;
+        let host = Host::open(cluster.path(1), &cluster.options(1)).unwrap();
+        let count_descriptors = || std::fs::read_dir("/proc/self/fd").unwrap().count();
+        let before = count_descriptors();
+        let mut client = TcpStream::connect(host.address()).unwrap();
+        wait_for("the host to accept", || count_descriptors() >= before + 2);
+        // The answer comes after the host has finished accepting.
+        host.group(1, Box::new(crate::support::List::default())).unwrap();
+        let worker = start_worker();
+        drop(host);
+        drop(Host::open(cluster.path(1), &cluster.options(1)).unwrap());
+        client.set_read_timeout(Some(TIMEOUT)).unwrap();
+        assert_eq!(client.read(&mut [0]).unwrap(), 0);
+        drop(running);
+        assert_eq!(exit_status(worker), 0);
+    });
+}
+
+#[test]
+fn a_crashed_host_frees_its_port_and_folder_while_a_worker_runs() {
+    in_own_process(|| {
+        let (start_worker, _running) = workers();
+        let cluster = Cluster::new(&[1]);
+        let open = || Host::open(cluster.path(1), &cluster.options(1));
+        let crashing = fork(|| {
+            let host = open();
+            start_worker();
+            i32::from(std::mem::ManuallyDrop::new(host).is_err())
+        });
+        assert_eq!(exit_status(crashing), 0);
+        open().unwrap();
+    });
+}
+
+#[test]
+fn a_worker_keeps_its_own_files_when_it_forks() {
+    in_own_process(|| {
+        let cluster = Cluster::started(&[1]);
+        let worker = fork(|| {
+            // Like a daemon, it closes everything. Its files then get the host's numbers.
+            // SAFETY: the worker uses none of the inherited descriptors.
+            (3..100).for_each(|descriptor| _ = unsafe { libc::close(descriptor) });
+            let files: Vec<_> = (3..100).flat_map(|_| std::fs::File::open("/dev/zero")).collect();
+            let is_intact = |mut file: &std::fs::File| matches!(file.read(&mut [1]), Ok(1));
+            exit_status(fork(|| i32::from(!files.iter().all(is_intact)))).signum()
+        });
+        assert_eq!(exit_status(worker), 0);
+        assert_eq!(cluster.group(1).propose("a"), Ok(b"0".to_vec()));
+    });
+}

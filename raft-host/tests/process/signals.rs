@@ -1,0 +1,45 @@
+//! A host raises no signal, and leaves the program's handlers alone.
+
+use std::net::{Shutdown, TcpStream};
+use std::os::fd::AsRawFd;
+
+use crate::authority::{Authority, client};
+use crate::in_own_process;
+use crate::support::Cluster;
+
+/// Ends a connection like a process that has died: the next write to it fails with EPIPE.
+fn die(socket: TcpStream) {
+    socket.shutdown(Shutdown::Write).unwrap();
+    let reset = libc::linger { l_onoff: 1, l_linger: 0 };
+    let (value, len) = ((&raw const reset).cast(), size_of_val(&reset) as libc::socklen_t);
+    // SAFETY: an open socket, and the option's value with its size.
+    let result = unsafe {
+        libc::setsockopt(socket.as_raw_fd(), libc::SOL_SOCKET, libc::SO_LINGER, value, len)
+    };
+    assert_eq!(result, 0);
+}
+
+#[test]
+fn writing_to_a_dead_tls_peer_raises_no_sigpipe() {
+    in_own_process(|| {
+        // SAFETY: it sets the disposition that a C program has.
+        let set_default = || unsafe { libc::signal(libc::SIGPIPE, libc::SIG_DFL) };
+        set_default();
+        let mut cluster = Cluster::new(&[1]);
+        let authority = Authority::new(&cluster.folder);
+        let mut options = cluster.options(1);
+        options.tls = Some(authority.sign(1, "127.0.0.1"));
+        cluster.start_with(1, &options);
+        let config = authority.client_config("127.0.0.1");
+        for _ in 0..100 {
+            let mut socket = TcpStream::connect(&cluster.addresses[&1]).unwrap();
+            client(&config).write_tls(&mut socket).unwrap();
+            die(socket);
+        }
+        // The host accepts in order, so it has answered the others when this handshake ends.
+        let mut socket = TcpStream::connect(&cluster.addresses[&1]).unwrap();
+        client(&config).complete_io(&mut socket).unwrap();
+        assert_eq!(cluster.group(1).propose("a"), Ok(b"0".to_vec()));
+        assert_eq!(set_default(), libc::SIG_DFL, "the host has changed the handler");
+    });
+}

@@ -1,0 +1,221 @@
+//! What the operator sees of the hosts, the documented cures, and the convergence that they must
+//! bring at the end of a run.
+
+use raftcore_log::PowerLoss;
+
+use super::Step;
+use crate::failure::check;
+use crate::roster::{list, place};
+use crate::world::{CLONE, GROUPS, HOSTS, World, trace};
+
+/// A cure may need another one first, such as a restart after a host has learned of its removal.
+const CURE_ROUNDS: usize = 6;
+
+impl World {
+    /// Why a running host has stopped in a group, if it has.
+    pub(crate) fn stop_reason(&self, host: usize, group: usize) -> Option<&str> {
+        let state = &self.hosts[host];
+        let of_host = state.engine.as_ref()?.stopped();
+        let of_open = self.clients.open_errors[host][group].as_deref();
+        of_host
+            .or(of_open)
+            .or_else(|| state.status(group)?.stopped.as_deref().filter(|_| !state.is_closed[group]))
+    }
+
+    /// Takes note of what a host has reported and answered in its last turn.
+    pub(crate) fn observe(&mut self, host: usize) {
+        for group in 0..GROUPS {
+            self.check_own_history(host, group);
+            self.observe_status(host, group);
+        }
+        while let Some((group, access)) = self.clients.successes.pop() {
+            self.on_success(host, group);
+            if host < HOSTS {
+                self.progress[group].last_success[host][access as usize] = self.now;
+            }
+        }
+        self.plan_reopening(host);
+        for (order, answer) in std::mem::take(&mut self.clients.outcomes) {
+            self.on_outcome(host, order, &answer);
+        }
+        (0..GROUPS).for_each(|group| self.check_stop(host, group));
+    }
+
+    fn observe_status(&mut self, host: usize, group: usize) {
+        let state = &mut self.hosts[host];
+        let status = state.statuses.iter().find(|status| status.group == group as u64 + 1);
+        let Some(status) = status.filter(|status| status.stopped.is_none()) else { return };
+        if status.member != 0 {
+            state.folder.numbers[group] = status.member;
+        }
+        let compared = std::mem::replace(&mut state.folder.compared[group], status.applied);
+        if host <= CLONE && status.applied != compared && !status.members.is_empty() {
+            let version = self.rosters[group].version;
+            let voters = self.rosters[group].voting_hosts();
+            self.rosters[group].on_status(status);
+            if self.rosters[group].version != version {
+                trace!(self, "group {} has [{}], says {state}", group + 1, list(&status.members));
+                self.note_wrong_clocks();
+                self.on_voters_changed(group, voters);
+            }
+        }
+    }
+
+    /// A refused folder stays refused, and a removed member never takes its number again.
+    fn check_own_history(&mut self, host: usize, group: usize) {
+        let state = &mut self.hosts[host];
+        let stopped = state.engine.as_ref().and_then(|engine| engine.stopped());
+        state.folder.was_refused |= stopped.is_some_and(|reason| reason.contains("older copy"))
+            && !state.may_stop
+            && !state.is_disk_limited;
+        let Some(status) = state.status(group) else { return };
+        let (member, (left, is_outside)) = (status.member, state.folder.left[group]);
+        match &status.stopped {
+            Some(reason) if reason.contains("was removed") => {
+                state.folder.left[group] = (member, is_outside && member == left);
+            }
+            None if member == 0 => state.folder.left[group].1 = left != 0,
+            None => {
+                check!(member != left || !is_outside, "membership", "{state} is {left} again");
+            }
+            Some(_) => {}
+        }
+    }
+
+    /// A host that serves is a member with a state that the group accepts.
+    fn on_success(&mut self, host: usize, group: usize) {
+        let state = &mut self.hosts[host];
+        if let Some(copy) = &state.folder.copy {
+            check!(copy.witnesses.is_empty(), "old-copy", "{state} serves from an old copy");
+        } else if host < HOSTS && self.operator.racing != Some(host) {
+            state.folder.may_refuse[group] = state.list.is_some();
+            self.rosters[group].lost.remove(&state.folder.numbers[group]);
+        }
+    }
+
+    /// A host stops only after a fault of its disk, a mistake of the operator, or its removal.
+    fn check_stop(&mut self, host: usize, group: usize) {
+        let Some(reason) = self.stop_reason(host, group) else { return };
+        let state = &self.hosts[host];
+        if state.may_stop || reason.contains("the disk is full") {
+            self.crash(host, state.may_stop.then_some(PowerLoss::WholeSectors));
+            return;
+        }
+        let is_whole_host = state.engine.as_ref().is_some_and(|engine| engine.stopped().is_some());
+        let may_refuse = &state.folder.may_refuse;
+        let is_mistake = may_refuse[group] || is_whole_host && may_refuse.contains(&true);
+        // The database of a member that was removed does not fit the member that follows it.
+        let is_removal = host < HOSTS
+            && self.rosters[group].may_have_left(host)
+            && (reason.contains("remov") || state.databases.is_some() && is_about_database(reason));
+        let is_expected = (is_mistake || is_removal) && !reason.contains("panicked");
+        check!(is_expected, "stopped", "{state} has stopped in group {}: {reason}", group + 1);
+    }
+
+    /// Applies some of the cures that are due. The other mistakes stay for a while.
+    pub(super) fn inspect(&mut self) {
+        for host in 0..HOSTS {
+            if self.random.percent(35) {
+                self.cure_host(host);
+            }
+            for group in 0..GROUPS {
+                let roster = &self.rosters[group];
+                let is_lost = roster.members().any(|m| place(m) == host && roster.is_lost(m));
+                if !is_lost || self.hosts[host].folder.copy.is_some() {
+                    continue;
+                }
+                match self.random.next() % 8 {
+                    0 | 1 => self.add_member(group, host),
+                    2 => self.readd(group, host),
+                    _ => {}
+                }
+            }
+        }
+        self.later(10, Step::Inspect);
+    }
+
+    /// Wipes a folder that cannot be used, and restarts a host that has stopped.
+    fn cure_host(&mut self, host: usize) {
+        let stopped: Vec<usize> =
+            (0..GROUPS).filter(|&group| self.stop_reason(host, group).is_some()).collect();
+        let folder = &self.hosts[host].folder;
+        let is_unusable = folder.copy.is_some()
+            || folder.has_lost_databases && stopped.iter().any(|&group| folder.may_refuse[group]);
+        // A supervisor restarts a refused host many times before a person looks at it.
+        if is_unusable && (!self.has_faults || self.random.percent(25)) {
+            self.wipe(host);
+            return;
+        }
+        for &group in &stopped {
+            let is_foreign = self.stop_reason(host, group).is_some_and(is_about_database);
+            if let Some(databases) = self.hosts[host].databases.as_mut().filter(|_| is_foreign) {
+                trace!(self, "operator: empties database {} of host {}", group + 1, host + 1);
+                databases[group] = Default::default();
+            }
+        }
+        if stopped.iter().any(|&group| self.rosters[group].has(host) || !self.has_faults) {
+            self.restart(host);
+        }
+    }
+
+    /// Faults end, and the operator cures everything. All five hosts must then vote and serve.
+    pub(super) fn converge(&mut self) {
+        trace!(self, "faults end");
+        self.has_faults = false;
+        self.repair();
+        self.end_clone();
+        self.end_second_cluster();
+        for host in 0..HOSTS {
+            self.correct_list(host);
+            self.set_clock(host, 0);
+            self.switch_on(host);
+        }
+        self.run_for(4 * self.plan.call_timeout());
+        for roster in &mut self.rosters {
+            roster.has_left = std::array::from_fn(|host| roster.may_have_left(host));
+            roster.leaving = [0; HOSTS];
+        }
+        self.clients.only_reads = self.random.percent(50);
+        for _ in 0..CURE_ROUNDS {
+            (0..HOSTS).for_each(|host| self.cure_host(host));
+            self.run_for(4 * self.plan.timeout);
+            for (group, host) in (0..GROUPS).flat_map(|g| (0..HOSTS).map(move |host| (g, host))) {
+                self.add_member(group, host);
+            }
+            let since = self.now;
+            while self.now < since + self.plan.progress_bound() {
+                self.run_for(self.plan.timeout);
+                let agree = self.disagreement().is_none();
+                self.clients.only_reads &= !agree;
+                if agree && self.all_serve(0..HOSTS, since) {
+                    return;
+                }
+            }
+        }
+        let problem = self.disagreement().unwrap_or_else(|| "a voter does not serve".to_owned());
+        let rosters = self.rosters.each_ref().map(|roster| roster.describe());
+        check!(false, "convergence", "{problem}; {rosters:?}");
+    }
+
+    /// The first host that does not run as one of five voters with current folders.
+    fn disagreement(&self) -> Option<String> {
+        let all = (0..GROUPS).flat_map(|group| (0..HOSTS).map(move |host| (group, host)));
+        let problem = |(group, host): (usize, usize)| {
+            let (state, roster) = (&self.hosts[host], &self.rosters[group]);
+            let members = state.status(group).map_or(&[][..], |status| &status.members);
+            let reason = self.stop_reason(host, group);
+            let is_right = members.len() == HOSTS
+                && members.iter().all(|member| member.is_voter && !roster.is_lost(member))
+                && reason.is_none();
+            let rank = (reason.is_none(), !members.is_empty());
+            let text = || format!("{state} in group {}: [{}] {reason:?}", group + 1, list(members));
+            (!is_right).then(|| (rank, text()))
+        };
+        all.filter_map(problem).min().map(|(_, text)| text)
+    }
+}
+
+/// Whether a host has stopped because its state machine has a state that is not its own.
+fn is_about_database(reason: &str) -> bool {
+    reason.contains("state machine") || reason.contains("database")
+}

@@ -1,0 +1,331 @@
+//! What the operator does to folders and databases: wiping, copying, cloning and swapping.
+
+use std::sync::Arc;
+
+use raftcore_log::{Folder, PowerLoss, SimDisk};
+
+use super::Step;
+use super::limits::WITNESS_TIMEOUTS;
+use crate::failure::check;
+use crate::machine::{Databases, copy_databases};
+use crate::plan::Feature;
+use crate::roster::place;
+use crate::world::{CLONE, Event, GROUPS, HOSTS, SECONDS, World, seconds, trace};
+
+/// What the operator knows of the folder that a host has now.
+#[derive(Debug, Default)]
+pub(crate) struct FolderState {
+    /// Counts the folders of the host.
+    pub(crate) generation: u64,
+    pub(crate) was_opened: bool,
+    /// By group: the last member number that the host reported with this folder, or zero.
+    pub(crate) numbers: [u64; GROUPS],
+    /// By group: the last applied index that was compared with other hosts.
+    pub(crate) compared: [u64; GROUPS],
+    /// By group: a mistake of the operator allows the host to stop there until it has served.
+    pub(crate) may_refuse: [bool; GROUPS],
+    /// Whether the databases were emptied and the folder was not.
+    pub(crate) has_lost_databases: bool,
+    /// By group: the last number under which the host has learned of its removal, and whether it
+    /// has been no member since.
+    pub(crate) left: [(u64, bool); GROUPS],
+    /// Whether the host was refused as an old copy while its disk worked.
+    pub(crate) was_refused: bool,
+    pub(crate) copy: Option<OldCopy>,
+}
+
+/// A folder that is not the newest of its host.
+#[derive(Debug)]
+pub(crate) struct OldCopy {
+    /// The hosts that knew a later state, with the generation of their folders.
+    pub(super) witnesses: Vec<(usize, u64)>,
+    /// Whether it meets only its witnesses.
+    pub(super) is_confined: bool,
+    since: u64,
+    /// For how long it has run beside a witness that dials it.
+    unrefused_for: u64,
+}
+
+pub(super) struct Backup {
+    host: usize,
+    generation: u64,
+    made: u64,
+    /// The versions of the rosters.
+    versions: [u64; GROUPS],
+    disk: SimDisk,
+    databases: Option<Databases>,
+    /// By host: for how long it has heard from the original without a break.
+    heard_for: [u64; HOSTS],
+    witnesses: Vec<(usize, u64)>,
+}
+
+impl World {
+    /// Notes that the members on this host may have lost their state.
+    fn mark_lost(&mut self, host: usize) {
+        for (group, roster) in self.rosters.iter_mut().enumerate() {
+            let own = self.hosts[host].folder.numbers[group];
+            for number in roster.numbers_of(host).into_iter().chain((own != 0).then_some(own)) {
+                roster.lost.insert(number, self.now);
+            }
+            roster.has_left[host] = true;
+        }
+        self.hosts[host].folder.may_refuse = [true; GROUPS];
+        self.note_wrong_clocks();
+    }
+
+    /// Gives a stopped process another disk.
+    pub(super) fn mount(&mut self, host: usize, disk: SimDisk, copy: Option<OldCopy>) {
+        let state = &mut self.hosts[host];
+        let generation = state.folder.generation + 1;
+        let may_refuse = [true; GROUPS];
+        state.folder = FolderState { generation, may_refuse, copy, ..FolderState::default() };
+        state.disk = disk;
+        state.statuses.clear();
+        (state.is_disk_limited, state.may_stop, state.power_fails_at) = (false, false, None);
+    }
+
+    pub(crate) fn give_empty_folder(&mut self, host: usize) {
+        trace!(self, "operator: host {} gets an empty folder", host + 1);
+        self.mark_lost(host);
+        let disk = SimDisk::new(self.random.next());
+        self.mount(host, disk, None);
+    }
+
+    pub(super) fn wipe(&mut self, host: usize) {
+        if !self.may_lose_folder(host) {
+            return;
+        }
+        self.crash(host, None);
+        self.give_empty_folder(host);
+        // A database that stays is ahead of the log.
+        if !self.has_faults || self.random.percent(80) {
+            self.hosts[host].empty_databases();
+        }
+        if self.random.percent(30) {
+            self.later(10, Step::PutBack { host });
+        }
+    }
+
+    pub(super) fn empty_database(&mut self, host: usize) {
+        if self.hosts[host].databases.is_some() && self.may_lose_folder(host) {
+            trace!(self, "operator: empties the databases of host {}", host + 1);
+            self.crash(host, None);
+            self.mark_lost(host);
+            self.hosts[host].empty_databases();
+            self.hosts[host].folder.has_lost_databases = true;
+        }
+    }
+
+    fn back_up(&mut self, host: usize) {
+        if !self.may_copy(host) || self.operator.backups.len() >= 12 {
+            return;
+        }
+        let state = &self.hosts[host];
+        trace!(self, "operator: copies the folder of {state}");
+        self.operator.backups.push(Backup {
+            host,
+            generation: state.folder.generation,
+            made: self.now,
+            versions: self.rosters.each_ref().map(|roster| roster.version),
+            disk: state.disk.copy(),
+            databases: state.databases.as_ref().map(copy_databases),
+            heard_for: [0; HOSTS],
+            witnesses: Vec::new(),
+        });
+    }
+
+    /// One of the backups of a host that the limits allow.
+    fn choose_backup(&mut self, host: usize, with_witness: bool, without: bool) -> Option<usize> {
+        let versions = self.rosters.each_ref().map(|roster| roster.version);
+        let is_usable = |backup: &Backup| {
+            if backup.witnesses.is_empty() {
+                let is_same = backup.generation == self.hosts[host].folder.generation;
+                return without && is_same && backup.versions == versions;
+            }
+            with_witness && (0..HOSTS).any(|other| self.is_witness(&backup.witnesses, other))
+        };
+        let all = self.operator.backups.iter().enumerate();
+        let usable = all.filter(|(_, backup)| backup.host == host && is_usable(backup));
+        let usable: Vec<usize> = usable.map(|(place, _)| place).collect();
+        self.random.choose(&usable)
+    }
+
+    /// Gives a stopped process a backup, mostly with the databases of the same moment.
+    fn mount_backup(&mut self, host: usize, backup: usize) {
+        let backup = &self.operator.backups[backup];
+        let (disk, witnesses) = (backup.disk.copy(), backup.witnesses.clone());
+        let ids: Vec<usize> = witnesses.iter().map(|(witness, _)| witness + 1).collect();
+        let (state, made) = (&mut self.hosts[host], seconds(backup.made));
+        trace!(self, "operator: {state} gets the copy made at {made}, witnesses {ids:?}");
+        if host == CLONE || self.random.percent(70) {
+            state.databases = backup.databases.as_ref().map(copy_databases);
+        }
+        let copy = OldCopy { witnesses, is_confined: true, since: self.now, unrefused_for: 0 };
+        self.mount(host, disk, Some(copy));
+    }
+
+    pub(super) fn back_up_or_put_back(&mut self, host: usize) {
+        if self.random.percent(30) {
+            self.put_back(host);
+            return;
+        }
+        self.back_up(host);
+        if self.random.percent(40) {
+            self.later(2, Step::Restart { host });
+        }
+        let timeouts = self.random.pick(&[2, 20, 60]);
+        self.later(timeouts, Step::PutBack { host });
+    }
+
+    pub(super) fn put_back(&mut self, host: usize) {
+        let (old, young) = (self.plan.has(Feature::OldCopy), self.plan.has(Feature::YoungCopy));
+        let backup = self.choose_backup(host, old, young);
+        if let Some(backup) = backup.filter(|_| self.may_lose_folder(host)) {
+            self.crash(host, None);
+            self.mark_lost(host);
+            self.mount_backup(host, backup);
+        }
+    }
+
+    pub(super) fn run_old_clone(&mut self, host: usize) {
+        match self.choose_backup(host, true, false) {
+            Some(backup) if self.hosts[CLONE].is_off => {
+                self.hosts[CLONE].id = self.hosts[host].id;
+                self.mount_backup(CLONE, backup);
+                self.switch_on(CLONE);
+                self.later(40, Step::EndClone);
+            }
+            _ => self.back_up(host),
+        }
+    }
+
+    pub(super) fn run_live_clone(&mut self, host: usize) {
+        let is_voter = |group: usize| self.rosters[group].voters().any(|m| place(m) == host);
+        let is_possible = self.hosts[CLONE].is_off && (0..GROUPS).all(is_voter);
+        if !is_possible || !self.may_copy(host) || !self.may_lose_folder(host) {
+            return;
+        }
+        if !self.is_calm() {
+            self.repair();
+            return;
+        }
+        trace!(self, "operator: clones the running host {}", host + 1);
+        self.mark_lost(host);
+        self.hosts[CLONE].id = self.hosts[host].id;
+        self.hosts[CLONE].databases = self.hosts[host].databases.as_ref().map(copy_databases);
+        self.mount(CLONE, self.hosts[host].disk.copy(), None);
+        self.switch_on(CLONE);
+        self.operator.racing = Some(host);
+        self.quiet_until = self.now + self.plan.progress_bound();
+        self.operator.end = self.operator.end.max(self.quiet_until + SECONDS);
+        self.add_at(self.quiet_until, Event::Operator(Step::EndClone));
+    }
+
+    /// Switches the clone off. An original that lost the race is an old copy, and is wiped.
+    pub(super) fn end_clone(&mut self) {
+        if let Some(host) = self.operator.racing.take() {
+            let has_stopped = |host: usize| {
+                self.hosts[host].engine.is_none()
+                    || (0..GROUPS).all(|group| self.stop_reason(host, group).is_some())
+            };
+            let has_lost = has_stopped(host);
+            let is_decided = has_lost || has_stopped(CLONE);
+            check!(is_decided, "clone", "host {} and its clone both keep running", host + 1);
+            if has_lost || !is_decided {
+                self.crash(host, None);
+                self.give_empty_folder(host);
+                self.hosts[host].empty_databases();
+            }
+        }
+        self.switch_off(CLONE);
+    }
+
+    /// Each host must refuse the other's folder and write nothing. Then the mistake is corrected.
+    pub(super) fn swap_folders(&mut self, host: usize) {
+        let other = (host + 1 + self.random.index(HOSTS - 1)) % HOSTS;
+        trace!(self, "operator: swaps the folders of hosts {} and {}", host + 1, other + 1);
+        for (host, owner) in [(host, other), (other, host)] {
+            self.crash(owner, Some(PowerLoss::WholeSectors));
+            if !self.hosts[owner].folder.was_opened {
+                continue;
+            }
+            // Opening a log may write, whoever opens it.
+            let (disk, reference) = (self.hosts[owner].disk.copy(), self.hosts[owner].disk.copy());
+            drop(Folder::open_on(Arc::new(reference.clone()), &self.options(host).log));
+            let is_refused = self.open_engine(host, disk.clone()).is_err();
+            let (host, owner) = (host + 1, owner + 1);
+            check!(is_refused, "wrong-id", "host {host} accepts the folder of host {owner}");
+            let is_untouched = disk.operations() <= reference.operations();
+            check!(is_untouched, "wrong-id", "host {host} writes to the folder of host {owner}");
+        }
+    }
+
+    /// Notes which hosts become witnesses, and checks that witnesses refuse old copies.
+    pub(crate) fn watch_copies(&mut self) {
+        let mut backups = std::mem::take(&mut self.operator.backups);
+        backups.iter_mut().for_each(|backup| self.find_witnesses(backup));
+        self.operator.backups = backups;
+        (0..=CLONE).for_each(|host| self.watch_copy(host));
+    }
+
+    fn find_witnesses(&self, backup: &mut Backup) {
+        let is_original = self.hosts[backup.host].folder.generation == backup.generation;
+        for other in (0..HOSTS).filter(|&other| other != backup.host) {
+            let hears = is_original && self.hears(other, backup.host);
+            let heard_for = &mut backup.heard_for[other];
+            *heard_for = if hears { *heard_for + self.sample_interval() } else { 0 };
+            if *heard_for > WITNESS_TIMEOUTS * self.plan.timeout
+                && !self.is_witness(&backup.witnesses, other)
+            {
+                backup.witnesses.push((other, self.hosts[other].folder.generation));
+            }
+        }
+    }
+
+    /// Whether two healthy hosts serve in one group, and the first has just heard from the second.
+    fn hears(&self, host: usize, other: usize) -> bool {
+        let is_heard = |group: usize| {
+            let serves = |host: usize| {
+                self.progress[group].last_success[host][0] + 3 * self.plan.timeout > self.now
+            };
+            let mut members = self.hosts[host].status(group).into_iter().flat_map(|s| &s.members);
+            let contact = members.find(|m| place(m) == other).and_then(|m| m.last_contact);
+            serves(host)
+                && serves(other)
+                && contact.is_some_and(|age| age.as_micros() < self.plan.timeout.into())
+        };
+        self.is_healthy(host)
+            && self.is_healthy(other)
+            && self.are_connected(host, other)
+            && (0..GROUPS).any(is_heard)
+    }
+
+    fn watch_copy(&mut self, host: usize) {
+        let state = &self.hosts[host];
+        let Some(copy) = state.folder.copy.as_ref().filter(|copy| copy.is_confined) else { return };
+        let is_refused = state.engine.as_ref().is_some_and(|engine| engine.stopped().is_some());
+        let is_free = if copy.witnesses.is_empty() {
+            self.have_others_moved_on(host, copy.since)
+        } else {
+            is_refused && self.is_healthy(host)
+        };
+        let meets = |other: usize| {
+            self.is_witness(&copy.witnesses, other)
+                && self.is_healthy(other)
+                && (0..GROUPS).all(|group| self.stop_reason(other, group).is_none())
+                && host != CLONE
+                && self.are_connected(host, other)
+        };
+        let runs = (0..GROUPS).any(|group| self.stop_reason(host, group).is_none());
+        let waits = runs && self.is_healthy(host) && (0..HOSTS).any(meets);
+        let unrefused_for = if waits { copy.unrefused_for + self.sample_interval() } else { 0 };
+        let is_in_time = unrefused_for <= self.plan.progress_bound();
+        check!(is_in_time, "old-copy", "{state} runs on an old copy beside a witness");
+        if is_free {
+            trace!(self, "the old copy of {state} may meet all hosts now");
+        }
+        if let Some(copy) = &mut self.hosts[host].folder.copy {
+            (copy.is_confined, copy.unrefused_for) = (!is_free, unrefused_for);
+        }
+    }
+}

@@ -1,0 +1,320 @@
+//! The operator's calls: changes of members, transfers of leadership, and closing a host.
+
+use std::time::Duration;
+
+use raftcore_host::engine::Ask;
+use raftcore_host::{Answer, ErrorKind};
+use raftcore_log::PowerLoss;
+
+use super::Step;
+use crate::clients::{add_request, remove_request};
+use crate::failure::check;
+use crate::network::address_text;
+use crate::plan::Feature;
+use crate::roster::place;
+use crate::transport::MAX_LATENESS;
+use crate::world::{CLONE, Event, HOSTS, World, trace};
+
+/// An address at which no host listens.
+const NOWHERE: u64 = 99;
+
+/// A call of the operator about a host.
+#[derive(Clone, Debug)]
+pub(crate) struct Order {
+    pub(crate) group: usize,
+    host: usize,
+    what: What,
+}
+
+#[derive(Clone, Debug)]
+enum What {
+    Add {
+        address: u64,
+    },
+    /// `numbers` are those that the host had when the call began.
+    Remove {
+        numbers: Vec<u64>,
+        then: Then,
+    },
+    Transfer,
+    Close,
+}
+
+/// What the operator does as soon as a removal has returned.
+#[derive(Clone, Copy, Debug)]
+enum Then {
+    Nothing,
+    SwitchOff,
+    Restart,
+    AddAgain,
+    RemoveNext,
+    /// This is the first of two removals that were made at once at this moment.
+    First(u64),
+    /// This is the second of them. It must not succeed while the first waits.
+    Second(u64),
+}
+
+impl World {
+    /// A member on which to make a call: mostly one that has just answered another.
+    fn caller(&mut self, group: usize) -> Option<usize> {
+        let members = self.rosters[group].members().map(place);
+        let mut hosts: Vec<usize> = members.filter(|&h| self.hosts[h].engine.is_some()).collect();
+        let is_recent = |&host: &usize| {
+            self.progress[group].last_success[host][0] + 2 * self.plan.timeout > self.now
+        };
+        if hosts.iter().any(is_recent) && (!self.has_faults || self.random.percent(80)) {
+            hosts.retain(is_recent);
+        }
+        self.random.choose(&hosts)
+    }
+
+    fn call(&mut self, at: usize, order: Order) {
+        let Order { group, host, what } = &order;
+        trace!(self, "operator: host {} in group {}: {what:?}, at {}", host + 1, group + 1, at + 1);
+        let usual = self.random.pick(&[1, 3]) * self.plan.call_timeout();
+        let (ask, timeout) = match what {
+            What::Add { address } => (add_request(*host, *address), usual),
+            What::Remove { .. } => (remove_request(*host), usual),
+            // A transfer that blocks writes until its deadline fails the check of progress.
+            What::Transfer => (Ask::Transfer(*host as u64 + 1), 2 * usual),
+            What::Close => (Ask::Close, 2 * self.plan.timeout),
+        };
+        let deadline = self.host_time(at) + Duration::from_micros(timeout);
+        self.clients.order(at, order, ask, deadline);
+        self.plan_turn(at, self.now + 1);
+    }
+
+    fn add_at_address(&mut self, at: Option<usize>, group: usize, host: usize, address: u64) {
+        if address != self.hosts[host].address {
+            self.operator.last_wrong_address = self.now;
+        }
+        if let Some(at) = at.or_else(|| self.caller(group)) {
+            self.call(at, Order { group, host, what: What::Add { address } });
+        }
+    }
+
+    pub(super) fn add_member(&mut self, group: usize, host: usize) {
+        self.add_at_address(None, group, host, self.hosts[host].address);
+    }
+
+    pub(super) fn add_with_wrong_address(&mut self, group: usize, host: usize) {
+        if !self.rosters[group].voters().any(|member| place(member) == host) {
+            let address = self.random.pick(&[NOWHERE, self.hosts[(host + 1) % HOSTS].address]);
+            self.add_at_address(None, group, host, address);
+            // A host that runs may dial the leader, and correct its address itself.
+            if self.random.percent(50) {
+                self.switch_off_for_long(host);
+            }
+            self.later(40, Step::Add { group, host });
+        }
+    }
+
+    /// Returns the host on which the call was made.
+    fn remove(&mut self, group: usize, host: usize, then: Then) -> Option<usize> {
+        let at = self.caller(group).filter(|_| self.may_remove(group, host))?;
+        self.remove_at(at, group, host, then);
+        Some(at)
+    }
+
+    fn remove_at(&mut self, at: usize, group: usize, host: usize, then: Then) {
+        self.rosters[group].leaving[host] += 1;
+        self.note_wrong_clocks();
+        let numbers = self.rosters[group].numbers_of(host);
+        self.call(at, Order { group, host, what: What::Remove { numbers, then } });
+    }
+
+    /// Removes two voters at once, on a third one.
+    fn remove_two(&mut self, group: usize, first: usize) {
+        let Some(at) = self.caller(group) else { return };
+        let second = self.random.index(HOSTS);
+        let roster = &self.rosters[group];
+        let stays =
+            |host: usize| roster.voting_hosts() >> host & 1 == 1 && roster.leaving[host] == 0;
+        let are_three = at != first && at != second && first != second;
+        if are_three && stays(first) && stays(second) && self.may_remove(group, first) {
+            self.operator.first_removals.insert(self.now);
+            self.remove_at(at, group, first, Then::First(self.now));
+            if self.may_remove(group, second) {
+                self.remove_at(at, group, second, Then::Second(self.now));
+            }
+        }
+    }
+
+    /// The leader sleeps while a member is removed and restarted. Then it reaches only that host.
+    pub(super) fn remove_behind_leader(&mut self, group: usize, host: usize) {
+        let roster = &self.rosters[group];
+        let Some(leader) = roster.leader.filter(|&leader| leader != host) else { return };
+        if roster.voters().count() < HOSTS {
+            return self.grow(group, HOSTS);
+        }
+        let mut others = (0..HOSTS).filter(|&other| other != leader && other != host);
+        if self.may_remove(group, host) && self.once(Feature::StaleLeader) {
+            self.repair();
+            self.pause(leader, 12 * self.plan.timeout);
+            let cuts = others.clone().flat_map(|other| [(leader, other), (other, leader)]);
+            self.network.cuts.extend(cuts);
+            self.leave_alone(16 * self.plan.timeout);
+            let at = others.next().expect("there are five hosts");
+            self.remove_at(at, group, host, Then::Restart);
+        }
+    }
+
+    /// The voters that status shows have changed from these hosts.
+    pub(super) fn on_voters_changed(&mut self, group: usize, before: usize) {
+        // The leader has noticed a host that was off before the last successful write began.
+        let last_write = self.progress[group].last_success.iter().map(|times| times[0]).max();
+        let notice = self.plan.call_timeout() + self.plan.timeout + MAX_LATENESS;
+        let is_off = |&host: &usize| {
+            self.hosts[host].is_off && Some(self.hosts[host].off_since + notice) < last_write
+        };
+        let off = (0..HOSTS).filter(is_off).fold(0, |set, host| set | 1 << host);
+        let has_majority = |voters: usize| 2 * (voters & !off).count_ones() > voters.count_ones();
+        let roster = &self.rosters[group];
+        let after = roster.voting_hosts();
+        let is_kept = has_majority(after) || !has_majority(before);
+        check!(is_kept, "membership", "a change has cost the quorum: {}", roster.describe());
+        let is_free = self.operator.is_active && self.has_faults && self.now >= self.quiet_until;
+        if before != after && is_free && self.plan.has(Feature::Outage) && self.random.percent(25) {
+            self.add(0, Event::Operator(Step::Outage { group, before }));
+        }
+    }
+
+    /// All hosts lose power. The leader stays off, and so do the voters that have just left.
+    pub(super) fn outage(&mut self, group: usize, before: usize) {
+        if !self.once(Feature::Outage) {
+            return;
+        }
+        trace!(self, "fault: all hosts lose power");
+        self.repair();
+        let (leader, voters) = (self.rosters[group].leader, self.rosters[group].voting_hosts());
+        for host in 0..HOSTS {
+            self.crash(host, Some(PowerLoss::WholeSectors));
+            if leader == Some(host) || (before & !voters) >> host & 1 == 1 {
+                self.switch_off(host);
+                self.later(0, Step::SwitchOn { host });
+            }
+        }
+        self.leave_alone(self.plan.progress_bound() + 20 * self.plan.timeout);
+    }
+
+    pub(super) fn remove_for_good(&mut self, group: usize, host: usize) {
+        if self.random.percent(30) {
+            return self.remove_two(group, host);
+        }
+        let then = self.random.pick(&[Then::Nothing, Then::SwitchOff]);
+        self.remove(group, host, then);
+    }
+
+    /// The second call waits for the answer to the first, or follows it at once.
+    pub(super) fn readd(&mut self, group: usize, host: usize) {
+        if self.random.percent(60) {
+            self.remove(group, host, Then::AddAgain);
+        } else if let Some(at) = self.remove(group, host, Then::Nothing) {
+            self.add_at_address(Some(at), group, host, self.hosts[host].address);
+        }
+    }
+
+    pub(super) fn replace(&mut self, group: usize, host: usize) {
+        let outside: Vec<usize> = (0..HOSTS).filter(|&h| !self.rosters[group].has(h)).collect();
+        if let Some(new) = self.random.choose(&outside) {
+            self.add_member(group, new);
+        }
+        self.remove_for_good(group, host);
+    }
+
+    pub(super) fn resize(&mut self, group: usize) {
+        match self.rosters[group].members().count() {
+            ..3 => self.grow(group, 3),
+            3 | 4 if self.random.percent(70) => self.grow(group, HOSTS),
+            _ => self.shrink(group),
+        }
+    }
+
+    pub(super) fn grow(&mut self, group: usize, size: usize) {
+        let missing = size.saturating_sub(self.rosters[group].members().count());
+        let outside: Vec<usize> = (0..HOSTS).filter(|&h| !self.rosters[group].has(h)).collect();
+        outside.into_iter().take(missing).for_each(|host| self.add_member(group, host));
+    }
+
+    /// Removes one member after the other, those that are down first.
+    fn shrink(&mut self, group: usize) {
+        let members: Vec<usize> = self.rosters[group].members().map(place).collect();
+        if members.len() > 1 {
+            let down = members.iter().copied().find(|&host| self.hosts[host].engine.is_none());
+            let host = down.unwrap_or_else(|| self.random.pick(&members));
+            self.remove(group, host, Then::RemoveNext);
+        }
+    }
+
+    pub(super) fn transfer(&mut self, group: usize, host: usize) {
+        if let Some(at) = self.caller(group) {
+            self.call(at, Order { group, host, what: What::Transfer });
+        }
+    }
+
+    pub(super) fn close(&mut self, host: usize) {
+        if self.hosts[host].engine.is_some() {
+            // A host that closes may refuse calls, so it does not count as healthy.
+            let state = &mut self.hosts[host];
+            state.disturbed_at = state.disturbed_at.max(self.now + 2 * self.plan.timeout);
+            self.call(host, Order { group: 0, host, what: What::Close });
+        }
+    }
+
+    pub(super) fn on_outcome(&mut self, at: usize, order: Order, answer: &Answer) {
+        let Order { group, host, what } = order;
+        let text = answer.as_ref().map_or_else(ToString::to_string, |_| "done".to_owned());
+        trace!(self, "answer: host {} in group {}: {what:?}: {text}", host + 1, group + 1);
+        if let What::Remove { then: Then::First(moment), .. } = what {
+            self.operator.first_removals.remove(&moment);
+        }
+        let roster = &mut self.rosters[group];
+        match (what, answer) {
+            (What::Add { address }, Ok(_)) => self.check_address(at, group, host, address),
+            (What::Close, _) => self.crash(host, None),
+            (What::Remove { numbers, then }, Ok(_)) => {
+                roster.leaving[host] = roster.leaving[host].saturating_sub(1);
+                roster.has_left[host] = true;
+                roster.removed.extend(numbers);
+                if self.has_faults && self.operator.racing.is_none() {
+                    self.after_removal(group, host, then);
+                }
+            }
+            (What::Remove { .. }, Err(error)) if error.kind != ErrorKind::OutcomeUnknown => {
+                roster.leaving[host] = roster.leaving[host].saturating_sub(1);
+            }
+            _ => {}
+        }
+    }
+
+    /// After `add_member` the caller's status shows the address, unless another call has crossed.
+    fn check_address(&self, at: usize, group: usize, host: usize, address: u64) {
+        let is_alone = self.operator.last_wrong_address + 3 * self.plan.call_timeout() < self.now
+            && address == self.hosts[host].address
+            && !self.plan.has(Feature::Move)
+            && self.hosts[CLONE].life == 0
+            && !self.rosters[group].may_have_left(host);
+        let members = self.hosts[at].status(group).into_iter().flat_map(|status| &status.members);
+        if let Some(member) = members.filter(|_| is_alone).rfind(|member| place(member) == host) {
+            let shown = &member.address;
+            check!(*shown == address_text(address), "membership", "the address stays {shown}");
+        }
+    }
+
+    fn after_removal(&mut self, group: usize, host: usize, then: Then) {
+        match then {
+            Then::Nothing | Then::First(_) => {}
+            Then::Second(moment) => {
+                let is_in_order = !self.operator.first_removals.contains(&moment);
+                check!(is_in_order, "membership", "the later of two removals has returned first");
+            }
+            Then::Restart => {
+                // By then the host has heard of its removal.
+                self.add(self.plan.timeout, Event::Restart { host });
+            }
+            Then::SwitchOff => self.switch_off_for_long(host),
+            Then::AddAgain => self.add_member(group, host),
+            Then::RemoveNext => self.shrink(group),
+        }
+    }
+}

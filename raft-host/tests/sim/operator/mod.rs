@@ -1,0 +1,337 @@
+//! The operator: a person who acts at any moment, several times in a row, and makes mistakes.
+//!
+//! `limits` says what the operator never does. `members`, `folders`, `setup` and `recovery` have
+//! the actions, and `cures` has what the guide tells an operator to do about a mistake.
+
+mod cures;
+mod folders;
+mod limits;
+mod members;
+mod recovery;
+mod setup;
+
+use std::collections::BTreeSet;
+
+use raftcore_host::engine::{Ask, CommandKind};
+
+pub(crate) use self::folders::FolderState;
+pub(crate) use self::members::Order;
+use crate::failure::check;
+use crate::plan::Feature;
+use crate::transport::MAX_LATENESS;
+use crate::world::{CLONE, Event, GROUPS, HOSTS, MILLIS, SECONDS, World, trace};
+
+/// How long the operator acts, in election timeouts.
+const RUN_TIMEOUTS: u64 = 120;
+/// A group keeps fewer sessions than this.
+const TOO_MANY_SESSIONS: usize = 10_010;
+
+/// What the operator does at a moment.
+#[derive(Debug)]
+pub(crate) enum Step {
+    /// A random action.
+    Act,
+    /// A look at all hosts, with some cures.
+    Inspect,
+    Add {
+        group: usize,
+        host: usize,
+    },
+    Restart {
+        host: usize,
+    },
+    SwitchOn {
+        host: usize,
+    },
+    PutBack {
+        host: usize,
+    },
+    CorrectList {
+        host: usize,
+    },
+    CorrectClock {
+        host: usize,
+    },
+    /// `before` has a bit for each host that voted before the last change.
+    Outage {
+        group: usize,
+        before: usize,
+    },
+    EndClone,
+    /// The second cluster gives back the address of this host.
+    ReturnAddress {
+        host: usize,
+    },
+    EndSecondCluster,
+}
+
+#[derive(Default)]
+pub(crate) struct Operator {
+    /// Whether the groups are founded and the operator has begun.
+    is_active: bool,
+    /// When the faults end.
+    end: u64,
+    backups: Vec<folders::Backup>,
+    /// The features that happen once in a run and have happened.
+    used: Vec<Feature>,
+    /// The host whose address the second cluster has.
+    displaced: Option<usize>,
+    /// The host that races with its clone.
+    racing: Option<usize>,
+    /// The host that the last action was about.
+    last_host: usize,
+    /// When `add_member` was last called with a wrong address.
+    last_wrong_address: u64,
+    /// The moments of the pairs of removals whose first call has no answer yet.
+    first_removals: BTreeSet<u64>,
+}
+
+impl Operator {
+    /// Whether this process is a live clone or its original.
+    pub(crate) fn is_racing(&self, host: usize) -> bool {
+        self.racing.is_some_and(|original| host == original || host == CLONE)
+    }
+}
+
+impl World {
+    /// Runs under faults and mistakes, ends them, and checks that the groups recover.
+    pub(crate) fn run(&mut self) {
+        trace!(self, "{}", self.plan);
+        self.add(0, Event::Sample);
+        self.found();
+        self.operator.is_active = true;
+        self.operator.end = self.now + RUN_TIMEOUTS * self.plan.timeout;
+        self.later(0, Step::Act);
+        self.later(4, Step::Inspect);
+        let usual_gap = self.clients.gap;
+        while self.now < self.operator.end {
+            // Callers are slow during a pause of minutes, which keeps the run short.
+            let is_long = self.operator.end - self.now > RUN_TIMEOUTS * self.plan.timeout;
+            self.clients.gap = if is_long { 4 * usual_gap } else { usual_gap };
+            self.run_for(self.plan.timeout);
+        }
+        self.converge();
+        if self.plan.has(Feature::Clock) {
+            self.check_time_advances();
+        }
+        self.check_rest();
+    }
+
+    /// Waits until the groups are founded and have moved to the newest format.
+    fn found(&mut self) {
+        self.quiet_until = if self.random.percent(50) { u64::MAX } else { 0 };
+        if self.plan.has(Feature::FounderList) {
+            self.give_founder_wrong_list();
+        }
+        self.run_for(12 * self.plan.timeout);
+        self.quiet_until = u64::MAX;
+        self.repair();
+        let (since, founders) = (self.now, 0..self.plan.founders);
+        let deadline = since + 2 * self.plan.progress_bound();
+        while !self.all_serve(founders.clone(), since) && self.now < deadline {
+            self.run_for(self.plan.timeout);
+        }
+        check!(self.all_serve(founders, since), "founding", "the founders do not serve");
+        if self.plan.founders < 3 && self.random.percent(70) {
+            (0..GROUPS).for_each(|group| self.grow(group, 3));
+        }
+        self.run_for(8 * self.plan.timeout);
+        self.quiet_until = 0;
+    }
+
+    /// With right clocks again, `at.time` is not behind, and it advances even if it is ahead.
+    fn check_time_advances(&mut self) {
+        let (before, span) = (self.last_times(), self.plan.progress_bound());
+        self.run_for(span);
+        for (before, after) in before.into_iter().zip(self.last_times()) {
+            let (advance, behind) = (after - before, self.now as i64 - after);
+            check!(advance > span as i64 / 2, "time", "at.time advances by {advance} us only");
+            check!(behind < span as i64, "time", "at.time stays {behind} us behind");
+        }
+    }
+
+    fn last_times(&self) -> [i64; GROUPS] {
+        std::array::from_fn(|group| self.clients.referee(0, group).last_time())
+    }
+
+    /// Whether each of these hosts has answered a write and a read in each group since then.
+    fn all_serve(&self, hosts: std::ops::Range<usize>, since: u64) -> bool {
+        let times = self.progress.iter().flat_map(|group| &group.last_success[hosts.clone()]);
+        times.flatten().all(|&time| time > since)
+    }
+
+    /// Plans a step within so many election timeouts.
+    fn later(&mut self, timeouts: u64, step: Step) {
+        let after = self.random.between(0, timeouts * self.plan.timeout + 1);
+        self.add(after, Event::Operator(step));
+    }
+
+    pub(crate) fn step(&mut self, step: Step) {
+        if !self.has_faults {
+            return;
+        }
+        if self.now < self.quiet_until {
+            self.add_at(self.quiet_until, Event::Operator(step));
+            return;
+        }
+        match step {
+            Step::Act => self.act(),
+            Step::Inspect => self.inspect(),
+            Step::Add { group, host } => self.add_member(group, host),
+            Step::Restart { host } => self.restart(host),
+            Step::SwitchOn { host } => self.switch_on(host),
+            Step::PutBack { host } => self.put_back(host),
+            Step::CorrectList { host } => self.correct_list(host),
+            Step::CorrectClock { host } => self.set_clock(host, 0),
+            Step::Outage { group, before } => self.outage(group, before),
+            Step::EndClone => self.end_clone(),
+            Step::ReturnAddress { host } => self.return_address(host),
+            Step::EndSecondCluster => self.end_second_cluster(),
+        }
+    }
+
+    fn act(&mut self) {
+        if let Some(feature) = self.random.choose(&self.plan.features) {
+            let group = self.random.index(GROUPS);
+            let host = match self.random.next() % 4 {
+                0 => self.rosters[group].leader.unwrap_or(0),
+                1 => self.operator.last_host,
+                _ => self.random.index(HOSTS),
+            };
+            self.operator.last_host = host;
+            self.act_on(feature, group, host);
+        }
+        match self.random.next() % 40 {
+            // Everything stays as it is for long enough to show a lack of progress.
+            0 | 1 => {
+                trace!(self, "operator: waits");
+                self.leave_alone(self.plan.progress_bound() + 6 * self.plan.timeout);
+                self.later(0, Step::Act);
+            }
+            2..=8 => self.later(0, Step::Act),
+            9..=20 => self.later(1, Step::Act),
+            _ => self.later(8, Step::Act),
+        }
+    }
+
+    fn act_on(&mut self, feature: Feature, group: usize, host: usize) {
+        match feature {
+            Feature::Wipe => self.wipe(host),
+            Feature::OldCopy | Feature::YoungCopy => self.back_up_or_put_back(host),
+            Feature::Clone => self.run_old_clone(host),
+            Feature::LiveClone => self.run_live_clone(host),
+            Feature::Swap => self.swap_folders(host),
+            Feature::EmptyDatabase => self.empty_database(host),
+            Feature::Add => self.add_member(group, host),
+            Feature::Remove => self.remove_for_good(group, host),
+            Feature::Readd => self.readd(group, host),
+            Feature::Replace => self.replace(group, host),
+            Feature::Resize => self.resize(group),
+            Feature::Transfer => self.transfer(group, host),
+            Feature::SlowMachines => self.hang_machines(host),
+            Feature::CloseGroup => self.close_group(host, group),
+            Feature::WrongAddress => self.add_with_wrong_address(group, host),
+            Feature::Move => self.move_host(host),
+            Feature::WrongList => self.give_wrong_list(host),
+            Feature::SecondCluster => self.run_second_cluster(host),
+            Feature::Clock => self.set_clock_wrong(host),
+            Feature::Close => self.close(host),
+            Feature::SwitchOff => self.switch_off_for_long(host),
+            Feature::Recover => self.lose_quorum_and_recover(host),
+            Feature::OneWay => self.cut_one_way(host),
+            Feature::Firewall => self.toggle_firewall(host),
+            Feature::LongPause => self.pause_for_minutes(host),
+            Feature::LateBytes => self.delay_bytes_past_restart(group, host),
+            Feature::StaleLeader => self.remove_behind_leader(group, host),
+            Feature::ExpireSessions => self.expire_sessions(group),
+            // These are settings of the whole run.
+            Feature::FounderList
+            | Feature::Outage
+            | Feature::ShortLog
+            | Feature::SlowLinks
+            | Feature::BigSnapshots
+            | Feature::ClusterNames
+            | Feature::Idle
+            | Feature::Balance
+            | Feature::Service => {}
+        }
+    }
+
+    /// Begins no fault and no action for so long.
+    fn leave_alone(&mut self, time: u64) {
+        self.quiet_until = self.quiet_until.max(self.now + time);
+        self.operator.end = self.operator.end.max(self.quiet_until);
+    }
+
+    /// Returns true the first time that it is called for a feature.
+    fn once(&mut self, feature: Feature) -> bool {
+        let is_first = !self.operator.used.contains(&feature);
+        if is_first {
+            self.operator.used.push(feature);
+        }
+        is_first
+    }
+
+    fn cut_one_way(&mut self, host: usize) {
+        let (only, is_inbound) = (self.random.index(2 * HOSTS), self.random.percent(50));
+        for other in (0..HOSTS).filter(|&other| other != host && (only == other || only >= HOSTS)) {
+            let (from, to) = if is_inbound { (other, host) } else { (host, other) };
+            trace!(self, "fault: no bytes pass from host {} to host {}", from + 1, to + 1);
+            self.network.cuts.insert((from, to));
+        }
+    }
+
+    fn toggle_firewall(&mut self, host: usize) {
+        // The host falls so far behind that it needs a snapshot.
+        if self.random.percent(30)
+            && self.hosts[host].engine.is_some()
+            && self.once(Feature::Firewall)
+        {
+            self.repair();
+            self.pause(host, 30 * self.plan.timeout);
+            self.leave_alone(self.plan.progress_bound() + 40 * self.plan.timeout);
+            self.network.firewalled = Some(host);
+        } else {
+            self.network.firewalled = self.random.percent(80).then_some(host);
+        }
+        let id = self.network.firewalled.map(|host| host + 1);
+        trace!(self, "fault: the host that cannot be dialed is {id:?}");
+    }
+
+    fn pause_for_minutes(&mut self, host: usize) {
+        if self.hosts[host].engine.is_some() && self.once(Feature::LongPause) {
+            let time = self.random.between(60 * SECONDS, 180 * SECONDS);
+            self.pause(host, time);
+            self.operator.end = self.operator.end.max(self.now + time + 30 * self.plan.timeout);
+        }
+    }
+
+    /// A host restarts at once, and what it sent before arrives after its new calls.
+    fn delay_bytes_past_restart(&mut self, group: usize, host: usize) {
+        if self.hosts[host].engine.is_none() {
+            return;
+        }
+        let time = self.random.between(100 * MILLIS, MAX_LATENESS / 2);
+        trace!(self, "fault: what host {} sends is delayed by {} ms", host + 1, time / MILLIS);
+        self.network.hold(host, self.now + time);
+        self.add(time / 3, Event::Operator(Step::Restart { host }));
+        // A leader refuses forwarded commands during a transfer.
+        if self.plan.has(Feature::Transfer) {
+            let other = self.random.index(HOSTS);
+            self.transfer(group, other);
+        }
+    }
+
+    fn expire_sessions(&mut self, group: usize) {
+        let Some(host) = self.rosters[group].leader else { return };
+        if self.is_healthy(host) && self.once(Feature::ExpireSessions) {
+            trace!(self, "callers open {TOO_MANY_SESSIONS} sessions in group {}", group + 1);
+            self.clients.may_sessions_expire = true;
+            let now = self.host_time(host);
+            for _ in 0..TOO_MANY_SESSIONS {
+                let ask = Ask::Propose(CommandKind::OpenSession, Vec::new());
+                self.clients.ask(host, group, ask, now);
+            }
+        }
+    }
+}

@@ -1,0 +1,206 @@
+//! What a seed enables. Few features at a time reach states that all of them together do not
+//! (swarm testing).
+
+use std::fmt;
+
+use crate::random::Random;
+use crate::world::{MILLIS, SECONDS};
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Feature {
+    /// Empties a folder, or replaces a disk whose log is damaged.
+    Wipe,
+    /// Puts back a copy of a folder whose later state another host knows.
+    OldCopy,
+    /// Puts back a copy that is too recent for other hosts to tell it from the folder.
+    YoungCopy,
+    /// Runs an old copy beside the original.
+    Clone,
+    /// Copies a running host and starts the copy at once. Either of them may win.
+    LiveClone,
+    /// Starts two hosts with each other's folders.
+    Swap,
+    EmptyDatabase,
+    Add,
+    /// Removes a member, and may switch it off as soon as the call has returned.
+    Remove,
+    /// Removes a member and adds it again.
+    Readd,
+    /// Adds a host and removes another.
+    Replace,
+    /// Grows a group to five members or shrinks it to one. It may have 1, 2, 3 or 5 founders.
+    Resize,
+    Transfer,
+    /// Adds a host with a wrong address, and corrects it later.
+    WrongAddress,
+    /// Restarts a host at a new address.
+    Move,
+    /// Restarts a host with other `members`. A joiner names itself.
+    WrongList,
+    /// One founder has other `members` at its first start.
+    FounderList,
+    /// Runs another cluster with the same ids, one of them at the same address.
+    SecondCluster,
+    Clock,
+    Close,
+    /// Keeps a host down for long.
+    SwitchOff,
+    /// Destroys all folders but one, and recovers the lost quorum.
+    Recover,
+    /// Bytes pass in one direction only.
+    OneWay,
+    /// A host can dial but cannot be dialed.
+    Firewall,
+    /// A round trip takes a third of the election timeout, up to a second.
+    SlowLinks,
+    /// A host stands still for minutes.
+    LongPause,
+    /// Bytes arrive after their sender has restarted.
+    LateBytes,
+    /// Snapshots have several chunks.
+    BigSnapshots,
+    /// A snapshot is made after a few entries, so members often need one.
+    ShortLog,
+    /// Callers open so many sessions that the older ones expire.
+    ExpireSessions,
+    /// All hosts lose power right after a change of the voters, and the leader stays off.
+    Outage,
+    /// A leader sleeps through the removal of a member, and then meets only that host.
+    StaleLeader,
+    /// Each cluster has a name.
+    ClusterNames,
+    /// Callers pause, so that the groups rest.
+    Idle,
+    /// Calls of state machines are slow, and hang on single hosts.
+    SlowMachines,
+    /// Closes a group on a host that keeps running, and opens it again.
+    CloseGroup,
+    /// Hosts balance their leaders, and durable state machines persist at intervals.
+    Balance,
+    /// Some commands set a deadline, some have request ids, and some reads are local.
+    Service,
+}
+
+/// Each feature, its name, and the percentage of seeds that enable it.
+const FEATURES: [(Feature, &str, u64); 38] = [
+    (Feature::Wipe, "wipe", 35),
+    (Feature::OldCopy, "old-copy", 25),
+    (Feature::YoungCopy, "young-copy", 12),
+    (Feature::Clone, "clone", 15),
+    (Feature::LiveClone, "live-clone", 10),
+    (Feature::Swap, "swap", 10),
+    (Feature::EmptyDatabase, "empty-database", 20),
+    (Feature::Add, "add", 50),
+    (Feature::Remove, "remove", 35),
+    (Feature::Readd, "readd", 25),
+    (Feature::Replace, "replace", 25),
+    (Feature::Resize, "resize", 35),
+    (Feature::Transfer, "transfer", 35),
+    (Feature::WrongAddress, "wrong-address", 15),
+    (Feature::Move, "move", 15),
+    (Feature::WrongList, "wrong-list", 15),
+    (Feature::FounderList, "founder-list", 6),
+    (Feature::SecondCluster, "second-cluster", 12),
+    (Feature::Clock, "clock", 15),
+    (Feature::Close, "close", 25),
+    (Feature::SwitchOff, "switch-off", 30),
+    (Feature::Recover, "recover", 4),
+    (Feature::OneWay, "one-way", 30),
+    (Feature::Firewall, "firewall", 15),
+    (Feature::SlowLinks, "slow-links", 15),
+    (Feature::LongPause, "long-pause", 10),
+    (Feature::LateBytes, "late-bytes", 30),
+    (Feature::BigSnapshots, "big-snapshots", 6),
+    (Feature::ShortLog, "short-log", 15),
+    (Feature::ExpireSessions, "expire-sessions", 1),
+    (Feature::Outage, "outage", 25),
+    (Feature::StaleLeader, "stale-leader", 10),
+    (Feature::ClusterNames, "cluster-names", 50),
+    (Feature::Idle, "idle", 50),
+    (Feature::SlowMachines, "slow-machines", 40),
+    (Feature::CloseGroup, "close-group", 30),
+    (Feature::Balance, "balance", 25),
+    (Feature::Service, "service", 50),
+];
+
+/// The settings of one run. Times are in microseconds.
+#[derive(Clone, Debug)]
+pub(crate) struct Plan {
+    pub(crate) features: Vec<Feature>,
+    /// The first hosts found the groups; the others join.
+    pub(crate) founders: usize,
+    /// The election timeout.
+    pub(crate) timeout: u64,
+    /// The least time that bytes travel.
+    pub(crate) base_latency: u64,
+    /// The longest time between two faults.
+    pub(crate) fault_gap: u64,
+}
+
+impl Plan {
+    /// `selection` is the value of `HOST_SIM_OPERATOR`. It changes no other choice of the seed.
+    pub(crate) fn new(seed: u64, selection: &str) -> Self {
+        let names: Vec<&str> = selection.split(',').collect();
+        let known = FEATURES.map(|(_, name, _)| name);
+        for name in names.iter().map(|name| name.trim_start_matches('-')) {
+            let is_known = ["all", "none"].contains(&name) || known.contains(&name);
+            assert!(is_known, "HOST_SIM_OPERATOR: {name:?} is none of {known:?}");
+        }
+        let mut random = Random::new(!seed);
+        let thinning = random.pick(&[1, 1, 2, 4]);
+        let mut plan = Self {
+            features: Vec::new(),
+            founders: 3,
+            timeout: 500 * MILLIS,
+            base_latency: 0,
+            fault_gap: 0,
+        };
+        for (feature, name, percent) in FEATURES {
+            let is_drawn = random.between(0, 100 * thinning) < percent && names.contains(&"all");
+            let is_excluded = names.iter().any(|other| other.strip_prefix('-') == Some(name));
+            if (is_drawn || names.contains(&name)) && !is_excluded {
+                plan.features.push(feature);
+            }
+        }
+        let (founders, timeout) = (random.pick(&[1, 1, 2, 3, 5]), random.pick(&[1, 3]) * SECONDS);
+        if plan.has(Feature::Resize) {
+            plan.founders = founders;
+        }
+        if plan.has(Feature::SlowLinks) {
+            (plan.timeout, plan.base_latency) = (timeout, timeout / 6);
+        }
+        plan.fault_gap = random.pick(&[3, 3, 10, 40]) * plan.timeout;
+        plan
+    }
+
+    pub(crate) fn has(&self, feature: Feature) -> bool {
+        self.features.contains(&feature)
+    }
+
+    /// The time within which a healthy majority must answer a call. It covers the detection of a
+    /// dead connection, the pause between dials, some elections, and a snapshot.
+    pub(crate) const fn progress_bound(&self) -> u64 {
+        16 * self.timeout + 4 * SECONDS
+    }
+
+    pub(crate) fn snapshot_entries(&self) -> u64 {
+        match (self.has(Feature::BigSnapshots), self.has(Feature::ShortLog)) {
+            (true, _) => 250,
+            (false, true) => 6,
+            (false, false) => 60,
+        }
+    }
+
+    pub(crate) const fn call_timeout(&self) -> u64 {
+        6 * self.timeout
+    }
+}
+
+impl fmt::Display for Plan {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let enabled = FEATURES.iter().filter(|(feature, ..)| self.has(*feature));
+        let names: Vec<&str> = enabled.map(|(_, name, _)| *name).collect();
+        let (founders, timeout) = (self.founders, self.timeout / MILLIS);
+        write!(f, "{founders} founders, timeout {timeout} ms, features [{}]", names.join(","))
+    }
+}

@@ -1,0 +1,163 @@
+//! Progress during the run: while a majority of the reported voters is healthy and connected,
+//! writes and reads succeed within [`Plan::progress_bound`](crate::plan::Plan::progress_bound).
+
+use crate::clients::Access;
+use crate::failure::check;
+use crate::network::address_text;
+use crate::roster::place;
+use crate::world::{Event, GROUPS, HOSTS, MILLIS, World, seconds};
+
+#[derive(Debug, Default)]
+pub(crate) struct Progress {
+    /// By host and [`Access`]: when a call last succeeded.
+    pub(crate) last_success: [[u64; 2]; HOSTS],
+    /// By set of hosts, one bit for each: since when it is a healthy, connected majority.
+    majority_since: [Option<u64>; 1 << HOSTS],
+    /// By host: since when it is in such a set that has all running members.
+    served_since: [Option<u64>; HOSTS],
+    /// By host: when it last followed a leader that works.
+    last_led: [u64; HOSTS],
+}
+
+fn hosts_in(set: usize) -> impl Iterator<Item = usize> + Clone {
+    (0..HOSTS).filter(move |host| set >> host & 1 == 1)
+}
+
+impl World {
+    pub(crate) const fn sample_interval(&self) -> u64 {
+        self.plan.timeout / 2
+    }
+
+    pub(crate) fn sample(&mut self) {
+        (0..GROUPS).for_each(|group| self.check_progress(group));
+        self.watch_copies();
+        self.add(self.sample_interval(), Event::Sample);
+    }
+
+    /// Whether a process has run without a fault since the last sample.
+    pub(crate) fn is_healthy(&self, host: usize) -> bool {
+        let state = &self.hosts[host];
+        state.engine.is_some()
+            && state.disturbed_at + self.sample_interval() <= self.now
+            && state.hangs_until + self.sample_interval() <= self.now
+            && !state.may_stop
+            && !self.is_degraded(host)
+    }
+
+    /// Whether a host has a full or slow disk, or links that do not suit the election timeout.
+    fn is_degraded(&self, host: usize) -> bool {
+        let state = &self.hosts[host];
+        state.is_disk_limited
+            || state.disk_latency > MILLIS
+            || self.network.latency[host] > self.plan.timeout / 20
+    }
+
+    /// Whether bytes pass both ways, and one of two hosts can dial the other.
+    pub(crate) fn are_connected(&self, one: usize, other: usize) -> bool {
+        let knows = |from: usize, to: usize| {
+            let address = address_text(self.hosts[to].address);
+            let mut members = self.hosts[from].statuses.iter().flat_map(|status| &status.members);
+            members.any(|member| place(member) == to && member.address == address)
+        };
+        let dials = |from, to| self.network.can_dial(from, to) && knows(from, to);
+        one == other || dials(one, other) || dials(other, one)
+    }
+
+    /// The voters that have their state and run without a fault, one bit for each host.
+    fn healthy_voters(&self, group: usize) -> usize {
+        let roster = &self.rosters[group];
+        let voters = roster.voters().filter(|member| !roster.is_lost(member)).map(place);
+        let takes_part = |&host: &usize| {
+            self.is_healthy(host)
+                && !self.hosts[host].is_closed[group]
+                && self.stop_reason(host, group).is_none()
+                && self.hosts[host].folder.copy.is_none()
+        };
+        voters.filter(takes_part).fold(0, |set, host| set | 1 << host)
+    }
+
+    fn check_progress(&mut self, group: usize) {
+        let roster = &self.rosters[group];
+        let running = roster.members().map(place).filter(|&host| self.hosts[host].engine.is_some());
+        let running = running.fold(0, |set, host| set | 1 << host);
+        // A degraded leader keeps its office as long as it sends heartbeats.
+        let is_leader_degraded = roster
+            .leader
+            .is_some_and(|leader| self.hosts[leader].engine.is_some() && self.is_degraded(leader));
+        let healthy = if is_leader_degraded { 0 } else { self.healthy_voters(group) };
+        let quorum = roster.voters().count() / 2 + 1;
+        let mut links = [0; HOSTS];
+        for one in hosts_in(running) {
+            let others = hosts_in(running).filter(|&other| self.are_connected(one, other));
+            links[one] = others.fold(0, |set, other| set | 1 << other);
+        }
+        let is_connected = |set: usize| hosts_in(set).all(|host| set & !links[host] == 0);
+        let (now, progress) = (self.now, &mut self.progress[group]);
+        let update = |since: &mut Option<u64>, holds: bool| {
+            *since = holds.then(|| since.unwrap_or(now));
+        };
+        for (set, since) in progress.majority_since.iter_mut().enumerate() {
+            let is_majority = set & !healthy == 0 && set.count_ones() as usize >= quorum;
+            update(since, is_majority && is_connected(set));
+        }
+        let is_whole = progress.majority_since[healthy].is_some() && is_connected(running);
+        for (host, since) in progress.served_since.iter_mut().enumerate() {
+            update(since, is_whole && healthy >> host & 1 == 1);
+        }
+        for host in 0..HOSTS {
+            self.check_leader(host, group);
+        }
+        let progress = &self.progress[group];
+        for (set, since) in progress.majority_since.iter().enumerate() {
+            since.inspect(|&since| self.check_success(group, set, (1 << HOSTS) - 1, since));
+        }
+        for (host, since) in progress.served_since.iter().enumerate() {
+            since.inspect(|&since| self.check_success(group, healthy, 1 << host, since));
+        }
+    }
+
+    /// A healthy majority has a leader, also while nobody calls.
+    fn check_leader(&mut self, host: usize, group: usize) {
+        if self.is_led(host, group) {
+            self.progress[group].last_led[host] = self.now;
+        }
+        let progress = &self.progress[group];
+        let since = progress.served_since[host].unwrap_or(self.now).max(progress.last_led[host]);
+        check!(
+            self.now <= since + self.plan.progress_bound(),
+            "leader",
+            "group {}: host {} has no working leader since {}",
+            group + 1,
+            host + 1,
+            seconds(since)
+        );
+    }
+
+    /// One of the hosts in `callers` must have answered a write and a read in time.
+    fn check_success(&self, group: usize, healthy: usize, callers: usize, since: u64) {
+        let ids = |set| hosts_in(set).map(|host| host + 1).collect::<Vec<_>>();
+        for access in [Access::Write, Access::Read] {
+            let successes = &self.progress[group].last_success;
+            let last = hosts_in(callers).map(|host| successes[host][access as usize]);
+            let last = last.fold(since, u64::max);
+            // Callers act at random. A call must have begun late enough to succeed, and have ended.
+            let bound = self.plan.progress_bound();
+            let was_tried = |&(time, host, of, kind): &(u64, usize, usize, usize)| {
+                (of, kind) == (group, access as usize)
+                    && hosts_in(callers & healthy).any(|caller| caller == host)
+                    && time > last + bound / 2
+                    && time + self.plan.call_timeout() <= self.now
+            };
+            check!(
+                self.now <= last + bound || !self.clients.begun.iter().any(was_tried),
+                "progress",
+                "group {}: no {access:?} at hosts {:?} since {} though {:?} are healthy; {}",
+                group + 1,
+                ids(callers),
+                seconds(last),
+                ids(healthy),
+                self.rosters[group].describe()
+            );
+        }
+    }
+}

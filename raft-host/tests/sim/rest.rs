@@ -1,0 +1,100 @@
+//! Groups without calls: they rest, and still find a new leader. Also what only the state machine
+//! or one group of a host suffers, while its process keeps sending pings.
+
+use crate::failure::check;
+use crate::plan::Feature;
+use crate::world::{Event, GROUPS, HOSTS, World, seconds, trace};
+
+impl World {
+    /// The time until callers act again. Now and then it is long enough for the groups to rest.
+    pub(crate) fn pause_of_callers(&mut self) -> u64 {
+        let may_idle = self.plan.has(Feature::Idle) && self.now >= self.quiet_until;
+        if may_idle && self.has_faults && self.random.percent(2) {
+            let longest = self.random.pick(&[self.plan.timeout, 2 * self.plan.progress_bound()]);
+            let pause = self.random.between(0, longest);
+            trace!(self, "callers pause for {}", seconds(pause));
+            return pause;
+        }
+        self.random.between(100, self.clients.gap)
+    }
+
+    /// The calls of a host's state machines do not return for a while.
+    pub(crate) fn hang_machines(&mut self, host: usize) {
+        let time = self.random.between(self.plan.timeout, 2 * self.plan.progress_bound());
+        let state = &mut self.hosts[host];
+        trace!(self, "fault: the state machines of {state} hang for {}", seconds(time));
+        state.hangs_until = state.hangs_until.max(self.now + time);
+    }
+
+    /// The program closes a group, and opens it again later.
+    pub(crate) fn close_group(&mut self, host: usize, group: usize) {
+        let state = &self.hosts[host];
+        let is_open = state.status(group).is_some_and(|status| status.stopped.is_none());
+        if is_open && state.engine.is_some() && !state.is_closed[group] {
+            trace!(self, "operator: {state} closes group {}", group + 1);
+            self.hosts[host].is_closed[group] = true;
+            self.clients.close_group(host, group);
+            self.plan_turn(host, self.now + 1);
+        }
+    }
+
+    pub(crate) fn plan_reopening(&mut self, host: usize) {
+        while let Some(group) = self.clients.closed.pop() {
+            let longest = self.random.pick(&[1, self.plan.timeout, 2 * self.plan.progress_bound()]);
+            let after = self.random.between(0, longest);
+            self.add(after, Event::Reopen { host, life: self.hosts[host].life, group });
+        }
+    }
+
+    pub(crate) fn reopen(&mut self, host: usize, group: usize) {
+        if std::mem::take(&mut self.hosts[host].is_closed[group]) {
+            trace!(self, "operator: {} opens group {}", self.hosts[host], group + 1);
+            self.hosts[host].disturbed_at = self.hosts[host].disturbed_at.max(self.now);
+            self.open_group(host, group);
+            self.plan_turn(host, self.now + 1);
+        }
+    }
+
+    /// Whether a host follows a leader that runs, and whose state machine is not stuck.
+    pub(crate) fn is_led(&self, host: usize, group: usize) -> bool {
+        let leader = self.hosts[host].status(group).and_then(|status| status.leader);
+        let mut running = self.hosts.iter().filter(|other| other.engine.is_some());
+        running.any(|other| {
+            other.status(group).is_some_and(|status| {
+                let is_stuck = other.hangs_until > self.now && status.commit > status.applied;
+                leader == Some(other.id) && status.leader == leader && !is_stuck
+            })
+        })
+    }
+
+    /// Without calls, all members come to rest. Then they write nothing, and are ready.
+    pub(crate) fn check_rest(&mut self) {
+        self.clients.are_gone = true;
+        let is_member = |(host, group): &(usize, usize)| {
+            let mut members = self.rosters[*group].members();
+            let status = self.hosts[*host].status(*group).filter(|it| it.stopped.is_none());
+            self.hosts[*host].engine.is_some()
+                && status.is_some_and(|status| members.any(|it| it.member == status.member))
+        };
+        let all = (0..HOSTS).flat_map(|host| (0..GROUPS).map(move |group| (host, group)));
+        let members: Vec<_> = all.filter(is_member).collect();
+        self.run_for(self.plan.progress_bound());
+        let operations = |world: &Self| -> Vec<u64> {
+            members.iter().map(|(host, _)| world.hosts[*host].disk.operations()).collect()
+        };
+        let before = operations(self);
+        for _ in 0..10 {
+            self.run_for(self.plan.timeout / 3);
+            for &(host, group) in &members {
+                let rests =
+                    self.hosts[host].status(group).is_some_and(|it| it.is_resting && it.is_ready);
+                check!(rests, "rest", "group {} does not rest on host {}", group + 1, host + 1);
+            }
+        }
+        check!(operations(self) == before, "rest", "a host at rest uses its disk");
+        for group in (0..GROUPS).filter(|_| !self.plan.has(Feature::Recover)) {
+            let is_missed = self.clients.referee(0, group).is_timer_open();
+            check!(!is_missed, "timer", "the last deadline of group {} has not come", group + 1);
+        }
+    }
+}

@@ -1,0 +1,207 @@
+//! What the log costs with thousands of groups: bytes written for each byte appended, files against
+//! live data, and the work of one call. Every sync of every workload is checked.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+use raftcore::{ConfState, Index, Storage};
+use raftcore_log::{Folder, GroupStorage, Options, SimDisk};
+
+use crate::support::{compact_all, read_all, write_entries};
+use crate::watched::{self, Watch};
+
+const KIB: u64 = 1024;
+/// What a group takes in a summary, and an entry beside its data, at most.
+const GROUP_BYTES: u64 = 180;
+const ENTRY_OVERHEAD: u64 = 38;
+
+struct Workload {
+    disk: SimDisk,
+    options: Options,
+    folder: Folder,
+    watch: Arc<Watch>,
+    groups: Vec<GroupStorage>,
+    /// The bytes of each group's entries that are not compacted.
+    live: Vec<u64>,
+    /// The bytes that the program wrote since the last sync, and in all.
+    unsynced: u64,
+    appended: u64,
+    /// The running sync fails the test when the disk has written so much.
+    write_limit: Arc<AtomicU64>,
+}
+
+impl Workload {
+    fn new(groups: u64, segment_bytes: u64) -> Self {
+        let (disk, mut options) = (SimDisk::new(1), Options::default());
+        (options.segment_bytes, options.reserve_bytes) = (segment_bytes, segment_bytes);
+        let (folder, watch) = watched::open(&disk, &options);
+        let create = |id| folder.create_group(id, ConfState::with_voters([1, 2, 3])).unwrap();
+        let groups: Vec<_> = (0..groups).map(create).collect();
+        folder.sync().unwrap();
+        watch.written.store(0, Relaxed);
+        watch.read.store(0, Relaxed);
+        let write_limit = Arc::new(AtomicU64::new(u64::MAX));
+        let (limit, weak) = (write_limit.clone(), Arc::downgrade(&watch));
+        *watch.before_write.lock().unwrap() = Some(Box::new(move || {
+            let written = weak.upgrade().unwrap().written.load(Relaxed);
+            assert!(written <= limit.load(Relaxed), "a sync does not end");
+        }));
+        let live = vec![0; groups.len()];
+        Self { disk, options, folder, watch, groups, live, unsynced: 0, appended: 0, write_limit }
+    }
+
+    /// The size of a file, which grows with the summary of the groups.
+    fn file_bytes(&self) -> u64 {
+        self.options.segment_bytes.max(4 * GROUP_BYTES * self.groups.len() as u64)
+    }
+
+    fn append(&mut self, group: usize, count: u64, bytes: u64) {
+        write_entries(&self.groups[group], count, bytes as usize);
+        self.live[group] += count * (bytes + ENTRY_OVERHEAD);
+        self.unsynced += count * (bytes + ENTRY_OVERHEAD);
+    }
+
+    fn compact(&mut self, group: usize) {
+        if std::mem::take(&mut self.live[group]) > 0 {
+            compact_all(&self.groups[group]);
+            self.unsynced += GROUP_BYTES;
+        }
+    }
+
+    /// Syncs, and checks the work of that call.
+    fn sync(&mut self) {
+        // A write covers whole blocks.
+        let own = std::mem::take(&mut self.unsynced) + 8 * KIB;
+        self.appended += own;
+        let (written, read) = (self.watch.written.load(Relaxed), self.watch.read.load(Relaxed));
+        let limit = 6 * own + 5 * self.file_bytes();
+        self.write_limit.store(written + limit, Relaxed);
+        self.folder.sync().unwrap();
+        let written = self.watch.written.load(Relaxed) - written;
+        let read = self.watch.read.load(Relaxed) - read;
+        assert!(written <= limit && read <= 2 * limit, "{written} written, {read} read for {own}");
+    }
+
+    fn check_files(&self) {
+        let (used, live) = (self.disk.used(), self.live.iter().sum::<u64>());
+        assert!(used <= 3 * live + 7 * self.file_bytes(), "{used} bytes of files for {live}");
+    }
+
+    /// Checks the totals, and that a restart finds the same.
+    fn finish(self) {
+        let (written, appended) = (self.watch.written.load(Relaxed), self.appended);
+        assert!(written <= 5 * appended + self.file_bytes(), "{written} written for {appended}");
+        self.check_files();
+        let reopened = Folder::open_on(Arc::new(self.disk.copy()), &self.options).unwrap();
+        assert!(read_all(&reopened) == read_all(&self.folder));
+    }
+}
+
+#[test]
+fn batches_that_leave_half_of_each_file_empty_are_not_copied() {
+    let mut work = Workload::new(1500, 512 * KIB);
+    for _ in 0..45 {
+        work.append(0, 20, 10_000);
+        work.sync();
+    }
+    assert!(work.watch.read.load(Relaxed) < 10_000, "an entry was read to be copied");
+    work.finish();
+}
+
+#[test]
+fn a_summary_that_is_longer_than_a_file_is_not_written_with_every_batch() {
+    let mut work = Workload::new(3000, 64 * KIB);
+    for round in 0..400 {
+        work.append(round % 7, 4, 2000);
+        work.compact((round + 1) % 7);
+        work.sync();
+    }
+    work.finish();
+}
+
+#[test]
+fn the_sync_of_a_compaction_gives_back_the_files_of_a_burst() {
+    let mut work = Workload::new(2, 64 * KIB);
+    for _ in 0..100 {
+        work.append(0, 30, 1000);
+        work.append(1, 1, 100);
+        work.sync();
+    }
+    work.compact(0);
+    work.sync();
+    work.finish();
+}
+
+#[test]
+fn a_large_idle_group_is_copied_in_steps_and_keeps_no_garbage() {
+    let mut work = Workload::new(2, 64 * KIB);
+    for _ in 0..100 {
+        work.append(1, 10, 1000);
+        work.sync();
+    }
+    for round in 0..300 {
+        // Now and then one batch is longer than a file.
+        work.append(0, if round % 10 == 0 { 150 } else { 15 }, 1000);
+        work.compact(0);
+        work.sync();
+        work.check_files();
+    }
+    assert_eq!(work.groups[1].first_index(), Ok(Index(1)));
+    work.finish();
+}
+
+#[test]
+fn thousands_of_groups_that_write_and_compact_at_random_stay_within_the_bounds() {
+    for seed in 1..=3u64 {
+        let mut state = seed;
+        let mut random = |limit: u64| {
+            state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(99);
+            (state >> 33) % limit
+        };
+        let mut work = Workload::new(1000 * seed, (256 * KIB) << (seed % 3));
+        for _ in 0..500 {
+            for _ in 0..=random(30) {
+                // A few groups are busy. The others seldom write, and keep old files alive.
+                if random(4) == 0 {
+                    work.append(random(1000 * seed) as usize, 1, random(300));
+                } else {
+                    work.append(random(10) as usize, 1 + random(4), random(2000));
+                }
+            }
+            work.compact(random(12) as usize);
+            work.sync();
+            work.check_files();
+        }
+        work.finish();
+    }
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn opening_takes_processor_time_in_proportion_to_the_groups_with_snapshots() {
+    fn processor_seconds() -> f64 {
+        let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
+        // SAFETY: the pointer is valid for the call.
+        assert_eq!(unsafe { libc::clock_gettime(libc::CLOCK_THREAD_CPUTIME_ID, &mut time) }, 0);
+        time.tv_sec as f64 + time.tv_nsec as f64 / 1e9
+    }
+    let seconds_to_open = |groups| {
+        let (disk, options) = (SimDisk::new(1), crate::support::small_options());
+        let (folder, watch) = watched::open(&disk, &options);
+        watch.skips_folder_syncs.store(true, Relaxed);
+        for id in 0..groups {
+            let storage = folder.create_group(id, ConfState::default()).unwrap();
+            write_entries(&storage, 1, 1);
+            storage.create_snapshot(Index(1), None, b"state").unwrap();
+        }
+        folder.sync().unwrap();
+        let once = |_| {
+            let start = processor_seconds();
+            Folder::open_on(Arc::new(disk.clone()), &options).unwrap();
+            processor_seconds() - start
+        };
+        (0..3).map(once).fold(f64::MAX, f64::min)
+    };
+    let (few, many) = (seconds_to_open(500), seconds_to_open(8000));
+    assert!(many < 60.0 * few, "16 times the groups take {many} s instead of {few} s");
+}

@@ -1,0 +1,198 @@
+//! The real disk when the system refuses calls, or when the path comes to mean another folder.
+//! A test that changes its process runs again in one of its own.
+
+use std::env;
+use std::fs::{self, File};
+use std::io::{Read, Write};
+use std::path::Path;
+use std::process::Command;
+use std::sync::{Arc, Mutex};
+
+use raftcore::{ConfState, Index, Position, Ready, Storage, Term};
+use raftcore_log::{Error, ErrorKind, Folder, GroupStorage, inspect};
+use rustix::fs::FlockOperation;
+use rustix::io::Errno;
+
+use crate::support::{Temporary, command_line, compact_all, entry, small_options, write_entries};
+
+const FOLDER: &str = "RAFTCORE_LOG_SYSTEM_ERRORS";
+
+/// Runs this test again behind the words of `launcher`, and there calls `act` with an empty folder.
+fn in_own_process(test: &str, launcher: &[&str], act: fn(&Path)) {
+    if let Some(folder) = env::var_os(FOLDER) {
+        return act(Path::new(&folder));
+    }
+    let folder = Temporary::new(test);
+    fs::create_dir(&folder.0).unwrap();
+    let output = Command::new(launcher[0])
+        .args(&launcher[1..])
+        .args(command_line(env::current_exe().unwrap()))
+        .args(["--exact", "--nocapture", &format!("system_errors::{test}")])
+        .env(FOLDER, &folder.0)
+        .output()
+        .unwrap();
+    let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    assert!(output.status.success() && text.contains("1 passed"), "{launcher:?}: {text}");
+}
+
+fn group(path: impl AsRef<Path>) -> GroupStorage {
+    let mut options = small_options();
+    options.memory_bytes = 0;
+    let folder = Folder::open(path, &options).unwrap();
+    folder.group(1).or_else(|_| folder.create_group(1, ConfState::default())).unwrap()
+}
+
+/// Appends entries, three to a file, until there are so many or a sync fails.
+fn append(storage: &GroupStorage, count: u64) -> Result<(), Error> {
+    (0..count).try_for_each(|_| {
+        write_entries(storage, 1, 2000);
+        storage.folder().sync()
+    })
+}
+
+#[test]
+fn a_relative_path_keeps_its_meaning() {
+    in_own_process("a_relative_path_keeps_its_meaning", &["env"], |top| {
+        fs::create_dir_all(top.join("other/data")).unwrap();
+        env::set_current_dir(top).unwrap();
+        let storage = group("data");
+        env::set_current_dir("other").unwrap();
+        append(&storage, 20).unwrap();
+        drop(storage);
+        assert_eq!(group(top.join("data")).last_index(), Ok(Index(20)));
+        assert_eq!(fs::read_dir("data").unwrap().count(), 0);
+    });
+}
+
+#[test]
+fn a_symbolic_link_that_changes_has_no_effect() {
+    let top = Temporary::new("link");
+    let [first, second, link] = ["first", "second", "link"].map(|name| top.0.join(name));
+    [&first, &second].into_iter().for_each(|path| fs::create_dir_all(path).unwrap());
+    std::os::unix::fs::symlink(&first, &link).unwrap();
+    let storage = group(&link);
+    fs::remove_file(&link).unwrap();
+    std::os::unix::fs::symlink(&second, &link).unwrap();
+    append(&storage, 20).unwrap();
+    drop(storage);
+    assert_eq!(group(first).last_index(), Ok(Index(20)));
+}
+
+#[test]
+fn a_folder_that_is_moved_or_replaced_is_not_called_full_and_loses_nothing() {
+    for is_replaced in [false, true] {
+        let top = Temporary::new("moved");
+        let (path, moved) = (top.0.join("data"), top.0.join("moved"));
+        let storage = group(&path);
+        fs::rename(&path, &moved).unwrap();
+        if is_replaced {
+            fs::create_dir(&path).unwrap();
+        }
+        let error = append(&storage, 20).unwrap_err();
+        assert_eq!((error.kind, error.is_retryable()), (ErrorKind::Io, false), "{error}");
+        assert_eq!(error.folder(), Some(path.as_path()));
+        assert!(!storage.folder().is_space_short());
+        let confirmed = storage.last_index().unwrap().prev();
+        drop(storage);
+        assert_eq!(group(moved).last_index(), Ok(confirmed));
+    }
+}
+
+#[test]
+fn a_lack_of_descriptors_can_be_waited_out() {
+    let launcher = ["sh", "-c", "ulimit -n 100 && exec \"$0\" \"$@\""];
+    in_own_process("a_lack_of_descriptors_can_be_waited_out", &launcher, |path| {
+        let (lines, mut options) = (Arc::new(Mutex::new(String::new())), small_options());
+        let kept = lines.clone();
+        options.log = Some(Arc::new(move |line: &str| kept.lock().unwrap().push_str(line)));
+        let folder = Folder::open(path, &options).unwrap();
+        let storage = folder.create_group(1, ConfState::default()).unwrap();
+        let snapshot = storage.write_snapshot(Position::default(), ConfState::default()).unwrap();
+        let taken: Vec<_> = std::iter::from_fn(|| File::open("/dev/null").ok()).collect();
+        let mut ready = Ready::default();
+        ready.must_sync = true;
+        let error = loop {
+            let next = storage.last_index().unwrap().next().0;
+            ready.entries = vec![entry(1, next, vec![1; 2000])].into();
+            if let Err(error) = storage.persist(&ready) {
+                break error;
+            }
+        };
+        assert_eq!((error.kind, error.is_retryable()), (ErrorKind::Io, true), "{error}");
+        assert_eq!(error.os_error().and_then(Errno::from_io_error), Some(Errno::MFILE));
+        assert!(!folder.is_space_short());
+        assert!(lines.lock().unwrap().contains("only the reserve is left"));
+        // This syncs the folder, which needs no descriptor.
+        snapshot.finish().unwrap();
+
+        drop(taken);
+        storage.persist(&ready).unwrap();
+        let last = storage.last_index();
+        drop((storage, folder));
+        assert_eq!(group(path).last_index(), last);
+    });
+}
+
+#[test]
+fn interrupted_calls_are_repeated() {
+    // Every other call of each kind fails.
+    let calls = "pwritev2,pwrite64,fallocate,fsync,fdatasync,flock,/^rename,/^unlink,/^mkdir";
+    let (trace, inject) =
+        (format!("trace={calls}"), format!("inject={calls}:error=EINTR:when=1+2"));
+    let launcher = ["strace", "-f", "-o", "/dev/null", "-e", &trace, "-e", &inject];
+    in_own_process("interrupted_calls_are_repeated", &launcher, |top| {
+        let mut options = small_options();
+        options.log = Some(Arc::new(|line: &str| panic!("{line}")));
+        let folder = Folder::open(top.join("data"), &options).unwrap();
+        let storage = folder.create_group(1, ConfState::default()).unwrap();
+        for _ in 0..3 {
+            append(&storage, 10).unwrap();
+            storage.create_snapshot(storage.last_index().unwrap(), None, b"state").unwrap();
+            compact_all(&storage);
+        }
+    });
+}
+
+/// NFS grants an exclusive lock only on a file that is open for writing.
+#[test]
+fn inspecting_takes_a_shared_lock() {
+    let folder = Temporary::with_fixture("shared-lock", "format-1");
+    fs::write(folder.0.join("lock"), "").unwrap();
+    let lock = File::open(folder.0.join("lock")).unwrap();
+    rustix::fs::flock(&lock, FlockOperation::LockShared).unwrap();
+    inspect(&folder.0, true).unwrap();
+    assert_eq!(Folder::open(&folder.0, &small_options()).unwrap_err().kind, ErrorKind::Locked);
+}
+
+#[test]
+fn every_error_names_its_folder_once() {
+    let top = Temporary::new("named");
+    let path = top.0.join("data");
+    let check = |text: String, file: &str| {
+        let count = text.matches(path.to_str().unwrap()).count();
+        assert!(count == 1 && text.contains(file), "{text}");
+    };
+    let storage = group(&path);
+    append(&storage, 1).unwrap();
+    check(Folder::open(&path, &small_options()).unwrap_err().to_string(), "");
+    check(inspect(path.join("none"), false).unwrap_err().to_string(), "none");
+
+    let position = Position { term: Term(1), index: Index(1) };
+    let mut writer = storage.write_snapshot(position, ConfState::default()).unwrap();
+    writer.write_all(b"state").unwrap();
+    let snapshot = writer.finish().unwrap();
+    let mut reader = storage.open_snapshot(&snapshot).unwrap();
+    fs::write(path.join("0000000001.snapshot"), "").unwrap();
+    check(reader.read(&mut [0; 9]).unwrap_err().to_string(), "0000000001.snapshot");
+    fs::write(path.join("0000000001.log"), [1; 8192]).unwrap();
+    check(storage.entries(Index(1), Index(2), 0).unwrap_err().to_string(), "0000000001.log");
+
+    fs::remove_dir_all(&path).unwrap();
+    check(storage.open_snapshot(&snapshot).unwrap_err().to_string(), "0000000001.snapshot");
+    check(
+        storage.create_snapshot(Index(1), Some(ConfState::default()), b"").unwrap_err().to_string(),
+        ".snapshot",
+    );
+    check(append(&storage, 20).unwrap_err().to_string(), "0000000003.log");
+    assert!(Folder::open("", &small_options()).unwrap_err().to_string().contains("is empty"));
+}

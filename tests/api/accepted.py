@@ -1,0 +1,48 @@
+"""The breaks that are known and accepted. CHANGELOG.md has the steps that users must take."""
+
+COMMIT_IN_VOTES = (
+    "d8f9060 added the field, and programs of that release may name it. "
+    "The two released forms cannot both compile, so the later one stays."
+)
+INTERNAL_CONSTRUCTOR = (
+    "Programs get a session from `Group.session`. "
+    "The constructor is not documented, and takes the native object behind it."
+)
+AIO_SESSION = "raftcore._aio_host.Session.__init__"
+BLOCKS = (
+    "d8f9060 dropped the header, and with it a type parameter and arguments. "
+    "The two released forms cannot both compile, so the later one stays."
+)
+BLOCKS_OF_9301902 = [
+    *(
+        f"inherent_method_missing: {method}"
+        for method in (
+            "Shared::header",
+            "Shared::header_mut",
+            "Shared::is_same_block",
+            "Writer::into_shared",
+            "Writer::is_full",
+            "Writer::move_on",
+            "Writer::shared",
+        )
+    ),
+    "method_parameter_count_changed: raftcore_blocks::Writer::new takes 2 parameters, "
+    "but now takes 1 parameters",
+    "method_parameter_count_changed: raftcore_blocks::Writer::share takes 0 parameters, "
+    "but now takes 1 parameters",
+    "type_allows_fewer_generic_type_params: Struct Shared allows 2 -> 1 generic types",
+    "type_allows_fewer_generic_type_params: Struct Writer allows 2 -> 1 generic types",
+]
+
+ACCEPTED: dict[tuple[str, str], dict[str, str]] = {
+    ("rust", "9301902"): {
+        "raftcore: constructible_struct_adds_field: field VoteRequest.committed": COMMIT_IN_VOTES,
+        "raftcore: constructible_struct_adds_field: field VoteResponse.committed": COMMIT_IN_VOTES,
+        **{f"raftcore-blocks: {line}": BLOCKS for line in BLOCKS_OF_9301902},
+    },
+    ("python", "d8f9060"): {
+        f"{AIO_SESSION}: Parameter was removed group": INTERNAL_CONSTRUCTOR,
+        f"{AIO_SESSION}: Positional parameter was moved native": INTERNAL_CONSTRUCTOR,
+    },
+}
+"""For a language and a release: each line of the tool's report, and the reason."""

@@ -1,0 +1,126 @@
+"""Asks the usual tool of each language what this tree breaks of a release: a line for each."""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+from functools import cache
+from pathlib import Path
+
+from releases import ROOT, sources
+
+# python/requirements.txt pins griffe.
+APIDIFF = "golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5"
+SEMVER_CHECKS_VERSION = "0.51.0"
+
+WORK = ROOT / "target/api"
+PLANTED = "planted"
+"""The name of the function that only the copies of the releases have."""
+GO_MODULE = "github.com/raftcore/raftcore/bindings/go"
+CRATES = {
+    "raftcore-blocks": "raft-blocks",
+    "raftcore": "raft-core",
+    "raftcore-log": "raft-log",
+    "raftcore-host": "raft-host",
+}
+
+
+def run(*command: str | Path, folder: Path = ROOT, **environment: str) -> str:
+    """Runs a command that must succeed, and returns its standard output."""
+    done = subprocess.run(
+        command,
+        cwd=folder,
+        env={**os.environ, **environment},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    if done.returncode != 0:
+        sys.exit(f"FAILED  {' '.join(map(str, command))}\n{done.stdout}{done.stderr}")
+    return done.stdout
+
+
+def copy_of(release: str, language: str) -> Path:
+    copy = WORK / f"{language}-{release}"
+    shutil.rmtree(copy, ignore_errors=True)
+    shutil.copytree(sources(release), copy, symlinks=True)
+    return copy
+
+
+def in_python(release: str) -> list[str]:
+    """griffe reads the sources and the stubs. stubtest compares those with the native module."""
+    copy = copy_of(release, "python")
+    stubs = copy / "python/raftcore/_raftcore.pyi"
+    method = f"\\g<0>    def {PLANTED}(self) -> None: ...\n"
+    stubs.write_text(re.sub(r"(?m)^class RawNode\b.*:\n", method, stubs.read_text()))
+    run(ROOT / "tools/python-env", "tools")
+    python, script = ROOT / "target/python-env/bin/python", Path(__file__).parent / "with_griffe.py"
+    return run(python, script, copy / "python", ROOT / "python").splitlines()
+
+
+@cache
+def apidiff() -> Path:
+    run("go", "install", APIDIFF, GOBIN=str(WORK), GOFLAGS="")
+    return WORK / "apidiff"
+
+
+@cache
+def go_api(tree: Path) -> Path:
+    """Writes the API of a tree's Go module into a file. That needs its headers, but no library."""
+    file = WORK / ("today.api" if tree == ROOT else f"{tree.name}.api")
+    environment = {
+        "CPATH": str(tree / "include"),
+        "PKG_CONFIG": "true",
+        # The second name keeps these packages, which link nothing, apart in Go's build cache.
+        "CGO_CPPFLAGS": "-DRAFTCORE_INSTALLED -DRAFTCORE_API_ONLY",
+        "GOFLAGS": "-mod=readonly",
+    }
+    run(apidiff(), "-m", "-w", file, GO_MODULE, folder=tree / "bindings/go", **environment)
+    return file
+
+
+def in_go(release: str) -> list[str]:
+    copy = copy_of(release, "go")
+    (copy / "bindings/go/planted.go").write_text(f"package raft\n\nfunc {PLANTED.title()}() {{}}\n")
+    report = run(apidiff(), "-m", "-incompatible", go_api(copy), go_api(ROOT))
+    return [line.removeprefix("- ") for line in report.splitlines()]
+
+
+@cache
+def semver_checks() -> str:
+    """The pinned cargo-semver-checks: the one on PATH, or else one that is compiled here."""
+    name, own = "cargo-semver-checks", WORK / "bin/cargo-semver-checks"
+    for program in filter(None, (shutil.which(name), shutil.which(own))):
+        if run(program, "--version").split() == [name, SEMVER_CHECKS_VERSION]:
+            return program
+    print(f"compiling {name} {SEMVER_CHECKS_VERSION}: some minutes", flush=True)
+    # Without the optimiser it compiles in a third of the time, and is fast enough for our crates.
+    quick = {"CARGO_PROFILE_RELEASE_OPT_LEVEL": "0", "CARGO_PROFILE_RELEASE_LTO": "off"}
+    install = ["cargo", "install", "--locked", "--force", f"{name}@{SEMVER_CHECKS_VERSION}"]
+    run(*install, "--root", WORK, folder=ROOT, **quick)
+    return str(own)
+
+
+def in_rust(release: str) -> list[str]:
+    copy, found = copy_of(release, "rust"), list[str]()
+    with (copy / "raft-core/src/lib.rs").open("a") as source:
+        source.write(f"\n/// Removed since.\npub fn {PLANTED}() {{}}\n")
+    for crate, folder in CRATES.items():
+        if (copy / folder).exists():
+            found += (f"{crate}: {line}" for line in in_crate(crate, copy / folder))
+    return found
+
+
+def in_crate(crate: str, released: Path) -> list[str]:
+    # Before 1.0 the tool would allow a minor version to break programs; "minor" forbids that.
+    options = ["--package", crate, "--baseline-root", str(released), "--release-type", "minor"]
+    command = [semver_checks(), "semver-checks", "--color", "never", *options]
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+    sections = re.findall(r"(?s)--- failure (\w+):.*?\nFailed in:\n(.*?)(?:\n\n|\Z)", done.stdout)
+    if (done.returncode != 0) != bool(sections):
+        sys.exit(f"FAILED  {' '.join(command)}\n{done.stdout}{done.stderr}")
+    # The place of an item changes with every edit.
+    place = re.compile(r",? (?:previously )?(?:in|at) (?:file )?\S+:\d+")
+    lines = ((lint, line.strip()) for lint, text in sections for line in text.splitlines())
+    return sorted({f"{lint}: {place.sub('', line)}" for lint, line in lines})

@@ -1,0 +1,31 @@
+"""Prints what the package in NEW breaks of the one in OLD. It runs where griffe is installed.
+
+usage: with_griffe.py OLD NEW
+"""
+
+import sys
+
+import griffe
+
+
+def load(folder: str) -> griffe.Object | griffe.Alias:
+    # Only the files count, not a package that is installed.
+    return griffe.load(
+        "raftcore",
+        search_paths=[folder],
+        try_relative_path=False,
+        allow_inspection=False,
+        resolve_aliases=True,
+    )
+
+
+def main() -> None:
+    old, new = map(load, sys.argv[1:])
+    for breakage in griffe.find_breaking_changes(old, new):
+        values = (breakage.old_value, breakage.new_value)
+        parameters = {value.name for value in values if isinstance(value, griffe.Parameter)}
+        print(f"{breakage.obj.path}: {breakage.kind.value}", *sorted(parameters))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,70 @@
+"""The state machine of the host's checks, and a member of the group that host_upgrade.py replaces.
+
+usage: host_member.py FOLDER ID ADDRESS...
+
+The member runs on the package of a release or on today's, so it uses only what both have. It prints
+the folder of its package, and then answers each order with one line:
+
+    write ITEM    proposes the item in a session, and prints all items
+    lead          becomes the leader, and prints "leads"
+"""
+
+import sys
+import time
+from pathlib import Path
+from typing import Any
+
+import raftcore
+
+PATIENCE_SECONDS = 60
+
+
+class Items(raftcore.StateMachine):
+    """A list of everything that was proposed."""
+
+    def __init__(self) -> None:
+        self.items: list[Any] = []
+
+    def apply(self, item: Any, at: raftcore.At) -> int:
+        self.items.append(item)
+        return at.index
+
+    def save(self) -> list[Any]:
+        return self.items
+
+    def restore(self, items: list[Any]) -> None:
+        self.items = items
+
+
+def lead(group: raftcore.Group, id: int) -> None:
+    end = time.monotonic() + PATIENCE_SECONDS
+    while group.status().leader != id:
+        try:
+            group.transfer_leadership(id, timeout=5)
+        except raftcore.RaftError:  # A leader gives a transfer up after one election timeout.
+            if time.monotonic() > end:
+                raise
+        time.sleep(0.01)
+
+
+def serve(folder: str, id: int, addresses: list[str]) -> None:
+    members = dict(enumerate(addresses, 1))
+    with raftcore.Host(
+        folder, id=id, members=members, snapshot_entries=10, timeout=PATIENCE_SECONDS
+    ) as host:
+        group = host.group(Items())
+        print(Path(raftcore.__file__).parent.parent, flush=True)
+        for line in sys.stdin:
+            match line.split():
+                case ["write", item]:
+                    group.session().propose(item)
+                    print(*group.read(Items.save), flush=True)
+                case ["lead"]:
+                    lead(group, id)
+                    print("leads", flush=True)
+                case _:
+                    sys.exit(f"no such order: {line}")
+
+
+if __name__ == "__main__":
+    serve(sys.argv[1], int(sys.argv[2]), sys.argv[3:])

@@ -1,0 +1,252 @@
+package main
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// stepLimit is how long one step of an action may take under the faults.
+const stepLimit = 2 * time.Minute
+
+// operator changes members and wipes disks, one action at a time, while the faults go on. A
+// majority of the voters always keeps its folders. An action counts when every voter shows its
+// result.
+type operator struct {
+	*cluster
+	random *rand.Rand
+	// The highest member number so far. A host that joins must get a higher one.
+	lastMember int
+}
+
+var actions = map[string]func(*operator) error{
+	"added":    (*operator).add,
+	"removed":  (*operator).remove,
+	"replaced": (*operator).replace,
+	"wiped":    (*operator).wipe,
+}
+
+// A round begins and ends with three voters. It wipes no disk while there are only two.
+var rounds = [][]string{
+	{"wiped", "added", "replaced", "removed"},
+	{"added", "wiped", "removed", "replaced"},
+	{"replaced", "wiped", "removed", "added"},
+	{"removed", "replaced", "added", "wiped"},
+}
+
+// shown is a member in the status of a host.
+type shown struct {
+	host   int
+	member int
+	role   string
+}
+
+// run repeats rounds of all actions until the time is over. The first round is always completed.
+func (o *operator) run(length time.Duration) error {
+	o.lastMember = founders
+	until := time.Now().Add(length)
+	for round := 0; ; round++ {
+		for _, name := range rounds[o.random.IntN(len(rounds))] {
+			if round > 0 && time.Now().After(until) {
+				return nil
+			}
+			if err := actions[name](o); err != nil {
+				return fmt.Errorf("%s: %w", name, err)
+			}
+			o.count(name)
+			time.Sleep(time.Duration(o.random.IntN(500)) * time.Millisecond)
+		}
+	}
+}
+
+func (o *operator) add() error {
+	joiner, err := o.startSpare()
+	if err != nil {
+		return err
+	}
+	return o.admit(joiner)
+}
+
+func (o *operator) remove() error {
+	leaver := pick(o.random, o.currentVoters())
+	call := fmt.Sprint("remove ", leaver.number)
+	isLeaver := func(s shown) bool { return s.host == leaver.number }
+	err := o.retry(call, func() bool {
+		m := pick(o.random, o.currentVoters())
+		if strings.HasPrefix(m.ask(call), "ok") {
+			return true
+		}
+		// An attempt with an unknown outcome may have removed it. Then all later ones are refused.
+		members := currentMembers(m)
+		return len(members) > 0 && !slices.ContainsFunc(members, isLeaver)
+	})
+	if err != nil {
+		return err
+	}
+	o.retire(leaver)
+	return o.verify(nil)
+}
+
+func (o *operator) replace() error {
+	joiner, err := o.startSpare()
+	if err != nil {
+		return err
+	}
+	leaver := pick(o.random, o.currentVoters())
+	// The leaver is not asked: after its removal it could not repeat the call.
+	o.setVoters(without(o.currentVoters(), leaver))
+	call := fmt.Sprint("replace ", leaver.number, " ", joiner.number, " ", joiner.address)
+	if err := o.repeat(call, joiner); err != nil {
+		return err
+	}
+	o.retire(leaver)
+	return o.verify(joiner)
+}
+
+// wipe empties a voter's disk, and cures it as the guide says: keep it running, and add it.
+func (o *operator) wipe() error {
+	victim := pick(o.random, o.currentVoters())
+	o.retire(victim)
+	if _, err := os.Stat(victim.folder()); err != nil {
+		return err
+	}
+	if err := os.RemoveAll(victim.folder()); err != nil {
+		return err
+	}
+	if err := victim.switchOn(); err != nil {
+		return err
+	}
+	isLost := func(s shown) bool { return s.host == victim.number && s.role == "lost" }
+	err := o.retry(fmt.Sprint("showing the loss of host ", victim.number), func() bool {
+		return slices.ContainsFunc(status(pick(o.random, o.currentVoters())), isLost)
+	})
+	if err != nil {
+		return err
+	}
+	return o.admit(victim)
+}
+
+// startSpare starts a host that is no member: on an empty folder, or on the one that it left with.
+func (o *operator) startSpare() (*member, error) {
+	spare := pick(o.random, without(o.members, o.currentVoters()...))
+	if o.random.IntN(2) == 0 {
+		if err := os.RemoveAll(spare.folder()); err != nil {
+			return nil, err
+		}
+	}
+	return spare, spare.switchOn()
+}
+
+func (o *operator) admit(joiner *member) error {
+	if err := o.repeat(fmt.Sprint("add ", joiner.number, " ", joiner.address), joiner); err != nil {
+		return err
+	}
+	if err := o.repeat(fmt.Sprint("wait ", joiner.number), joiner); err != nil {
+		return err
+	}
+	return o.verify(joiner)
+}
+
+// retire switches a host off at once.
+func (o *operator) retire(m *member) {
+	o.setVoters(without(o.currentVoters(), m))
+	m.switchOff()
+}
+
+// repeat makes a call about a joiner on any voter, until it succeeds.
+func (o *operator) repeat(call string, joiner *member) error {
+	return o.retry(call, func() bool {
+		restartIfRemoved(joiner)
+		return strings.HasPrefix(pick(o.random, o.currentVoters()).ask(call), "ok")
+	})
+}
+
+// restartIfRemoved restarts a host that has learned of its earlier removal, as its error asks.
+func restartIfRemoved(m *member) {
+	if strings.Contains(m.ask("stopped"), "restart it") {
+		m.kill()
+		// The faults start it again after their next step, and report an error.
+		_ = m.ensure()
+	}
+}
+
+// verify waits until the voters and the joiner, if there is one, show each other as the only
+// members, all as voters, and the joiner under a new number. It makes no call that changes them.
+func (o *operator) verify(joiner *member) error {
+	voters := o.currentVoters()
+	if joiner != nil {
+		voters = append(slices.Clone(voters), joiner)
+	}
+	isWrong := func(s shown) bool {
+		isExpected := slices.Contains(voters, o.members[s.host-1])
+		isOld := joiner != nil && s.host == joiner.number && s.member <= o.lastMember
+		return !isExpected || isOld || s.role != "voter"
+	}
+	var members []shown
+	for _, m := range voters {
+		err := o.retry(fmt.Sprint("showing the result on host ", m.number), func() bool {
+			if joiner != nil {
+				restartIfRemoved(joiner)
+			}
+			members = status(m)
+			return len(members) == len(voters) && !slices.ContainsFunc(members, isWrong)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	for _, s := range members {
+		o.lastMember = max(o.lastMember, s.member)
+	}
+	o.setVoters(voters)
+	return nil
+}
+
+func (o *operator) retry(what string, isDone func() bool) error {
+	for end := time.Now().Add(stepLimit); !isDone(); time.Sleep(50 * time.Millisecond) {
+		if time.Now().After(end) {
+			views := ""
+			for _, m := range o.switchedOn() {
+				views += fmt.Sprintf("\nhost %d shows %v; see %s.log", m.number, status(m), m.disk)
+			}
+			return fmt.Errorf("%s has not succeeded in %v%s", what, stepLimit, views)
+		}
+	}
+	return nil
+}
+
+func (o *operator) setVoters(voters []*member) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.voters = voters
+}
+
+// currentMembers is the status of a host that has just caught up, or nothing.
+func currentMembers(m *member) []shown {
+	if !strings.HasPrefix(m.ask("get none"), "ok") {
+		return nil
+	}
+	return status(m)
+}
+
+// status returns the members that a host shows, or nothing if it does not answer.
+func status(m *member) []shown {
+	var members []shown
+	for _, word := range strings.Fields(m.ask("members")) {
+		if parts := strings.Split(word, ":"); len(parts) == 3 {
+			host, _ := strconv.Atoi(parts[0])
+			number, _ := strconv.Atoi(parts[1])
+			members = append(members, shown{host, number, parts[2]})
+		}
+	}
+	return members
+}
+
+func without(members []*member, others ...*member) []*member {
+	isOther := func(m *member) bool { return slices.Contains(others, m) }
+	return slices.DeleteFunc(slices.Clone(members), isOther)
+}

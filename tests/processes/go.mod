@@ -1,0 +1,3 @@
+module github.com/raftcore/raftcore/tests/processes
+
+go 1.26

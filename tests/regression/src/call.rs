@@ -1,0 +1,209 @@
+//! The calls that every version gets, and what it answers. Values have today's types.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use raftcore::wire::schema;
+use raftcore::{ConfState, Entry, HardState, Snapshot};
+
+/// The result of a call for which no Ready or response waits.
+pub const NOTHING_TO_DO: &str = "nothing to do";
+
+/// One node and its storage, of one version of the library.
+pub trait Subject {
+    fn call(&mut self, call: &Call) -> Answer;
+}
+
+#[derive(Clone, Debug)]
+pub enum Call {
+    /// Takes a new storage with these first members.
+    NewStorage(ConfState),
+    /// Makes the node. Options that are not named keep their defaults, which are thus compared.
+    Start {
+        id: u64,
+        seed: u64,
+        options: Vec<Setting>,
+    },
+    /// Drops the node. A durable storage is closed and opened again.
+    Stop,
+    Node(NodeCall),
+    Storage(StorageCall),
+}
+
+#[derive(Clone, Debug)]
+pub enum NodeCall {
+    Bootstrap(Vec<u64>),
+    Tick,
+    TickQuiesced,
+    Campaign,
+    Step(Encoded),
+    Propose(Bytes),
+    ProposeMany(Vec<Bytes>),
+    /// Proposes the change that is encoded in the entry.
+    ProposeChange(Entry),
+    ApplyChange(Entry),
+    ApplyChangeEntry(Entry),
+    ReadIndex(Bytes),
+    TransferLeader(u64),
+    ForgetLeader,
+    ReportUnreachable(u64),
+    ReportSnapshot {
+        to: u64,
+        has_failed: bool,
+    },
+    Ready,
+    /// Persists the last Ready, or the oldest work of the append thread.
+    Persist,
+    /// Advances the last Ready, also if that was done before.
+    Advance,
+    /// Passes on the oldest response of the append thread.
+    Appended,
+    /// Passes on the oldest response of the apply thread.
+    Applied,
+    /// Passes on the last response of a storage thread again.
+    RepeatResponse,
+    Later(LaterCall),
+}
+
+/// The calls that 9301902 lacks.
+#[derive(Clone, Debug)]
+pub enum LaterCall {
+    RecoverLostQuorum,
+    ReportSnapshotSending(u64),
+    RetryAppends,
+}
+
+#[derive(Clone, Debug)]
+pub enum StorageCall {
+    Append(Vec<Entry>),
+    ApplySnapshot(Snapshot),
+    SetHardState(HardState),
+    /// Only the durable log takes the index.
+    SetConfState {
+        index: u64,
+        members: ConfState,
+    },
+    CreateSnapshot {
+        index: u64,
+        members: Option<ConfState>,
+    },
+    Compact(u64),
+    Entries {
+        low: u64,
+        high: u64,
+        max_bytes: u64,
+    },
+    Term(u64),
+}
+
+/// A field of `Config`.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub enum Setting {
+    ElectionTimeoutTicks(u32),
+    HeartbeatIntervalTicks(u32),
+    Applied(u64),
+    AsyncStorageWrites(bool),
+    MaxMessageBytes(u64),
+    MaxCommittedBytesPerReady(u64),
+    MaxUncommittedBytes(u64),
+    MaxInflightMessages(usize),
+    MaxInflightBytes(u64),
+    CheckQuorum(bool),
+    PreVote(bool),
+    LeaseBased,
+    LeaseUnverified,
+    MaxPendingReads(usize),
+    ForwardProposals(bool),
+    ValidateConfChanges(bool),
+    StepDownOnRemoval(bool),
+    VotesWaitForSync(bool),
+    CoalesceAppends(bool),
+    // 9301902 lacks the rest.
+    MembershipIndex(u64),
+    AnswerStaleRequests(bool),
+    SnapshotTimeoutTicks(u32),
+}
+
+/// Everything that a program can see after a call.
+#[derive(Clone, PartialEq, Default, Debug)]
+pub struct Answer {
+    pub result: String,
+    pub events: Vec<String>,
+    pub ready: Option<Ready>,
+    /// The messages that the call has handed out.
+    pub sent: Vec<Sent>,
+    /// The membership that an applied change has returned.
+    pub members: Option<ConfState>,
+    /// Absent while no node runs.
+    pub status: Option<Status>,
+    /// Present after the calls that write to the storage.
+    pub stored: Option<Stored>,
+}
+
+#[derive(Clone, PartialEq, Default, Debug)]
+pub struct Ready {
+    pub soft_state: Option<String>,
+    pub hard_state: Option<HardState>,
+    pub reads: Vec<(u64, Bytes)>,
+    pub entries: Vec<Entry>,
+    pub snapshot: Option<Snapshot>,
+    pub committed: Vec<Entry>,
+    pub must_sync: bool,
+    pub has_append_work: bool,
+    pub has_apply_work: bool,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub struct Sent {
+    pub message: Encoded,
+    pub waits_for_sync: bool,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub struct Status {
+    pub has_ready: bool,
+    pub hard_state: HardState,
+    pub role: u8,
+    pub leader: u64,
+    pub applied: u64,
+    pub first_index: u64,
+    pub last_index: u64,
+    pub members: ConfState,
+    pub transferring_to: u64,
+    pub progress: BTreeMap<u64, String>,
+    pub pending_reads: usize,
+    pub uncommitted_bytes: u64,
+    /// Campaigns, leaderships, proposals and committed entries.
+    pub metrics: [u64; 4],
+}
+
+#[derive(Clone, PartialEq, Default, Debug)]
+pub struct Stored {
+    pub hard_state: HardState,
+    pub members: ConfState,
+    pub first_index: u64,
+    pub last_index: u64,
+    /// The term of the entry before the first.
+    pub base_term: Option<u64>,
+    pub entries: Vec<Entry>,
+    pub snapshot: Snapshot,
+}
+
+/// A message as it is on the wire.
+#[derive(Clone, PartialEq)]
+pub struct Encoded(pub Bytes);
+
+impl Encoded {
+    pub fn decode(&self) -> Option<raftcore::Message> {
+        raftcore::wire::decode(self.0.clone()).ok()
+    }
+}
+
+impl std::fmt::Debug for Encoded {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let Some(message) = self.decode() else { return write!(f, "{:?}", self.0) };
+        let flat = schema::Message::from(&message);
+        let text = raftcore::describe::message(&flat).replace('\n', " ");
+        write!(f, "{text} context {:?}, {} bytes", flat.context, self.0.len())
+    }
+}

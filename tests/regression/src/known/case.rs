@@ -1,0 +1,141 @@
+//! Two answers that differ, and what the known differences ask about them.
+
+use raftcore::{Body, Entry, Message, MessageKind};
+
+use crate::call::{Answer, Call, NodeCall, Ready, Sent, Setting, Status, StorageCall, Stored};
+
+pub struct Case<'a> {
+    /// The calls on the node. The answers are those to the last one.
+    pub calls: &'a [Call],
+    /// The storage before that call.
+    pub stored: &'a Stored,
+    pub old: Answer,
+    pub new: Answer,
+}
+
+/// Makes the old value equal to the new one. Returns whether it differed.
+pub(super) fn adopt<T: Clone + PartialEq>(old: &mut T, new: &T) -> bool {
+    std::mem::replace(old, new.clone()) != *new
+}
+
+pub(super) fn is_kind(sent: &Sent, kind: MessageKind) -> bool {
+    sent.message.decode().is_some_and(|message| message.body.kind() == kind)
+}
+
+/// The message that a call passes to the node.
+pub(super) fn stepped(call: &Call) -> Option<Message> {
+    let Call::Node(NodeCall::Step(message)) = call else { return None };
+    message.decode()
+}
+
+/// The member in an event such as `SnapshotSent { to: NodeId(2), .. }`.
+pub(super) fn receiver(event: &str, name: &str) -> Option<u64> {
+    let rest = event.strip_prefix(name)?.strip_prefix(" { to: NodeId(")?;
+    rest.split(')').next()?.parse().ok()
+}
+
+pub(super) fn receivers(answer: &Answer, name: &str) -> Vec<u64> {
+    answer.events.iter().filter_map(|event| receiver(event, name)).collect()
+}
+
+impl Case<'_> {
+    pub(super) fn call(&self) -> &Call {
+        &self.calls[self.calls.len() - 1]
+    }
+
+    pub(super) fn is_start(&self) -> bool {
+        matches!(self.call(), Call::Start { .. })
+    }
+
+    /// The id and the options of the last start.
+    pub(super) fn start(&self) -> (u64, &[Setting]) {
+        let start = self.calls.iter().rev().find_map(|call| match call {
+            Call::Start { id, options, .. } => Some((*id, &options[..])),
+            _ => None,
+        });
+        start.unwrap_or_default()
+    }
+
+    /// The applied index of the last start.
+    pub(super) fn applied(&self) -> u64 {
+        let applied = self.start().1.iter().find_map(|setting| match setting {
+            Setting::Applied(index @ 1..) => Some(*index),
+            _ => None,
+        });
+        applied.unwrap_or(self.stored.first_index - 1)
+    }
+
+    pub(super) fn statuses(&mut self) -> Option<(&mut Status, &Status)> {
+        self.old.status.as_mut().zip(self.new.status.as_ref())
+    }
+
+    pub(super) fn has_change_up_to(&self, index: u64) -> bool {
+        let entries = self.stored.entries.iter();
+        entries.filter(|entry| entry.index.0 <= index).any(Entry::is_conf_change)
+    }
+
+    pub(super) fn calls_append_below(&self, first: u64) -> bool {
+        match self.call() {
+            Call::Storage(StorageCall::Append(entries)) => {
+                entries.last().is_some_and(|last| last.index.0 < first)
+            }
+            // The same Ready is persisted again after a compaction.
+            call => matches!(call, Call::Node(NodeCall::Persist)),
+        }
+    }
+
+    /// Whether the call passes on an acknowledgement of this member.
+    pub(super) fn is_answer_of(&self, member: u64) -> bool {
+        stepped(self.call()).is_some_and(|message| {
+            message.from.get() == member && matches!(message.body, Body::AppendResponse(_))
+        })
+    }
+
+    pub(super) fn is_snapshot_unusable_for(&self, to: u64) -> bool {
+        let snapshot = &self.stored.snapshot;
+        let members = &snapshot.conf_state;
+        let lists = [&members.voters, &members.learners, &members.voters_outgoing];
+        let progress = self.old.status.as_ref().and_then(|status| status.progress.get(&to));
+        let matched =
+            progress.and_then(|text| text.split("match=").nth(1)?.split(' ').next()?.parse().ok());
+        !lists.iter().any(|list| list.contains(&to)) || matched >= Some(snapshot.index().0)
+    }
+
+    /// Accepts the members that `create_snapshot` has chosen, if the log has a change.
+    pub(super) fn take_members_of_new_snapshot(&mut self) -> bool {
+        let Call::Storage(StorageCall::CreateSnapshot { index, members: None }) = *self.call()
+        else {
+            return false;
+        };
+        let has_change = self.has_change_up_to(index);
+        let (Some(old), Some(new)) = (&mut self.old.stored, &self.new.stored) else { return false };
+        has_change
+            && adopt(&mut old.members, &new.members)
+                | adopt(&mut old.snapshot.conf_state, &new.snapshot.conf_state)
+    }
+
+    /// Accepts the whole answer, where the two versions take different ways.
+    pub(super) fn take_new_answer(&mut self) -> bool {
+        adopt(&mut self.old, &self.new)
+    }
+
+    /// Removes what follows from a snapshot that only one version sends to a member.
+    pub(super) fn forget_snapshot_for(&mut self, to: u64) {
+        for answer in [&mut self.old, &mut self.new] {
+            answer.events.retain(|event| {
+                receiver(event, "SnapshotSent").or(receiver(event, "SnapshotMissing")) != Some(to)
+            });
+            answer.sent.retain(|sent| {
+                let is_for_member = sent.message.decode().is_some_and(|sent| sent.to.get() == to);
+                !(is_for_member && is_kind(sent, MessageKind::Snapshot))
+            });
+            if answer.sent.is_empty() && answer.ready == Some(Ready::default()) {
+                (answer.result, answer.ready) = ("Ok(None)".into(), None);
+            }
+            if let Some(status) = &mut answer.status {
+                status.progress.remove(&to);
+                status.has_ready = false;
+            }
+        }
+    }
+}

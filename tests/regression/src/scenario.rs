@@ -1,0 +1,218 @@
+//! What a seed plays: a group of four under faults, or any calls on one storage.
+
+use std::collections::VecDeque;
+
+use raftcore::{Body, ConfState};
+
+use crate::arguments::{self, IDS};
+use crate::call::{Call, LaterCall, NodeCall};
+use crate::pair::{End, Pair};
+use crate::program::{Program, World};
+use crate::random::Random;
+use crate::versions::Version;
+
+/// What the seeds of a comparison must have reached, or the scenarios have stopped testing it.
+pub const REACHED: [&str; 6] = [
+    "compactions",
+    "membership changes",
+    "restarts with applied",
+    "snapshots restored",
+    "vetoes",
+    "wrong orders",
+];
+
+pub fn play(pair: Pair<'_>, seed: u64) -> Result<(), End> {
+    let mut random = Random(seed);
+    let options = arguments::options(&mut random, pair.comparison.old);
+    let mut world = World { pair, random, options, network: VecDeque::new() };
+    if seed.is_multiple_of(3) { play_storage(&mut world) } else { Group::found(world)?.play() }
+}
+
+/// Writes anything to a storage, and starts a node from what has become of it.
+fn play_storage(world: &mut World<'_>) -> Result<(), End> {
+    let members = if world.random.one_in(3) {
+        ConfState::default()
+    } else {
+        arguments::members(&mut world.random)
+    };
+    let mut program = Program::new(world, 1, members)?;
+    for _ in 0..80 {
+        let write = arguments::storage_write(&mut world.random, &program.stored);
+        program.on_storage(world, write)?;
+        let read = arguments::storage_read(&mut world.random, &program.stored);
+        program.on_storage(world, read)?;
+        if world.random.one_in(4) {
+            program.start(world)?;
+            if world.pair.comparison.old != Version::V9301902 && world.random.one_in(4) {
+                program.on_node(world, NodeCall::Later(LaterCall::RecoverLostQuorum))?;
+            }
+            program.drain(world)?;
+            program.on_node(world, NodeCall::Campaign)?;
+            program.drain(world)?;
+            program.call(world, Call::Stop)?;
+        }
+    }
+    Ok(())
+}
+
+struct Group<'a> {
+    world: World<'a>,
+    programs: Vec<Program>,
+    /// The node that receives no messages for a while.
+    cut_off: Option<u64>,
+    /// Whether messages are damaged and storages are misused, too.
+    is_hostile: bool,
+}
+
+impl<'a> Group<'a> {
+    fn found(mut world: World<'a>) -> Result<Self, End> {
+        let founders = &IDS[..world.random.pick(&[1, 2, 3, 3, 3])];
+        let bootstraps = world.random.one_in(2);
+        let mut programs = Vec::new();
+        for id in IDS {
+            let voters = if founders.contains(&id) && !bootstraps { founders } else { &[] };
+            let mut program =
+                Program::new(&mut world, id, ConfState::with_voters(voters.to_vec()))?;
+            program.start(&mut world)?;
+            if founders.contains(&id) && bootstraps {
+                program.on_node(&mut world, NodeCall::Bootstrap(founders.into()))?;
+            }
+            programs.push(program);
+        }
+        let is_hostile = world.random.one_in(3);
+        Ok(Self { world, programs, cut_off: None, is_hostile })
+    }
+
+    fn play(mut self) -> Result<(), End> {
+        (0..300).try_for_each(|_| self.step())
+    }
+
+    fn step(&mut self) -> Result<(), End> {
+        let world = &mut self.world;
+        let leads =
+            |program: &Program| program.status.as_ref().is_some_and(|s| s.leader == program.id);
+        let leader = self.programs.iter().position(leads);
+        let any = world.random.below(IDS.len() as u64) as usize;
+        let program = &mut self.programs[leader.filter(|_| world.random.one_in(2)).unwrap_or(any)];
+        if program.status.is_none() {
+            return program.start(world);
+        }
+        match world.random.below(100) {
+            0..8 if leader.is_none() => drop(program.on_node(world, NodeCall::Campaign)?),
+            0..26 => self.exchange()?,
+            26..30 => self.deliver()?,
+            30..38 => program.work(world)?,
+            38..48 => self.tick_all()?,
+            48..74 => {
+                let request = request(world);
+                program.on_node(world, request)?;
+            }
+            74..82 => program.compact(world)?,
+            82..87 => program.make_checkpoint(world)?,
+            87..90 => drop(program.call(world, Call::Stop)?),
+            90..93 => self.cut_off = self.cut_off.is_none().then_some(any as u64 + 1),
+            93..97 => {
+                let call = out_of_order(&mut world.random);
+                world.pair.count("wrong orders");
+                program.on_node(world, call)?;
+            }
+            97 if self.is_hostile => {
+                let write = arguments::storage_write(&mut world.random, &program.stored);
+                program.call(world, Call::Stop)?;
+                program.on_storage(world, write)?;
+            }
+            _ => {
+                let read = arguments::storage_read(&mut world.random, &program.stored);
+                program.on_storage(world, read)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn tick_all(&mut self) -> Result<(), End> {
+        for _ in 0..=self.world.random.below(3) {
+            for program in &mut self.programs {
+                program.on_node(&mut self.world, NodeCall::Tick)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Some rounds in which every program does its work and every message arrives.
+    fn exchange(&mut self) -> Result<(), End> {
+        for _ in 0..=self.world.random.below(5) {
+            self.programs.iter_mut().try_for_each(|program| program.drain(&mut self.world))?;
+            (0..self.world.network.len()).try_for_each(|_| self.deliver())?;
+        }
+        Ok(())
+    }
+
+    /// Delivers the oldest message, or loses, delays, repeats or damages it.
+    fn deliver(&mut self) -> Result<(), End> {
+        let world = &mut self.world;
+        let Some((from, mut message)) = world.network.pop_front() else { return Ok(()) };
+        let Some(decoded) = message.decode() else { return Ok(()) };
+        let to = decoded.to.get();
+        let Some(receiver) = self.programs.get_mut(to as usize - 1) else { return Ok(()) };
+        let mut is_lost = self.cut_off == Some(to);
+        match world.random.below(40) {
+            0 => is_lost = true,
+            1 | 2 => {
+                world.network.push_back((from, message.clone()));
+                is_lost |= world.random.one_in(2);
+            }
+            3 if self.is_hostile => {
+                let [first, last, _, _, commit] = arguments::marks(&receiver.stored);
+                let marks = [first, last, commit, decoded.term.0];
+                message = arguments::damaged(&mut world.random, &message, &marks);
+            }
+            _ => {}
+        }
+        if !is_lost {
+            receiver.on_node(world, NodeCall::Step(message))?;
+        }
+        if matches!(decoded.body, Body::Snapshot(_)) && !world.random.one_in(5) {
+            let report = NodeCall::ReportSnapshot { to, has_failed: is_lost };
+            self.programs[from as usize - 1].on_node(world, report)?;
+        }
+        Ok(())
+    }
+}
+
+/// What a program may ask of any node at any time.
+fn request(world: &mut World<'_>) -> NodeCall {
+    let has_later_calls = world.pair.comparison.old != Version::V9301902;
+    let random = &mut world.random;
+    let id = 1 + random.below(5);
+    match random.below(32) {
+        0..8 => NodeCall::ProposeChange(arguments::change(random)),
+        8..11 => NodeCall::ReadIndex(arguments::payload(random)),
+        11..13 => NodeCall::ProposeMany(
+            (0..random.below(4)).map(|_| arguments::payload(random)).collect(),
+        ),
+        13 => NodeCall::TransferLeader(id),
+        14 => NodeCall::ReportUnreachable(id),
+        15 => NodeCall::ReportSnapshot { to: id, has_failed: random.one_in(2) },
+        16 => random.pick(&[NodeCall::Campaign, NodeCall::ForgetLeader]),
+        17 => NodeCall::TickQuiesced,
+        18..21 => NodeCall::Tick,
+        21 if has_later_calls => NodeCall::Later(random.pick(&[
+            LaterCall::RecoverLostQuorum,
+            LaterCall::ReportSnapshotSending(id),
+            LaterCall::RetryAppends,
+        ])),
+        _ => NodeCall::Propose(arguments::payload(random)),
+    }
+}
+
+fn out_of_order(random: &mut Random) -> NodeCall {
+    match random.below(12) {
+        0 => NodeCall::Bootstrap((0..random.below(3)).map(|_| random.pick(&IDS)).collect()),
+        1 => NodeCall::ApplyChange(arguments::change(random)),
+        2 => NodeCall::RepeatResponse,
+        3 => random.pick(&[NodeCall::Appended, NodeCall::Applied]),
+        4..6 => NodeCall::Persist,
+        6..9 => NodeCall::Advance,
+        _ => NodeCall::Ready,
+    }
+}

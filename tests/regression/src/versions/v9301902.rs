@@ -1,0 +1,24 @@
+//! The core of the release 9301902.
+
+#[path = "shared/store.rs"]
+mod store;
+#[path = "shared/subject.rs"]
+mod subject;
+#[path = "shared/values.rs"]
+mod values;
+
+use core_9301902 as library;
+
+pub use store::in_memory;
+
+/// Stands in for what later releases have added.
+mod later {
+    use super::library::{Config, Error, Node, Storage};
+    use crate::call::{LaterCall, Setting};
+
+    pub fn set(_: &mut Config, _: Setting) {}
+
+    pub fn call<S: Storage>(_: &mut Node<S>, call: &LaterCall) -> Result<(), Error> {
+        panic!("9301902 has no {call:?}")
+    }
+}

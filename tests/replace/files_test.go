@@ -1,0 +1,137 @@
+package replace
+
+// The command keeps the user's files, and those of other projects.
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestFilesAddedToTheFolderSurviveRepeatAndUndo(t *testing.T) {
+	p := newProgram(t, "v3.7.0").withoutCompiling()
+	p.replace()
+	for _, name := range []string{".git/HEAD", "raftpb/BUILD.bazel"} {
+		p.write(replacement+"/"+name, "mine")
+	}
+	replaced := p.digests()
+	p.replace()
+	p.expectFiles(replaced)
+	expectText(t, "has other files, and stays", p.replace("-undo"))
+	expect(t, "files in the folder", 2, len(p.in(replacement).digests()))
+}
+
+func TestAnAddedFileIsNotOverwrittenAfterAnUpgrade(t *testing.T) {
+	p := newProgram(t, "v3.7.0").withoutCompiling()
+	p.useFork("quorum/forked.go", "package quorum\n")
+	p.replace()
+	p.write(replacement+"/quorum/added.go", "package quorum // mine\n")
+	p.write("fork/quorum/added.go", "package quorum\n")
+	p.expectRefusal("added.go was not written by this command", replacer)
+}
+
+func TestASecondNameOfTheFolderDoesNotDeleteIt(t *testing.T) {
+	p := newProgram(t, "v3.7.0").withoutCompiling()
+	p.replace("-o", "real/raft")
+	check(t, os.Symlink("real", p.path("link")))
+	p.replace("-o", "link/raft")
+	expect(t, "the replacement is there", true, p.has("link/raft/go.mod"))
+}
+
+func TestAFolderBelongsToOneProject(t *testing.T) {
+	first := newProgram(t, "v3.7.0").withoutCompiling()
+	second := first.in("library")
+	first.replace()
+	replaced := first.in(replacement).digests()
+	second.expectRefusal("is the replacement of ../go.mod", replacer, "-o", "../"+replacement)
+	second.run("go", "mod", "edit", "-replace", upstream+"=../"+replacement)
+	second.expectRefusal("is the replacement of ../go.mod", replacer)
+	second.replace("-undo")
+	first.in(replacement).expectFiles(replaced)
+}
+
+func TestUndoInAWorkspaceNamesAModuleThatIsStillReplaced(t *testing.T) {
+	p := newProgram(t, "v3.7.0").withoutCompiling()
+	p.replace()
+	p = p.with("GOWORK=")
+	p.run("go", "work", "init", ".")
+	refusal := "the module in " + must(filepath.EvalSymlinks(p.folder)) + " has its own " +
+		"replacement by raftcore: run the command there with -undo and GOWORK=off"
+	p.expectRefusal(refusal, replacer, "-undo")
+	p.expectRefusal(refusal, replacer)
+}
+
+// Go ignores a module's vendor folder in a workspace, and a workspace's outside it.
+func TestAVendorFolderThatGoIgnoresStays(t *testing.T) {
+	modes := map[string]string{"mod": "GOWORK=off", "work": "GOWORK="}
+	for kind, other := range map[string]string{"mod": "work", "work": "mod"} {
+		p := newProgram(t, "v3.7.0").withoutCompiling()
+		p.with("GOWORK=").run("go", "work", "init", ".")
+		p.with(modes[kind]).run("go", kind, "vendor")
+		vendored := p.read("vendor/modules.txt")
+		p.with(modes[other]).replace()
+		expect(t, kind+": modules.txt is kept", true, vendored == p.read("vendor/modules.txt"))
+	}
+}
+
+// signalled runs the command, and sends it a signal when it compiles.
+func (p project) signalled(signal string) {
+	cmd := p.insteadOfCompiling("kill -" + signal + " $PPID $$").command(replacer)
+	expect(p.t, "it fails", true, cmd.Run() != nil)
+}
+
+func TestAnInterruptedRunChangesNothing(t *testing.T) {
+	p := newProgram(t, "v3.7.0")
+	before := p.digests()
+	p.signalled("TERM")
+	p.expectFiles(before)
+}
+
+func TestUndoAfterAKilledRunRestoresTheUsersReplacement(t *testing.T) {
+	p := newProgram(t, "v3.7.0")
+	p.useFork("quorum/forked.go", "package quorum\n")
+	p.signalled("KILL")
+	p.replace("-undo")
+	expectText(t, "=> ./fork", p.read("go.mod"))
+}
+
+func TestACheckoutWithoutTheFolderRestoresTheUsersReplacement(t *testing.T) {
+	p := newProgram(t, "v3.7.0").withoutCompiling()
+	p.useFork("quorum/forked.go", "package quorum\n")
+	p.replace()
+	p.run("go", "mod", "tidy")
+	check(t, os.RemoveAll(p.path(replacement)))
+	p.replace()
+	expect(t, "the fork is the source", true, p.has(replacement+"/quorum/forked.go"))
+	p.replace("-undo")
+	expectText(t, "v3.7.0 => ./fork", p.read("go.mod"))
+	expect(t, "go.mod names raftcore", false, strings.Contains(p.read("go.mod"), "raftcore"))
+}
+
+func TestUndoSaysWhenRaisedVersionsStay(t *testing.T) {
+	const note = "keeps any version that it raised"
+	p := newProgram(t, "v3.6.0").withoutCompiling()
+	p.replace()
+	expect(t, "an exact undo has the note", false, strings.Contains(p.replace("-undo"), note))
+	for repeats := range 2 {
+		expectText(t, "Run `go mod tidy`", p.replace())
+		p.run("go", "mod", "tidy")
+		for range repeats {
+			p.replace()
+		}
+		expectText(t, note, p.replace("-undo"))
+	}
+}
+
+// Many repositories ignore such files.
+func TestACommittedFolderHasAllItsFiles(t *testing.T) {
+	p := newProgram(t, "v3.7.0").withoutCompiling()
+	p.write(".gitignore", "*.a\nlib/\n*.pb.go\n*.json\n")
+	p.replace()
+	p.run("go", "mod", "vendor")
+	p.run("git", "init", "--quiet")
+	expectText(t, "libraftcore_", p.run("git", "ls-files", "--others", "--exclude-standard"))
+	expect(t, "ignored files", "", p.run("git", "ls-files", "--others", "--ignored",
+		"--exclude-standard", replacement, "vendor/"+upstream))
+}

@@ -1,0 +1,23 @@
+// A member of an etcd cluster, configured by the file that its argument names.
+package main
+
+import (
+	"log"
+	"os"
+
+	"go.etcd.io/etcd/server/v3/embed"
+)
+
+func main() {
+	config, err := embed.ConfigFromFile(os.Args[1])
+	if err != nil {
+		log.Fatal(err)
+	}
+	// A short log, so that a slow member soon needs a snapshot.
+	config.SnapshotCount, config.SnapshotCatchUpEntries = 50, 10
+	etcd, err := embed.StartEtcd(config)
+	if err != nil {
+		log.Fatal(err)
+	}
+	log.Fatal(<-etcd.Err())
+}

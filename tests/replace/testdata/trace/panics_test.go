@@ -1,0 +1,79 @@
+package trace
+
+// What ends a member with a panic.
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"runtime"
+	"testing"
+	"time"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+)
+
+// supervisor is a logger that reports Panicf, and ends only the goroutine that called it.
+type supervisor struct {
+	raft.Logger
+	noticed chan struct{}
+}
+
+func (s supervisor) Panicf(string, ...any) {
+	close(s.noticed)
+	runtime.Goexit()
+}
+
+// callsPanicf reports whether something makes a member call Panicf.
+func callsPanicf(act func(c *raft.Config)) bool {
+	s, c := supervisor{quiet, make(chan struct{})}, emptyMember()
+	c.Logger = s
+	go act(c)
+	select {
+	case <-s.noticed:
+		return true
+	case <-time.After(20 * time.Second):
+		return false
+	}
+}
+
+func panics(act func()) (did bool) {
+	defer func() { did = recover() != nil }()
+	act()
+	return false
+}
+
+func emptyMember() *raft.Config {
+	return &raft.Config{ID: 1, ElectionTick: 10, HeartbeatTick: 1, MaxInflightMsgs: 8,
+		Storage: raft.NewMemoryStorage(), Logger: quiet}
+}
+
+type unreadable struct{ raft.Storage }
+
+func (unreadable) LastIndex() (uint64, error) { return 0, errors.New("the disk has failed") }
+
+func TestPanics(t *testing.T) {
+	trace(func(*rand.Rand) {
+		// The leader knows that the member had nine entries.
+		heartbeat := func() message { return newMessage(pb.MsgHeartbeat, 2, 1, 3, 9) }
+		show("a RawNode has lost its disk", callsPanicf(func(c *raft.Config) {
+			_ = must(raft.NewRawNode(c)).Step(heartbeat())
+		}))
+		show("a Node has lost its disk", callsPanicf(func(c *raft.Config) {
+			_ = raft.RestartNode(c).Step(context.Background(), heartbeat())
+		}))
+		show("Advance with asynchronous writes", callsPanicf(func(c *raft.Config) {
+			c.AsyncStorageWrites = true
+			must(raft.NewRawNode(c)).Advance(raft.Ready{})
+		}))
+		show("no peers", panics(func() { raft.StartNode(emptyMember(), nil) }))
+		show("a bad configuration", panics(func() { _, _ = raft.NewRawNode(&raft.Config{}) }),
+			panics(func() { raft.RestartNode(&raft.Config{ID: 1}) }))
+		show("an unreadable storage", panics(func() {
+			c := emptyMember()
+			c.Storage = unreadable{c.Storage}
+			raft.RestartNode(c)
+		}))
+	})
+}

@@ -1,0 +1,433 @@
+/* The driver of the scenarios in C: see ../README.md. Its forms are blocking and callback. */
+#include "show.h"
+
+#include <pthread.h>
+#include <semaphore.h>
+#include <stdlib.h>
+
+#define IS(a, b) (strcmp(a, b) == 0)
+#define NUMBER(word) strtoull(word, NULL, 10)
+
+#define GROUPS 8
+
+/* The state machine. The text ends with NUL. */
+struct value {
+    char text[1 << 14];
+    size_t len;
+};
+
+static struct slot {
+    raftcore_host *host;
+    /* By their ids. The host frees the values. */
+    raftcore_group *groups[GROUPS];
+    struct value *values[GROUPS];
+    uint64_t used;
+    raftcore_session *session;
+} slots[8];
+
+static int waits;
+static raftcore_error error = RAFTCORE_ERROR_INIT;
+
+static void unknown(const char *name)
+{
+    fprintf(stderr, "no call or option %s\n", name);
+    exit(1);
+}
+
+/* ---- The state machine */
+
+static int says(raftcore_slice command, const char *word)
+{
+    return command.len == strlen(word) && memcmp(command.data, word, command.len) == 0;
+}
+
+static void set_numbered(struct value *value, const char *prefix, uint64_t number)
+{
+    value->len = snprintf(value->text, sizeof value->text, "%s:%lld", prefix, (long long)number);
+}
+
+static void set_text(struct value *value, const void *text, size_t len)
+{
+    memcpy(value->text, text, value->len = len);
+    value->text[len] = '\0';
+}
+
+static raftcore_status apply(void *it, const raftcore_command *command, raftcore_output *answer)
+{
+    struct value *value = it;
+    char text[24] = "refused";
+    raftcore_status status = RAFTCORE_ERR_REJECTED;
+    if (says(command->data, "fail")) return RAFTCORE_ERR_STORAGE;
+    if (!says(command->data, "reject") && command->data.len < sizeof value->text) {
+        set_text(value, command->data.data, command->data.len);
+        if (says(command->data, "timer")) set_numbered(value, "due", command->time_us / 1000 + 50);
+        snprintf(text, sizeof text, "%lld", (long long)command->index);
+        status = RAFTCORE_OK;
+    }
+    raftcore_output_write(answer, text, strlen(text), NULL);
+    return status;
+}
+
+static uint64_t next_deadline(void *it)
+{
+    const struct value *value = it;
+    return strncmp(value->text, "due:", 4) == 0 ? 1000 * NUMBER(value->text + 4) : 0;
+}
+
+static raftcore_status on_deadline(void *it, const raftcore_command *at)
+{
+    if (at->time_us < next_deadline(it))
+        set_text(it, "early", 5);
+    else
+        set_numbered(it, "fired", at->index);
+    return RAFTCORE_OK;
+}
+
+static raftcore_status save(void *it, raftcore_output *output)
+{
+    const struct value *value = it;
+    return raftcore_output_write(output, value->text, value->len, NULL);
+}
+
+static void reader(void *it, raftcore_output *answer)
+{
+    save(it, answer);
+}
+
+static void read_value(void *it, raftcore_slice query, raftcore_output *answer)
+{
+    (void)query;
+    save(it, answer);
+}
+
+static raftcore_status restore(void *it, raftcore_input *input)
+{
+    struct value *value = it;
+    memset(value, 0, sizeof *value);
+    return raftcore_input_read(input, value->text, sizeof value->text - 1, &value->len, NULL);
+}
+
+static raftcore_state_machine new_machine(void)
+{
+    raftcore_state_machine machine = RAFTCORE_STATE_MACHINE_INIT;
+    machine.user_data = calloc(1, sizeof(struct value));
+    machine.finalizer = free;
+    machine.apply = apply;
+    machine.read = read_value;
+    machine.save = save;
+    machine.restore = restore;
+    machine.next_deadline = next_deadline;
+    machine.on_deadline = on_deadline;
+    return machine;
+}
+
+/* ---- Opening */
+
+static void print_event(void *it, const raftcore_event *event)
+{
+    (void)it;
+    fprintf(stderr, "event: %s\n", event->text);
+}
+
+static raftcore_slice slice_of(const char *text)
+{
+    return (raftcore_slice){(const uint8_t *)text, strlen(text)};
+}
+
+/* From HOST@ADDRESS. */
+static raftcore_address address_of(const char *word)
+{
+    return (raftcore_address){NUMBER(word), strchr(word, '@') + 1};
+}
+
+static void set_option(raftcore_host_options *options, raftcore_address *members, const char *name,
+                       const char *value)
+{
+#define SET(field, to) \
+    if (IS(name, #field)) { \
+        options->field = to; \
+        return; \
+    }
+    if (IS(name, "members")) {
+        members[options->member_count++] = address_of(value);
+        return;
+    }
+    SET(id, NUMBER(value))
+    SET(first_start, IS(value, "join") ? RAFTCORE_FIRST_START_JOIN : RAFTCORE_FIRST_START_FOUND)
+    SET(cluster, value)
+    SET(listen, value)
+    SET(address, value)
+    SET(timeout_ms, NUMBER(value))
+    SET(election_timeout_ms, NUMBER(value))
+    SET(snapshot_bytes, NUMBER(value))
+    SET(snapshot_entries, NUMBER(value))
+    SET(snapshot_bytes_per_second, NUMBER(value))
+    SET(max_waiting_bytes, NUMBER(value))
+    SET(segment_bytes, NUMBER(value))
+    SET(reserve_bytes, NUMBER(value))
+    SET(memory_bytes, NUMBER(value))
+    SET(tls_authority, value)
+    SET(tls_certificate, value)
+    SET(tls_key, value)
+    SET(allow_unencrypted_network, NUMBER(value))
+    SET(metadata, slice_of(value))
+    SET(request_window_ms, NUMBER(value))
+    SET(max_request_bytes, NUMBER(value))
+    SET(persist_interval_ms, NUMBER(value))
+    SET(balance_leaders, NUMBER(value))
+    SET(on_event, print_event)
+    unknown(name);
+}
+
+static raftcore_status open_slot(struct slot *slot, char **words)
+{
+    raftcore_address members[8];
+    raftcore_host_options options = RAFTCORE_HOST_OPTIONS_INIT;
+    options.members = members;
+    for (char **word = words + 1; *word != NULL; word++) {
+        char *value = strchr(*word, '=');
+        *value++ = '\0';
+        set_option(&options, members, *word, value);
+    }
+    const raftcore_status status = raftcore_host_open(words[0], &options, &slot->host, &error);
+    if (status != RAFTCORE_OK) return status;
+    const raftcore_state_machine machine = new_machine();
+    slot->used = 1;
+    slot->values[1] = machine.user_data;
+    raftcore_group_destroy(slot->groups[1]);
+    return raftcore_group_open(slot->host, 1, &machine, &slot->groups[1], &error);
+}
+
+static raftcore_status open_many(struct slot *slot, char **words)
+{
+    raftcore_state_machine machines[GROUPS];
+    raftcore_address members[GROUPS][8];
+    raftcore_new_group items[GROUPS];
+    raftcore_group *opened[GROUPS];
+    raftcore_new_groups list = {items, 0, sizeof items[0]};
+    for (size_t i = 0; words[i] != NULL; list.count = ++i) {
+        machines[i] = new_machine();
+        items[i] = (raftcore_new_group){
+            .id = NUMBER(strtok(words[i], ":")), .machine = &machines[i], .members = members[i]};
+        for (const char *member; (member = strtok(NULL, ",")) != NULL;)
+            members[i][items[i].member_count++] = address_of(member);
+    }
+    const raftcore_status status = raftcore_group_open_many(slot->host, &list, opened, &error);
+    for (size_t i = 0; status == RAFTCORE_OK && i < list.count; i++) {
+        raftcore_group_destroy(slot->groups[items[i].id]);
+        slot->groups[items[i].id] = opened[i];
+        slot->values[items[i].id] = machines[i].user_data;
+    }
+    return status;
+}
+
+/* ---- Work that only the leader does */
+
+/* Owns its handle of the group. */
+static void *watch(void *group)
+{
+    raftcore_group_state *state;
+    if (raftcore_group_status(group, &state, NULL) != RAFTCORE_OK) abort();
+    raftcore_status status = RAFTCORE_OK;
+    for (uint64_t term = 0, next; status == RAFTCORE_OK || status == RAFTCORE_ERR_NOT_ACCEPTED;) {
+        next = 0;
+        status = raftcore_group_watch_leadership(group, term, 0, &next, NULL);
+        if (status == RAFTCORE_ERR_NOT_ACCEPTED) continue;
+        if (term != 0) tell_task(state->host, "stops", term);
+        if ((term = next) != 0) tell_task(state->host, "starts", term);
+    }
+    raftcore_group_state_destroy(state);
+    raftcore_group_destroy(group);
+    return NULL;
+}
+
+static raftcore_status lead(const raftcore_group *group)
+{
+    raftcore_group *own;
+    pthread_t thread;
+    const raftcore_status status = raftcore_group_local(group, 0, &own, &error);
+    if (status == RAFTCORE_OK && pthread_create(&thread, NULL, watch, own) == 0)
+        pthread_detach(thread);
+    return status;
+}
+
+/* ---- Calls that have a callback */
+
+static sem_t has_answer;
+static raftcore_status last_status;
+static char last_message[sizeof error.message];
+/* What the call has returned, in either form. */
+static uint64_t number;
+static raftcore_buffer buffer = RAFTCORE_BUFFER_INIT;
+
+static void on_answer(void *it, const raftcore_answer *answer)
+{
+    (void)it;
+    last_status = answer->status;
+    snprintf(last_message, sizeof last_message, "%s", answer->message);
+    show_bytes(answer->data.data, answer->data.len);
+    sem_post(&has_answer);
+}
+
+static void on_number(void *it, const raftcore_answer *answer, uint64_t returned)
+{
+    number = returned;
+    on_answer(it, answer);
+}
+
+static void on_session(void *it, const raftcore_answer *answer, raftcore_session *session)
+{
+    ((struct slot *)it)->session = session;
+    on_answer(it, answer);
+}
+
+static raftcore_status await(raftcore_status started)
+{
+    if (started != RAFTCORE_OK) return started;
+    while (sem_wait(&has_answer) != 0) continue;
+    memcpy(error.message, last_message, sizeof error.message);
+    return last_status;
+}
+
+/* A call in the form of this driver: without a result, and with one. */
+#define CALL(function, ...) \
+    (waits ? function(__VA_ARGS__, &error) \
+           : await(function##_async(__VA_ARGS__, on_answer, slot, &error)))
+#define GET(function, result, callback, ...) \
+    (waits ? function(__VA_ARGS__, result, &error) \
+           : await(function##_async(__VA_ARGS__, callback, slot, &error)))
+
+/* One whose result is a number. */
+#define COUNT(function, ...) show_number(GET(function, &number, on_number, __VA_ARGS__))
+
+static raftcore_status show_number(raftcore_status status)
+{
+    show("%lld", (long long)number);
+    return status;
+}
+
+static raftcore_status run_call(struct slot *slot, raftcore_group *group, const char *call,
+                                uint32_t ms, char **words)
+{
+    const char *text = words[0] != NULL ? words[0] : "";
+    const uint64_t first = NUMBER(text);
+    raftcore_status status = RAFTCORE_OK;
+    if (IS(call, "propose"))
+        return GET(raftcore_group_propose, &buffer, on_answer, group, text, strlen(text), ms);
+    if (IS(call, "read")) return GET(raftcore_group_read, &buffer, on_answer, group, "", 0, ms);
+    if (IS(call, "remove_member")) return CALL(raftcore_group_remove_member, group, first, ms);
+    if (IS(call, "wait_until_voter"))
+        return CALL(raftcore_group_wait_until_voter, group, first, ms);
+    if (IS(call, "replace_member"))
+        return CALL(raftcore_group_replace_member, group, first, NUMBER(words[1]), words[2], ms);
+    if (IS(call, "transfer_leadership"))
+        return CALL(raftcore_group_transfer_leadership, group, first, ms);
+    if (IS(call, "open_session"))
+        return GET(raftcore_group_open_session, &slot->session, on_session, group, ms);
+    if (IS(call, "session_repeat"))
+        return GET(raftcore_session_repeat, &buffer, on_answer, slot->session, first, words[1],
+                   strlen(words[1]));
+    if (IS(call, "propose_once"))
+        return GET(raftcore_group_propose_once, &buffer, on_answer, group, text, strlen(text),
+                   words[1], strlen(words[1]), ms);
+    if (IS(call, "read_fn"))
+        return GET(raftcore_group_read_fn, &buffer, on_answer, group, reader,
+                   slot->values[slot->used], NULL, ms);
+    if (IS(call, "add_member")) return COUNT(raftcore_group_add_member, group, first, words[1], ms);
+    if (IS(call, "add_learner"))
+        return COUNT(raftcore_group_add_learner, group, first, words[1], ms);
+    if (IS(call, "index")) return show_number(raftcore_group_index(group, &number, &error));
+    if (IS(call, "barrier")) return COUNT(raftcore_group_barrier, group, ms);
+    if (IS(call, "wait_for_newer")) return COUNT(raftcore_group_wait_for_newer, group, first, ms);
+    if (IS(call, "watch_leadership"))
+        return COUNT(raftcore_group_watch_leadership, group, first, ms);
+    if (IS(call, "snapshot")) return COUNT(raftcore_group_snapshot, group, ms);
+    if (IS(call, "hand_over")) return CALL(raftcore_group_hand_over, group, ms);
+    if (IS(call, "wait_until_safe_to_stop"))
+        return CALL(raftcore_group_wait_until_safe_to_stop, group, ms);
+    if (IS(call, "close_group")) return CALL(raftcore_group_close, group, ms);
+    if (IS(call, "delete_group")) return CALL(raftcore_group_delete, group, ms);
+    if (IS(call, "local")) {
+        raftcore_group *local = NULL;
+        status = raftcore_group_local(group, first, &local, &error);
+        if (status == RAFTCORE_OK) status = run_call(slot, local, words[1], ms, words + 2);
+        raftcore_group_destroy(local);
+    } else if (IS(call, "session_propose")) {
+        show("answer=");
+        status = GET(raftcore_session_propose, &buffer, on_answer, slot->session, text,
+                     strlen(text), &number);
+        show_bytes(buffer.data, buffer.len);
+        raftcore_buffer_free(&buffer);
+        show(" number=%lld", (long long)number);
+    } else {
+        unknown(call);
+    }
+    return status;
+}
+
+/* ---- The other calls */
+
+static raftcore_status look(const raftcore_group *group, const char *member)
+{
+    raftcore_group_state *state;
+    const raftcore_status status = raftcore_group_status(group, &state, &error);
+    if (status != RAFTCORE_OK) return status;
+    if (member == NULL) show_status(state);
+    for (const raftcore_member *it = NULL; (it = raftcore_member_next(&state->members, it));)
+        if (member != NULL && it->host == NUMBER(member)) show_member(it);
+    raftcore_group_state_destroy(state);
+    return status;
+}
+
+static raftcore_status recover(char **folders)
+{
+    size_t count = 0;
+    while (folders[count] != NULL) count++;
+    raftcore_recoveries *list;
+    const raftcore_status status =
+        raftcore_host_recover_lost_quorum((const char *const *)folders, count, &list, &error);
+    if (status != RAFTCORE_OK) return status;
+    for (const raftcore_recovered *it = NULL; (it = raftcore_recovered_next(list, it));)
+        show_recovered(it, folders[it->folder]);
+    raftcore_recoveries_destroy(list);
+    return status;
+}
+
+static raftcore_status run(struct slot *slot, const char *call, uint32_t ms, char **words)
+{
+    raftcore_group *group = slot->groups[slot->used];
+    if (IS(call, "open")) return open_slot(slot, words);
+    if (IS(call, "open_many")) return open_many(slot, words);
+    if (IS(call, "use")) return slot->used = NUMBER(words[0]), RAFTCORE_OK;
+    if (IS(call, "lead")) return lead(group);
+    if (IS(call, "status_json")) return raftcore_group_status_json(group, &buffer, &error);
+    if (IS(call, "close")) return raftcore_host_close(slot->host, &error);
+    if (IS(call, "address")) return raftcore_host_address(slot->host, &buffer, &error);
+    if (IS(call, "metrics")) return raftcore_host_metrics(slot->host, &buffer, &error);
+    if (IS(call, "status") || IS(call, "member")) return look(group, words[0]);
+    if (IS(call, "recover_lost_quorum")) return recover(words);
+    if (IS(call, "metric_values")) {
+        raftcore_metric_values values = RAFTCORE_METRIC_VALUES_INIT;
+        const raftcore_status status = raftcore_host_metric_values(slot->host, &values, &error);
+        show_metric_values(&values);
+        return status;
+    }
+    return run_call(slot, group, call, ms, words);
+}
+
+int main(int count, char **arguments)
+{
+    static char line[1 << 15];
+    waits = count > 1 && IS(arguments[1], "blocking");
+    sem_init(&has_answer, 0, 0);
+    while (fgets(line, sizeof line, stdin) != NULL) {
+        char *words[32] = {strtok(line, " \n")};
+        for (int i = 1; i < 31 && words[i - 1] != NULL; i++) words[i] = strtok(NULL, " \n");
+        const raftcore_status status =
+            run(&slots[NUMBER(words[1])], words[0], NUMBER(words[2]), words + 3);
+        show_bytes(buffer.data, buffer.len);
+        raftcore_buffer_free(&buffer);
+        reply(status, error.message);
+    }
+    return 0;
+}

@@ -1,0 +1,326 @@
+//! The driver of the scenarios in Rust: see ../README.md. Its forms are blocking and future.
+
+use std::collections::BTreeMap;
+use std::io::{self, Read, Write};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use raftcore_host::{
+    Answer, ApplyError, At, ErrorKind, FirstStart, Group, Host, MemberStatus, Metrics, NewGroup,
+    Options, Session, StateMachine, Status, Tls, recover_lost_quorum,
+};
+
+/// The state machine. A read by function has a clone.
+#[derive(Clone, Default)]
+struct Register(Arc<Mutex<String>>);
+
+impl Register {
+    fn get(&self) -> String {
+        self.0.lock().expect("no panic").clone()
+    }
+    fn set(&self, value: String) {
+        *self.0.lock().expect("no panic") = value;
+    }
+}
+
+impl StateMachine for Register {
+    fn apply(&mut self, command: &[u8], at: At) -> Result<Vec<u8>, ApplyError> {
+        match command {
+            b"reject" => return Err(ApplyError::rejected("refused")),
+            b"fail" => return Err(ApplyError::Failed("on purpose".to_owned())),
+            b"timer" => self.set(format!("due:{}", at.time.as_millis() + 50)),
+            _ => self.set(String::from_utf8_lossy(command).into_owned()),
+        }
+        Ok(at.index.to_string().into())
+    }
+    fn next_deadline(&self) -> Option<Duration> {
+        self.get().strip_prefix("due:").map(number).map(Duration::from_millis)
+    }
+    fn on_deadline(&mut self, at: At) -> io::Result<()> {
+        let is_early = Some(at.time) < self.next_deadline();
+        self.set(if is_early { "early".to_owned() } else { format!("fired:{}", at.index) });
+        Ok(())
+    }
+    fn read(&self, _query: &[u8]) -> Vec<u8> {
+        self.get().into()
+    }
+    fn save(&self, out: &mut dyn Write) -> io::Result<()> {
+        out.write_all(self.get().as_bytes())
+    }
+    fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
+        io::read_to_string(from).map(|value| self.set(value))
+    }
+}
+
+fn address(word: &str) -> (u64, String) {
+    let (host, address) = word.split_once('@').expect("HOST@ADDRESS");
+    (number(host), address.to_owned())
+}
+
+fn number(word: &str) -> u64 {
+    word.parse().expect("a number")
+}
+
+fn tls(options: &mut Options) -> &mut Tls {
+    let none = PathBuf::new;
+    options.tls.get_or_insert_with(|| Tls { authority: none(), certificate: none(), key: none() })
+}
+
+fn set_option(options: &mut Options, name: &str, value: &str) {
+    match (name, value) {
+        ("id", _) => options.id = number(value),
+        ("members", _) => options.members.extend([address(value)]),
+        ("first_start", "found") => options.first_start = FirstStart::Found,
+        ("first_start", "join") => options.first_start = FirstStart::Join,
+        ("cluster", _) => options.cluster = Some(value.to_owned()),
+        ("listen", _) => options.listen = Some(value.to_owned()),
+        ("address", _) => options.address = Some(value.to_owned()),
+        ("timeout_ms", _) => options.timeout = Duration::from_millis(number(value)),
+        ("election_timeout_ms", _) => {
+            options.election_timeout = Duration::from_millis(number(value));
+        }
+        ("snapshot_bytes", _) => options.snapshot_bytes = number(value),
+        ("snapshot_entries", _) => options.snapshot_entries = number(value),
+        ("snapshot_bytes_per_second", _) => options.snapshot_bytes_per_second = number(value),
+        ("max_waiting_bytes", _) => options.max_waiting_bytes = number(value) as usize,
+        ("segment_bytes", _) => options.log.segment_bytes = number(value),
+        ("reserve_bytes", _) => options.log.reserve_bytes = number(value),
+        ("memory_bytes", _) => options.log.memory_bytes = number(value),
+        ("tls_authority", _) => tls(options).authority = value.into(),
+        ("tls_certificate", _) => tls(options).certificate = value.into(),
+        ("tls_key", _) => tls(options).key = value.into(),
+        ("allow_unencrypted_network", "1") => options.allow_unencrypted_network = true,
+        ("metadata", _) => options.metadata = value.into(),
+        ("request_window_ms", _) => options.request_window = Duration::from_millis(number(value)),
+        ("max_request_bytes", _) => options.max_request_bytes = number(value),
+        ("persist_interval_ms", _) => {
+            options.persist_interval = Some(Duration::from_millis(number(value)));
+        }
+        ("balance_leaders", "1") => options.balance_leaders = true,
+        ("on_event", "1") => options.on_event = Some(Arc::new(|event| eprintln!("event: {event}"))),
+        _ => panic!("no option {name}={value}"),
+    }
+}
+
+/// `name=value` for these fields of a value, which are numbers or switches.
+macro_rules! fields {
+    ($value:expr, $prefix:literal: $($field:ident)*) => {
+        [$(format!("{}{}={}", $prefix, stringify!($field), u64::from($value.$field))),*].join(" ")
+    };
+}
+
+fn list(hosts: impl Iterator<Item = u64>) -> String {
+    hosts.map(|host| host.to_string()).collect::<Vec<_>>().join(",")
+}
+
+fn show_status(status: Status) -> String {
+    format!(
+        "{} number={} leader={} members={} waits_for={} stopped={}",
+        fields!(status, "": group host term commit applied last commands is_ready is_resting),
+        status.member,
+        status.leader.unwrap_or_default(),
+        list(status.members.iter().map(|member| member.host)),
+        list(status.waits_for.into_iter()),
+        status.stopped.unwrap_or_default(),
+    )
+}
+
+fn show_member(member: &MemberStatus) -> String {
+    format!(
+        "{} number={} address={} lag={} last_contact_ms={} metadata={}",
+        fields!(member, "": host is_voter is_lost never_votes),
+        member.member,
+        member.address,
+        member.lag.map_or(-1, i128::from),
+        member.last_contact.map_or(-1, |contact| contact.as_millis() as i128),
+        String::from_utf8_lossy(&member.metadata),
+    )
+}
+
+fn show_metrics(metrics: &Metrics) -> String {
+    let host = fields!(metrics, "": answered not_accepted unknown rejected connections);
+    let log = fields!(metrics.log, "log_": syncs bytes_written unfinished_writes segments);
+    let memory = fields!(metrics.log, "log_": bytes_in_memory);
+    [host, log, memory, fields!(metrics, "": is_space_short)].join(" ")
+}
+
+fn recover(folders: &[&str]) -> Answer<String> {
+    let recovered = recover_lost_quorum(&folders.iter().map(Path::new).collect::<Vec<_>>())?;
+    let lines = recovered
+        .iter()
+        .map(|it| format!("{} folder={}", fields!(it, "": group last), it.folder.display()));
+    Ok(lines.collect::<Vec<_>>().join(" "))
+}
+
+fn lead(group: &Group) {
+    let host = group.status().host;
+    group.lead(|leadership| {
+        eprintln!("host {host} starts its task in term {}", leadership.term());
+        while !leadership.wait_until_over(Duration::MAX) {}
+        eprintln!("host {host} stops its task in term {}", leadership.term());
+    });
+}
+
+struct Slot {
+    host: Host,
+    groups: BTreeMap<u64, (Group, Register)>,
+    used: u64,
+    session: Option<Session>,
+}
+
+impl Slot {
+    fn open(words: &[&str]) -> Answer<Self> {
+        let mut options = Options::new::<String>(0, []);
+        for (name, value) in words[1..].iter().filter_map(|word| word.split_once('=')) {
+            set_option(&mut options, name, value);
+        }
+        let host = Host::open(words[0], &options)?;
+        let register = Register::default();
+        let group = host.group(1, Box::new(register.clone()))?;
+        Ok(Self { host, groups: [(1, (group, register))].into(), used: 1, session: None })
+    }
+
+    fn open_many(&mut self, words: &[&str]) -> Answer<()> {
+        let registers: Vec<Register> = words.iter().map(|_| Register::default()).collect();
+        let wanted = words.iter().zip(registers.clone()).map(|(word, register)| {
+            match word.split_once(':') {
+                Some((id, members)) => NewGroup::new(number(id), Box::new(register))
+                    .with_members(members.split(',').map(address)),
+                None => NewGroup::new(number(word), Box::new(register)),
+            }
+        });
+        let opened = self.host.groups(wanted)?.into_iter().zip(registers);
+        self.groups.extend(opened.map(|(group, register)| (group.id(), (group, register))));
+        Ok(())
+    }
+
+    fn run(&mut self, waits: bool, call: &str, timeout: u64, words: &[&str]) -> Answer<String> {
+        macro_rules! call {
+            ($on:ident.$blocking:ident / $future:ident $arguments:tt) => {
+                if waits { $on.$blocking $arguments } else { $on.$future $arguments.wait() }
+            };
+        }
+        let (mut group, register) = self.groups[&self.used].clone();
+        if timeout != 0 {
+            group = group.with_timeout(Duration::from_millis(timeout));
+        }
+        let (group, call) = match call {
+            "local" => (group.local(number(words[0])), words[1]),
+            _ => (group, call),
+        };
+        let decimal = |number: u64| number.to_string();
+        let text = |data: Vec<u8>| String::from_utf8_lossy(&data).into_owned();
+        let none = |()| String::new();
+        let at = |place: usize| number(words[place]);
+        match (call, &self.session) {
+            ("close", _) => self.host.try_close().map(none),
+            ("address", _) => Ok(self.host.address().to_owned()),
+            ("metrics", _) => Ok(self.host.metrics().to_string()),
+            ("metric_values", _) => Ok(show_metrics(&self.host.metrics())),
+            ("status", _) => Ok(show_status(group.status())),
+            ("member", _) => {
+                let members = group.status().members;
+                Ok(members.iter().find(|it| it.host == at(0)).map(show_member).unwrap_or_default())
+            }
+            ("propose", _) => call!(group.propose / propose_async(words[0])).map(text),
+            ("read", _) => call!(group.read / read_async("")).map(text),
+            ("add_member", _) => {
+                call!(group.add_member / add_member_async(at(0), words[1])).map(decimal)
+            }
+            ("add_learner", _) => {
+                call!(group.add_learner / add_learner_async(at(0), words[1])).map(decimal)
+            }
+            ("open_many", _) => self.open_many(words).map(none),
+            ("use", _) => {
+                self.used = at(0);
+                Ok(String::new())
+            }
+            ("close_group", _) => call!(group.close / close_async()).map(none),
+            ("delete_group", _) => call!(group.delete / delete_async()).map(none),
+            ("propose_once", _) => {
+                call!(group.propose_once / propose_once_async(words[0], words[1])).map(text)
+            }
+            ("read_fn", _) => call!(group.read_fn / read_fn_async(move || register.get())),
+            ("index", _) => Ok(decimal(group.index())),
+            ("barrier", _) => call!(group.barrier / barrier_async()).map(decimal),
+            ("wait_for_newer", _) => {
+                call!(group.wait_for_newer / wait_for_newer_async(at(0))).map(decimal)
+            }
+            ("watch_leadership", _) => {
+                call!(group.watch_leadership / watch_leadership_async(at(0))).map(decimal)
+            }
+            ("lead", _) => {
+                std::thread::spawn(move || lead(&group));
+                Ok(String::new())
+            }
+            ("hand_over", _) => call!(group.hand_over / hand_over_async()).map(none),
+            ("snapshot", _) => call!(group.snapshot / snapshot_async()).map(decimal),
+            ("wait_until_safe_to_stop", _) => {
+                call!(group.wait_until_safe_to_stop / wait_until_safe_to_stop_async()).map(none)
+            }
+            ("status_json", _) => Ok(group.status().to_json()),
+            ("remove_member", _) => {
+                call!(group.remove_member / remove_member_async(at(0))).map(none)
+            }
+            ("wait_until_voter", _) => {
+                call!(group.wait_until_voter / wait_until_voter_async(at(0))).map(none)
+            }
+            ("replace_member", _) => {
+                call!(group.replace_member / replace_member_async(at(0), at(1), words[2])).map(none)
+            }
+            ("transfer_leadership", _) => {
+                call!(group.transfer_leadership / transfer_leadership_async(at(0))).map(none)
+            }
+            ("open_session", _) => {
+                self.session = Some(call!(group.session / session_async())?);
+                Ok(String::new())
+            }
+            ("session_propose", Some(session)) => {
+                let (number, answer) = if waits {
+                    session.propose(words[0])
+                } else {
+                    let (number, pending) = session.propose_async(words[0]);
+                    (number, pending.wait())
+                };
+                Ok(format!("number={number} answer={}", text(answer?)))
+            }
+            ("session_repeat", Some(session)) => {
+                call!(session.repeat / repeat_async(at(0), words[1])).map(text)
+            }
+            _ => panic!("no call {call}"),
+        }
+    }
+}
+
+fn main() {
+    let waits = std::env::args().nth(1).expect("a form") == "blocking";
+    let mut slots: [Option<Slot>; 8] = Default::default();
+    for line in io::stdin().lines().map_while(Result::ok) {
+        let words: Vec<&str> = line.split(' ').collect();
+        let (slot, arguments) = (&mut slots[number(words[1]) as usize], &words[3..]);
+        let answer = match words[0] {
+            "open" => Slot::open(arguments).map(|opened| {
+                *slot = Some(opened);
+                String::new()
+            }),
+            "recover_lost_quorum" => recover(arguments),
+            call => slot.as_mut().expect("a host").run(waits, call, number(words[2]), arguments),
+        };
+        let (kind, text) = match answer {
+            Ok(text) => ("ok", text),
+            Err(error) => (kind_name(error.kind), error.to_string()),
+        };
+        println!("{kind} {}", text.replace('\n', " "));
+    }
+}
+
+const fn kind_name(kind: ErrorKind) -> &'static str {
+    match kind {
+        ErrorKind::NotAccepted => "not_accepted",
+        ErrorKind::OutcomeUnknown => "unknown",
+        ErrorKind::Rejected => "rejected",
+        ErrorKind::Misuse => "misuse",
+        _ => "cannot_continue",
+    }
+}

@@ -1,0 +1,88 @@
+/* What the drivers in C and C++ share: the text of the answers. Each function writes to `shown`. */
+#ifndef SHOW_H
+#define SHOW_H
+
+#include <raftcore_host.h>
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+/* The answer to the present line, without its first word. */
+static char shown[1 << 16];
+
+static void show(const char *format, ...)
+{
+    const size_t used = strlen(shown);
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(shown + used, sizeof shown - used, format, arguments);
+    va_end(arguments);
+}
+
+static void show_bytes(const void *data, size_t len)
+{
+    if (len > 0) show("%.*s", (int)len, (const char *)data);
+}
+
+#define SHOW(from, field) show(" " #field "=%lld", (long long)(from)->field)
+
+static void show_status(const raftcore_group_state *it)
+{
+    SHOW(it, group), SHOW(it, host), SHOW(it, number), SHOW(it, leader), SHOW(it, term);
+    SHOW(it, commit), SHOW(it, applied), SHOW(it, last), SHOW(it, commands);
+    SHOW(it, is_ready), SHOW(it, is_resting);
+    show(" members=");
+    for (size_t i = 0; i < it->members.count; i++)
+        show(i ? ",%lld" : "%lld", (long long)raftcore_member_at(&it->members, i)->host);
+    show(" waits_for=");
+    for (size_t i = 0; i < it->waits_for.count; i++)
+        show(i ? ",%lld" : "%lld", (long long)it->waits_for.items[i]);
+    show(" stopped=%s", it->stopped ? it->stopped : "");
+}
+
+static void show_member(const raftcore_member *it)
+{
+    SHOW(it, host), SHOW(it, number), SHOW(it, lag), SHOW(it, last_contact_ms);
+    SHOW(it, is_voter), SHOW(it, is_lost), SHOW(it, never_votes);
+    show(" address=%s metadata=", it->address);
+    show_bytes(it->metadata.data, it->metadata.len);
+}
+
+static void show_metric_values(const raftcore_metric_values *it)
+{
+    SHOW(it, answered), SHOW(it, not_accepted), SHOW(it, unknown), SHOW(it, rejected);
+    SHOW(it, connections), SHOW(it, log_syncs), SHOW(it, log_bytes_written);
+    SHOW(it, log_unfinished_writes), SHOW(it, log_segments), SHOW(it, log_bytes_in_memory);
+    SHOW(it, is_space_short);
+}
+
+static void show_recovered(const raftcore_recovered *it, const char *folder)
+{
+    SHOW(it, group), SHOW(it, last);
+    show(" folder=%s", folder);
+}
+
+/* What the task of `lead` writes to standard error. */
+static void tell_task(uint64_t host, const char *verb, uint64_t term)
+{
+    fprintf(stderr, "host %lld %s its task in term %lld\n", (long long)host, verb, (long long)term);
+}
+
+/* Writes the answer to standard output, and begins the next one. */
+static void reply(raftcore_status status, const char *message)
+{
+    const char *kind = status == RAFTCORE_OK                    ? "ok"
+                       : status == RAFTCORE_ERR_NOT_ACCEPTED    ? "not_accepted"
+                       : status == RAFTCORE_ERR_OUTCOME_UNKNOWN ? "unknown"
+                       : status == RAFTCORE_ERR_CANNOT_CONTINUE ? "cannot_continue"
+                       : status == RAFTCORE_ERR_REJECTED        ? "rejected"
+                       : status == RAFTCORE_ERR_MISUSE          ? "misuse"
+                                                                : "other";
+    for (char *at = shown; (at = strchr(at, '\n')) != NULL;) *at = ' ';
+    printf("%s %s\n", kind, status == RAFTCORE_OK ? shown : message);
+    fflush(stdout);
+    shown[0] = '\0';
+}
+
+#endif

@@ -1,0 +1,95 @@
+"""Finds the calls, options and fields of the host that no scenario uses.
+
+A language that lacks a name fails the scenario that uses it. So this check makes sure that what
+Rust or C offers exists in every language.
+"""
+
+import re
+from collections.abc import Iterator
+
+from build import ROOT
+from player import Step
+
+STRUCTS = {
+    "open": ("Options", "raftcore_host_options"),
+    "status": ("Status", "raftcore_group_state"),
+    "member": ("MemberStatus", "raftcore_member"),
+    "metric_values": ("Metrics", "raftcore_metric_values"),
+    "recover_lost_quorum": ("Recovered", "raftcore_recovered"),
+}
+"""For a call: the structs in Rust and C that it takes or returns."""
+
+RUST_NAMES = {
+    "Host.try_close": "close",
+    "Host.group": "open",
+    "Host.groups": "open_many",
+    "Group.close": "close_group",
+    "Group.delete": "delete_group",
+    "Group.id": "status",
+    "Group.session": "open_session",
+    "Options.timeout": "timeout_ms",
+    "Options.election_timeout": "election_timeout_ms",
+    "Options.persist_interval": "persist_interval_ms",
+    "Options.request_window": "request_window_ms",
+    "Options.tls": "tls_key",
+    "Options.log": "segment_bytes",
+    "Status.member": "number",
+    "MemberStatus.member": "number",
+    "MemberStatus.last_contact": "last_contact_ms",
+    "Metrics.log": "log_syncs",
+}
+"""What the scenarios, like C, call by another name than Rust."""
+
+C_NAMES = {"raftcore_group_close": "close_group", "raftcore_group_delete": "delete_group"}
+"""Calls whose name without its prefix would not say what they act on."""
+
+# Other languages pass a timeout to each call, and ask each group for its status.
+ONLY_IN_RUST = {"Group.with_timeout", "Metrics.groups"}
+ONLY_IN_C = re.compile(r"struct_size|reserved\d*|unused|member_count|event_\w+|\w*destroy")
+
+
+def in_rust() -> Iterator[tuple[str, str | None, str]]:
+    """Each name of the API: where it is, the call if it is a field, and its name in scenarios."""
+    source = "".join(path.read_text() for path in (ROOT / "raft-host/src").glob("*.rs"))
+
+    def names(head: str, owner: str, pattern: str) -> Iterator[tuple[str, str]]:
+        bodies = re.findall(rf"(?ms)^{head} {owner} {{\n(.*?)^}}", source)
+        found = re.findall(rf"(?m)^    pub {pattern}", "".join(bodies))
+        if not found:
+            raise LookupError(f"`{head} {owner}` is not in raft-host/src any more")
+        for name in found:
+            if (full := f"{owner}.{name}") not in ONLY_IN_RUST:
+                yield full, name
+
+    for owner in ("Host", "Group", "Session"):
+        prefix = "session_" if owner == "Session" else ""
+        for full, name in names("impl", owner, r"(?:const )?fn (\w+?)(?:_async|_with)?[(<]"):
+            yield full, None, RUST_NAMES.get(full, prefix + name)
+    for call, (struct, _) in STRUCTS.items():
+        for full, name in names("pub struct", struct, r"(\w+):"):
+            yield full, call, RUST_NAMES.get(full, name)
+
+
+def in_c() -> Iterator[tuple[str, str | None, str]]:
+    """As `in_rust`."""
+    for function in (ROOT / "raft-ffi/exports.txt").read_text().split():
+        found = re.fullmatch(r"raftcore_(?:host_|group_|(?=session_))(\w+?)(?:_async)?", function)
+        if found and not ONLY_IN_C.fullmatch(found[1]):
+            yield function, None, C_NAMES.get(function.removesuffix("_async"), found[1])
+    header = re.sub(r"//.*", "", (ROOT / "include/raftcore_host.h").read_text())
+    for call, (_, struct) in STRUCTS.items():
+        [body] = re.findall(rf"(?s)typedef struct {struct} {{(.*?)}}", header)
+        for field in re.findall(r"(\w+);", body):
+            if not ONLY_IN_C.fullmatch(field):
+                yield f"{struct}.{field}", call, field
+
+
+def unused_names(steps: list[Step]) -> Iterator[str]:
+    """A line for each name that these steps do not use."""
+    used: set[tuple[str | None, str]] = {(None, step.call[0]) for step in steps}
+    for step in steps:
+        pairs = (word for word in step.call + step.expected if "=" in word)
+        used |= {(step.call[0], word.partition("=")[0]) for word in pairs}
+    for where, call, name in dict.fromkeys([*in_rust(), *in_c()]):
+        if (call, name) not in used:
+            yield f"{where} is in no scenario: offer it in every language, and use `{name}` in one"

@@ -1,0 +1,64 @@
+"""The released commits, and their sources. The tests compare this tree with each of them."""
+
+import fcntl
+import io
+import re
+import shutil
+import subprocess
+import sys
+import tarfile
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parent.parent
+RELEASES = {
+    "9301902": "9301902c98be1cd2a1c523644a4c95d4feceeef0",
+    "d8f9060": "d8f9060203db258ce666b6cb703d52d0943c325a",
+}
+"""The name and the commit of each release. The oldest comes first."""
+FOLDER = ROOT / "target/releases"
+
+NO_HISTORY = """\
+The released commit {release} is not in this repository, and this check needs its sources.
+  In a shallow clone, run: git fetch --unshallow
+  In GitHub Actions, give actions/checkout the option: fetch-depth: 0
+  An unpacked archive has no history: use git clone.
+git said: {said}"""
+
+
+def sources(release: str) -> Path:
+    """The tree of a release. It is unpacked once, and must not be changed."""
+    tree = FOLDER / release
+    FOLDER.mkdir(parents=True, exist_ok=True)
+    # Several parts of the tests run at the same time.
+    with (FOLDER / "lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not tree.exists():
+            unfinished = FOLDER / "unfinished"
+            shutil.rmtree(unfinished, ignore_errors=True)
+            unpack(release, unfinished)
+            mark_version(unfinished, release)
+            unfinished.rename(tree)
+    return tree
+
+
+def unpack(release: str, folder: Path) -> None:
+    done = subprocess.run(
+        ["git", "archive", RELEASES[release]], cwd=ROOT, capture_output=True, check=False
+    )
+    if done.returncode != 0:
+        sys.exit(NO_HISTORY.format(release=release, said=done.stderr.decode().strip()))
+    with tarfile.open(fileobj=io.BytesIO(done.stdout)) as archive:
+        archive.extractall(folder)
+
+
+def mark_version(tree: Path, mark: str) -> None:
+    """Turns the version 0.1.0 of a workspace into 0.1.0+mark, also in its lock file.
+
+    cargo knows a crate by its name, its version and its path within the workspace. Without the mark
+    it would take the compiled crates of this tree for those of the copy, and the other way round.
+    """
+    manifest, lock = tree / "Cargo.toml", tree / "Cargo.lock"
+    marked = rf'\1+{mark}"'
+    manifest.write_text(re.sub(r'(?m)^(version = "[^"]*)"', marked, manifest.read_text(), count=1))
+    # Only the packages of the workspace have no source.
+    lock.write_text(re.sub(r'(?m)^(version = "[^"]*)"(?!\nsource)', marked, lock.read_text()))
