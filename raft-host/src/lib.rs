@@ -82,7 +82,8 @@
 //! id, its incarnation (folder, start count and epoch), the last known incarnations of the other
 //! hosts, and whether one of them has refused this folder as an old copy. Each other group has its
 //! Raft log, its snapshot, and small records: its member number and identity, the state of its
-//! founding, and the memberships from which this folder was removed.
+//! founding, the memberships from which this folder was removed, and its failed and skipped
+//! commands.
 #![forbid(unsafe_code)]
 
 mod address;
@@ -96,6 +97,7 @@ mod group;
 mod host;
 mod json;
 mod lead;
+mod maintenance;
 mod members;
 mod metrics;
 mod opening;
@@ -105,6 +107,8 @@ mod paths;
 mod pending;
 mod reads;
 mod recover;
+#[doc(hidden)]
+pub mod repair;
 mod runtime;
 mod session;
 mod state_machine;
@@ -115,6 +119,7 @@ pub mod testing;
 mod traces;
 #[cfg(feature = "serde")]
 pub mod typed;
+mod verification;
 
 pub use crate::calls::{Answer, Callback};
 pub use crate::error::{Error, ErrorKind};
@@ -131,6 +136,7 @@ pub use crate::runtime::Tls;
 pub use crate::session::Session;
 pub use crate::state_machine::{ApplyError, At, Frozen, StateMachine};
 pub use crate::status::{MemberStatus, Status};
+pub use crate::verification::Verification;
 
 /// The program in the README compiles.
 #[cfg(doctest)]

@@ -18,7 +18,8 @@ pub trait StateMachine: Send {
     fn apply(&mut self, command: &[u8], at: At) -> Result<Vec<u8>, ApplyError>;
 
     /// Applies commands that were committed together: one result for each, in order. Bindings
-    /// override it to cross the language boundary once for each batch.
+    /// override it to cross the language boundary once for each batch. After a failure or a panic,
+    /// the number of results tells which command has failed.
     fn apply_many(
         &mut self,
         commands: &[(&[u8], At)],
@@ -95,6 +96,35 @@ pub trait StateMachine: Send {
     fn on_deadline(&mut self, at: At) -> io::Result<()> {
         let _ = at;
         Ok(())
+    }
+
+    /// The latest version of the state machine that this program supports. It is asked once, when
+    /// the group opens. A group begins with version 1, and keeps it until
+    /// [`Group::upgrade`](crate::Group::upgrade). The default is 1.
+    fn machine_version(&self) -> u32 {
+        1
+    }
+
+    /// Tells the version that is in force for all later calls. It is 1 until the first call, and
+    /// only rises. The host calls this at the place in the log where the version rises, before it
+    /// uses a stored state of a later version than 1, and again after `restore`. So it may come
+    /// several times with one version: convert the state only if that has not been done.
+    ///
+    /// # Errors
+    /// An error stops this member.
+    fn on_version(&mut self, version: u32) -> io::Result<()> {
+        let _ = version;
+        Ok(())
+    }
+
+    /// Bytes that are equal for equal states, for [`Group::verify`](crate::Group::verify). The
+    /// default is `None`: the host hashes what [`save`](Self::save) writes. That is wrong if equal
+    /// states save different bytes, as a hash map does.
+    ///
+    /// # Errors
+    /// This member gives no digest, and goes on.
+    fn state_digest(&self) -> io::Result<Option<Vec<u8>>> {
+        Ok(None)
     }
 
     /// Tells a language binding the host's format version that is in force in the group. It is 1

@@ -37,6 +37,12 @@ pub struct Status {
     pub is_ready: bool,
     /// Whether the group rests here: it sends and writes nothing until there is work.
     pub is_resting: bool,
+    /// The version of the state machine that is in force; zero before this host is a member.
+    pub machine_version: u32,
+    /// The [`At::index`](crate::At::index) of the command at which this member has stopped.
+    pub failed_command: Option<u64>,
+    /// The indexes of the commands that an operator has skipped.
+    pub skipped_commands: Vec<u64>,
 }
 
 impl Status {
@@ -60,6 +66,9 @@ impl Status {
             ("stopped", &json::optional(self.stopped.as_deref().map(json::string))),
             ("is_ready", &self.is_ready),
             ("is_resting", &self.is_resting),
+            ("machine_version", &self.machine_version),
+            ("failed_command", &json::optional(self.failed_command)),
+            ("skipped_commands", &json::array(&self.skipped_commands)),
         ])
     }
 }

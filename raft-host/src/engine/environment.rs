@@ -152,6 +152,10 @@ pub enum OperationKind {
     WaitUntilSafeToStop,
     HandOver,
     Snapshot,
+    Upgrade,
+    Verify,
+    FailedCommand,
+    SkipCommand(u64),
 }
 
 impl std::fmt::Debug for Operation {

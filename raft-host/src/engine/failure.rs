@@ -47,6 +47,17 @@ pub(crate) enum Failure {
     Removed,
     /// The program has closed the group.
     Closed,
+    /// The group's state machine has a later version than the program supports.
+    TooOld {
+        group: u32,
+        supported: u32,
+    },
+    /// The state machine has failed in this command. `place` is its position in its entry.
+    InCommand {
+        command: u64,
+        place: u32,
+        cause: Box<Self>,
+    },
     InEntry(Index, Box<Self>),
 }
 
@@ -94,6 +105,16 @@ impl fmt::Display for Failure {
                  close and open the group",
             ),
             Self::Closed => f.write_str("the group is closed"),
+            Self::TooOld { group, supported } => write!(
+                f,
+                "this program is too old: the group's state machine has version {group}, and it \
+                 supports only {supported}. Start the newer program"
+            ),
+            Self::InCommand { command, cause, .. } => write!(
+                f,
+                "{cause} (command {command}: correct the program, or skip the command if it fails \
+                 on every member)"
+            ),
             Self::InEntry(index, cause) => write!(f, "entry {index}: {cause}"),
         }
     }

@@ -8,9 +8,8 @@ use raftcore::Snapshot;
 use raftcore_log::{GroupStorage, SnapshotReader, SnapshotWriter};
 
 use super::failure::{Failure, guarded};
-use super::formats::Version;
 use super::ids::{ConnectionId, GroupId};
-use super::machine::{Machine, Output, Save, Saved, Task};
+use super::machine::{Machine, Output, Save, Saved, Task, Versions};
 use crate::state_machine::Frozen;
 
 /// The chunk size of a snapshot transfer.
@@ -28,7 +27,7 @@ pub(super) enum Work {
     Call {
         group: GroupId,
         machine: Machine,
-        version: Version,
+        versions: Versions,
         task: Task,
     },
     /// Writes a snapshot from a point-in-time copy of the state. Commands go on meanwhile.
@@ -125,8 +124,8 @@ impl Job {
     #[must_use]
     pub fn run(self) -> Done {
         Done(match self.0 {
-            Work::Call { group, mut machine, version, task } => {
-                let output = machine.run(task, version);
+            Work::Call { group, mut machine, versions, task } => {
+                let output = machine.run(task, versions);
                 Finished::Called { group, machine, output }
             }
             Work::SaveCopy { save, copy } => {

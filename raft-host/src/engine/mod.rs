@@ -47,6 +47,7 @@ pub(crate) use self::failure::{guarded, panic_text};
 pub(crate) use self::formats::command::MAX_REQUEST_ID_BYTES;
 pub use self::formats::command::{CommandKind, MAX_COMMAND_BYTES, add_member, session_command};
 pub(crate) use self::formats::records::{GroupRecords, HOST_GROUP, HostRecords, Seat};
+pub(crate) use self::formats::repairs::Repairs;
 pub use self::host::Engine;
 pub(crate) use self::host::check_host_id;
 pub(crate) use self::ids::{GroupId, GroupIdentity};

@@ -189,6 +189,19 @@ impl StateMachine for Observed {
         Ok(Some(mark.to_vec()))
     }
 
+    fn machine_version(&self) -> u32 {
+        self.subject.machine().machine_version()
+    }
+
+    fn on_version(&mut self, version: u32) -> io::Result<()> {
+        self.subject.machine_mut().on_version(version)
+    }
+
+    fn state_digest(&self) -> io::Result<Option<Vec<u8>>> {
+        let machine = self.subject.machine();
+        machine.state_digest().transpose().or_else(|| self.subject.digest()).transpose()
+    }
+
     fn set_format_version(&mut self, version: u32) {
         self.subject.machine_mut().set_format_version(version);
     }

@@ -67,6 +67,28 @@ pub trait StateMachine: Snapshot + Send + 'static {
     fn persisted(&mut self) -> io::Result<Option<Vec<u8>>> {
         Ok(None)
     }
+
+    /// As [`crate::StateMachine::machine_version`].
+    fn machine_version(&self) -> u32 {
+        1
+    }
+
+    /// As [`crate::StateMachine::on_version`].
+    ///
+    /// # Errors
+    /// An error stops this member.
+    fn on_version(&mut self, version: u32) -> io::Result<()> {
+        let _ = version;
+        Ok(())
+    }
+
+    /// As [`crate::StateMachine::state_digest`]. A state with a `HashMap` or a `HashSet` needs it.
+    ///
+    /// # Errors
+    /// This member gives no digest, and goes on.
+    fn state_digest(&self) -> io::Result<Option<Vec<u8>>> {
+        Ok(None)
+    }
 }
 
 /// Writes and reads the whole state. Every type that derives `Serialize` and `Deserialize` has this
@@ -160,5 +182,17 @@ impl<S: StateMachine> crate::StateMachine for Adapter<S> {
 
     fn persisted(&mut self) -> io::Result<Option<Vec<u8>>> {
         lock(&self.0).persisted()
+    }
+
+    fn machine_version(&self) -> u32 {
+        lock(&self.0).machine_version()
+    }
+
+    fn on_version(&mut self, version: u32) -> io::Result<()> {
+        lock(&self.0).on_version(version)
+    }
+
+    fn state_digest(&self) -> io::Result<Option<Vec<u8>>> {
+        lock(&self.0).state_digest()
     }
 }

@@ -20,6 +20,9 @@ use crate::error::{Error, ErrorKind};
 /// An entry takes no more commands once it has this size.
 const MAX_BATCH_BYTES: usize = 1 << 20;
 
+pub(crate) const NEEDS_VERSION_TWO: &str =
+    "a member of this group runs a release without this call: upgrade all members";
+
 /// A command that is not applied yet.
 #[derive(Debug)]
 pub(crate) struct Proposal {
@@ -382,12 +385,11 @@ impl Proposals {
 
     /// Answers the commands that need version 2, so that the others do not wait behind them.
     pub(crate) fn refuse_version_two(&mut self, out: &mut Outbox) {
-        let reason = "a member of this group runs a release without this call: upgrade all members";
         self.queue.retain(|proposal| {
             let is_refused = proposal.kind.needs_version_two();
             if is_refused {
                 self.queued_bytes -= proposal.bytes();
-                proposal.answer(Err(Error::new(ErrorKind::NotAccepted, reason)), out);
+                proposal.answer(Err(Error::new(ErrorKind::NotAccepted, NEEDS_VERSION_TWO)), out);
             }
             !is_refused
         });
@@ -405,7 +407,10 @@ impl Proposals {
 
 /// Whether a command is idempotent, so that it can be proposed again after an unknown outcome.
 const fn can_be_repeated(kind: Kind) -> bool {
-    matches!(kind, Kind::InSession | Kind::Once | Kind::OpenSession | Kind::Register)
+    matches!(
+        kind,
+        Kind::InSession | Kind::Once | Kind::OpenSession | Kind::Register | Kind::Upgrade
+    )
 }
 
 #[cfg(test)]

@@ -56,6 +56,10 @@ pub(crate) enum Kind {
     Timer = 7,
     /// Adds a host that never votes.
     AddLearner = 8,
+    /// Raises the version of the state machine.
+    Upgrade = 9,
+    /// All members make a digest of their state.
+    Verify = 10,
 }
 
 impl From<CommandKind> for Kind {
@@ -90,7 +94,7 @@ impl Kind {
     }
 
     pub(crate) const fn needs_version_two(self) -> bool {
-        matches!(self, Self::Once | Self::Timer | Self::AddLearner)
+        matches!(self, Self::Once | Self::Timer | Self::AddLearner | Self::Upgrade | Self::Verify)
     }
 
     const fn from_number(number: u32) -> Option<Self> {
@@ -104,6 +108,8 @@ impl Kind {
             6 => Self::Once,
             7 => Self::Timer,
             8 => Self::AddLearner,
+            9 => Self::Upgrade,
+            10 => Self::Verify,
             _ => return None,
         })
     }
@@ -167,6 +173,9 @@ pub(crate) enum Command<'a> {
     InSession(SessionHeader, &'a [u8]),
     Once(RequestHeader<'a>, &'a [u8]),
     Timer,
+    Upgrade(u32),
+    /// With the random number of the inquiry.
+    Verify(u64),
     Members(MemberRequest<'a>),
 }
 
@@ -204,6 +213,8 @@ impl<'a> Command<'a> {
             Kind::InSession => Self::InSession(SessionHeader::take(&mut from)?, from.0),
             Kind::Once => Self::Once(RequestHeader::take(&mut from)?, from.0),
             Kind::Timer => Self::Timer,
+            Kind::Upgrade => Self::Upgrade(from.u32()?),
+            Kind::Verify => Self::Verify(from.u64()?),
             Kind::AddMember => {
                 Self::Members(Add { host: HostId(from.u64()?), address: take_text(&mut from)? })
             }

@@ -13,6 +13,7 @@ use super::command::Origin;
 use super::founding::Answer;
 use super::hello::Hello;
 use super::records::Incarnation;
+use super::report::{History, Report};
 use super::{put_text, take_text};
 use crate::codec::{Put, Take};
 use crate::engine::ids::{GroupId, GroupTag, MemberId};
@@ -139,6 +140,16 @@ pub(crate) enum GroupFrame {
         asked: u64,
         index: u64,
     },
+    /// Asks for the receiver's report, for an operator's call.
+    Inquiry {
+        nonce: u64,
+    },
+    Report(Box<Report>),
+    /// Shows which commands the sender skips. The receiver answers with its own.
+    Skips {
+        history: History,
+        is_answer: bool,
+    },
 }
 
 const HELLO: u8 = 1;
@@ -166,6 +177,9 @@ const REST: u8 = 22;
 const WAKE: u8 = 23;
 const APPLIED_QUERY: u8 = 24;
 const APPLIED: u8 = 25;
+const INQUIRY: u8 = 26;
+const REPORT: u8 = 27;
+const SKIPS: u8 = 28;
 
 /// Appends a frame with the body that `put` writes.
 fn put_frame(out: &mut BytesMut, kind: u8, put: impl FnOnce(&mut BytesMut)) {
@@ -282,7 +296,7 @@ impl Frame {
                 Self::SnapshotChunk { offset, bytes: rest(body, from) }
             }
             SNAPSHOT_DONE => Self::SnapshotDone { is_stored: from.u8()? == 1 },
-            RAFT..=NOT_PROPOSED | REMOVED | SNAPSHOT | INVITE..=APPLIED => {
+            RAFT..=NOT_PROPOSED | REMOVED | SNAPSHOT | INVITE..=SKIPS => {
                 let tag = GroupTag::take(&mut from)?;
                 Self::Group(tag, GroupFrame::decode(kind, body, from)?)
             }
@@ -309,6 +323,9 @@ impl GroupFrame {
             Self::Wake => WAKE,
             Self::AppliedQuery { .. } => APPLIED_QUERY,
             Self::Applied { .. } => APPLIED,
+            Self::Inquiry { .. } => INQUIRY,
+            Self::Report(_) => REPORT,
+            Self::Skips { .. } => SKIPS,
         }
     }
 
@@ -337,7 +354,14 @@ impl GroupFrame {
                 out.put_u64(*number);
                 out.put_u64(*index);
             }
-            Self::AppliedQuery { asked } => out.put_u64(*asked),
+            Self::AppliedQuery { asked: number } | Self::Inquiry { nonce: number } => {
+                out.put_u64(*number);
+            }
+            Self::Report(report) => report.put(out),
+            Self::Skips { history, is_answer } => {
+                history.put(out);
+                out.put_u8((*is_answer).into());
+            }
             Self::DialForSnapshot | Self::SnapshotWanted | Self::Wake => {}
         }
     }
@@ -364,6 +388,9 @@ impl GroupFrame {
             WAKE => Self::Wake,
             APPLIED_QUERY => Self::AppliedQuery { asked: from.u64()? },
             APPLIED => Self::Applied { asked: from.u64()?, index: from.u64()? },
+            INQUIRY => Self::Inquiry { nonce: from.u64()? },
+            REPORT => Self::Report(Box::new(Report::take(&mut from)?)),
+            SKIPS => Self::Skips { history: History::take(&mut from)?, is_answer: from.u8()? == 1 },
             _ => return None,
         })
     }
@@ -374,6 +401,7 @@ mod tests {
     use super::*;
     use crate::engine::formats::founding::{Standing, View};
     use crate::engine::formats::records::Founders;
+    use crate::engine::formats::report::Digest;
     use crate::engine::ids::{FolderId, GroupIdentity, HostId};
 
     fn all() -> Vec<Frame> {
@@ -395,7 +423,19 @@ mod tests {
         let bytes = || Bytes::from_static(b"some bytes");
         let reason = || Some("a reason".to_owned());
         let answers = views.map(|view| Answer { refusal: reason(), view });
+        let history = History { member, commands: 18, is_idle: true, skipped: vec![19, 20] };
+        let report = Report {
+            nonce: 21,
+            machine_version: 2,
+            applied: 22,
+            is_stopped: true,
+            digest: Some(Digest { entry: 23, commands: 24, value: Some(25) }),
+            history: history.clone(),
+        };
         let of_group = [
+            GroupFrame::Inquiry { nonce: 21 },
+            GroupFrame::Report(Box::new(report)),
+            GroupFrame::Skips { history, is_answer: true },
             GroupFrame::Raft(bytes()),
             GroupFrame::Forward { term: 8, part: bytes() },
             GroupFrame::NotProposed { first: 9, reason: reason(), origin: Some(Origin(1)) },

@@ -6,6 +6,8 @@ pub(crate) mod founding;
 pub(crate) mod frame;
 pub(crate) mod hello;
 pub(crate) mod records;
+pub(crate) mod repairs;
+pub(crate) mod report;
 
 use super::ids::{FolderId, GroupId, GroupIdentity, GroupTag};
 use crate::codec::{Put, Take};

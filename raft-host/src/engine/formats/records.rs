@@ -25,6 +25,8 @@ const FOUNDERS: u64 = 2;
 const TOMBSTONES: u64 = 3;
 const IS_NEW: u64 = 4;
 const OBJECTION: u64 = 5;
+pub(super) const SKIPPED: u64 = 6;
+pub(super) const FAILED: u64 = 7;
 
 /// One run of a process on a folder, and the folder's epoch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -255,7 +257,7 @@ impl GroupRecords {
         Ok(records)
     }
 
-    /// Replaces all records of the group.
+    /// Replaces all of these records.
     pub(crate) fn write(&self, storage: &GroupStorage) -> Result<(), Error> {
         let (mut seat, mut tombstones, mut objection) = (Vec::new(), Vec::new(), Vec::new());
         self.seat.iter().for_each(|own| own.put(&mut seat));

@@ -8,8 +8,11 @@
 mod applicant;
 mod closing;
 mod founder;
+mod inquiries;
 mod opening;
 mod running;
+mod skips;
+mod stopped;
 
 use std::time::Duration;
 
@@ -32,14 +35,20 @@ use crate::status::Status;
 use applicant::{Admission, Applicant};
 use closing::Closing;
 use founder::Founder;
+use inquiries::Inquiry;
+pub(crate) use inquiries::Purpose;
 use opening::Opening;
 pub(crate) use running::Running;
+use stopped::Stopped;
 
 /// A group on this host.
 pub(crate) struct Group {
     id: GroupId,
     phase: Phase,
     closing: Option<Box<Closing>>,
+    inquiries: Vec<Inquiry>,
+    /// The latest version that its state machine supports.
+    machine_version: u32,
 }
 
 enum Phase {
@@ -61,6 +70,8 @@ struct Ended {
     machine: Option<Machine>,
     /// Whether closing only waits for a sync.
     is_closed: bool,
+    /// Set if the state machine has failed in an entry.
+    stopped: Option<Stopped>,
 }
 
 impl Phase {
@@ -75,6 +86,10 @@ impl Phase {
 }
 
 impl Group {
+    const fn new(id: GroupId, phase: Phase) -> Self {
+        Self { id, phase, closing: None, inquiries: Vec::new(), machine_version: 1 }
+    }
+
     fn take_phase(&mut self) -> Phase {
         std::mem::replace(&mut self.phase, Phase::Ended(Box::default()))
     }
@@ -110,11 +125,12 @@ impl Group {
         }
     }
 
-    /// Takes the steps of opening and closing that are possible.
+    /// Takes the steps of opening, inquiries and closing that are possible.
     pub(crate) fn advance(&mut self, context: &mut Context) {
         if let Err(failure) = self.continue_opening(context) {
             self.end(&failure, context);
         }
+        self.continue_inquiries(context);
         self.continue_closing(context);
     }
 
@@ -127,6 +143,7 @@ impl Group {
     ) -> bool {
         match &mut self.phase {
             Phase::Opening(opening) => {
+                self.machine_version = machine.supported;
                 opening.machine = Some(machine);
                 output.err().iter().for_each(|failure| self.end(failure, context));
             }
@@ -144,6 +161,7 @@ impl Group {
 
     pub(crate) fn needs_ticks(&self) -> bool {
         self.closing.is_some()
+            || !self.inquiries.is_empty()
             || match &self.phase {
                 Phase::Founding(..) => true,
                 Phase::Joining(applicant) => !applicant.calls.is_empty(),
@@ -216,6 +234,16 @@ impl Group {
                 let answer = GroupFrame::InviteAnswer { member, refusal };
                 context.peers.send_to_group(sender.endpoint, tag, answer);
             }
+            (Phase::Ended(ended), GroupFrame::Skips { history, is_answer }) => {
+                let stopped = ended.stopped.as_mut().filter(|_| self.closing.is_none());
+                if let Some(stopped) = stopped.filter(|stopped| stopped.tag == tag) {
+                    stopped.on_skips(sender.endpoint, (&history, is_answer), context);
+                }
+            }
+            (_, GroupFrame::Inquiry { nonce }) => {
+                self.on_inquiry(sender.endpoint, (tag, nonce), context);
+            }
+            (_, GroupFrame::Report(report)) => self.on_report(sender.endpoint, *report),
             (phase, GroupFrame::Raft(message)) => {
                 let message =
                     raftcore::wire::decode(message).map_err(|refusal| refusal.to_string())?;
@@ -308,6 +336,15 @@ impl Group {
             }
         }
         let opener = self.take_opener();
+        let stopped = match (&mut self.phase, failure) {
+            (Phase::Running(running), Failure::InEntry(_, cause)) => {
+                if let Failure::InCommand { command, .. } = **cause {
+                    status.failed_command = Some(command);
+                }
+                Some(running.make_stopped(status.failed_command))
+            }
+            _ => None,
+        };
         let (mut calls, machine) = match self.take_phase() {
             Phase::Opening(opening) => (opening.calls, opening.machine),
             Phase::Founding(applicant, _) | Phase::Joining(applicant) => applicant.into_parts(),
@@ -324,7 +361,7 @@ impl Group {
         context.saves.end(self.id);
         context.restores.end(self.id);
         context.have_members_changed = true;
-        let ended = Ended { reason: reason.clone(), machine, is_closed: false };
+        let ended = Ended { reason: reason.clone(), machine, is_closed: false, stopped };
         self.phase = Phase::Ended(Box::new(ended));
         if let Some(opener) = opener {
             // A group that has failed to open can be opened again.

@@ -13,12 +13,11 @@ use crate::engine::commands::{Calls, Until, Wait};
 use crate::engine::context::Context;
 use crate::engine::disk::open_group;
 use crate::engine::failure::Failure;
-use crate::engine::formats::Version;
 use crate::engine::formats::command::Origin;
 use crate::engine::formats::records::GroupRecords;
 use crate::engine::ids::{Caller, GroupId};
 use crate::engine::jobs::Work;
-use crate::engine::machine::{Machine, Task};
+use crate::engine::machine::{Machine, Task, Versions};
 use crate::options::FirstStart;
 use crate::state_machine::StateMachine;
 
@@ -43,16 +42,16 @@ impl Group {
     ) -> Self {
         let mut calls = Calls::new(Origin(context.random()));
         calls.waits.push(Wait { caller, deadline: Duration::MAX, until: Until::Restored });
-        let (machine, version) = (Machine::new(machine), Version::ONE);
-        context.out.run(Work::Call { group: id, machine, version, task: Task::Recall });
+        let (machine, versions) = (Machine::new(machine), Versions::FIRST);
+        context.out.run(Work::Call { group: id, machine, versions, task: Task::Recall });
         let opening = Opening { calls, machine: None, members, is_admitted: false };
-        Self { id, phase: Phase::Opening(Box::new(opening)), closing: None }
+        Self::new(id, Phase::Opening(Box::new(opening)))
     }
 
     /// A group that is not open, so that it can be deleted.
     pub(crate) fn closed(id: GroupId) -> Self {
         let ended = Ended { reason: Failure::Closed.to_string(), ..Ended::default() };
-        Self { id, phase: Phase::Ended(Box::new(ended)), closing: None }
+        Self::new(id, Phase::Ended(Box::new(ended)))
     }
 
     pub(crate) fn admit_opening(&mut self) {

@@ -9,7 +9,7 @@ use crate::engine::commands::{Calls, Until, Wait};
 use crate::engine::environment::{Ask, Environment, Operation, OperationKind, Request};
 use crate::engine::formats::command::{self, Kind, RequestHeader};
 use crate::engine::formats::records::HOST_GROUP;
-use crate::engine::group::{Group, Running};
+use crate::engine::group::{Group, Purpose, Running};
 use crate::engine::ids::{CallId, Caller, GroupId, HostId};
 use crate::engine::machine::read::{Query, Reader};
 use crate::error::{Error, ErrorKind};
@@ -131,12 +131,24 @@ impl Engine {
                 self.wait(call, Until::OthersHave(indexes().0, self.context.now()))
             }
             OperationKind::Snapshot => self.wait(call, Until::Saved(indexes().1)),
+            OperationKind::Upgrade => self.inquire(call, Purpose::Upgrade),
+            OperationKind::Verify => self.inquire(call, Purpose::Verify),
+            OperationKind::SkipCommand(command) => self.inquire(call, Purpose::Skip(command)),
+            OperationKind::FailedCommand => {
+                let group = self.groups.touch(call.group).ok_or_else(|| not_open(call.group))?;
+                self.context.out.answer(call.caller, group.failed_command());
+                Ok(())
+            }
         }
     }
 
     fn calls(&mut self, id: GroupId) -> Result<&mut Calls, Error> {
-        let group = self.groups.touch(id);
-        group.ok_or_else(|| Error::misuse(format!("group {id} is not open")))?.calls()
+        self.groups.touch(id).ok_or_else(|| not_open(id))?.calls()
+    }
+
+    fn inquire(&mut self, call: Call, purpose: Purpose) -> Result<(), Error> {
+        let group = self.groups.touch(call.group).ok_or_else(|| not_open(call.group))?;
+        group.inquire(purpose, (call.caller, call.deadline), &mut self.context)
     }
 
     fn calls_with_room(&mut self, id: GroupId) -> Result<&mut Calls, Error> {
@@ -220,6 +232,10 @@ impl Engine {
         }
         Ok(())
     }
+}
+
+fn not_open(id: GroupId) -> Error {
+    Error::misuse(format!("group {id} is not open"))
 }
 
 fn check_group_id(id: GroupId) -> Result<(), Error> {

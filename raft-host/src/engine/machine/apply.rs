@@ -5,11 +5,12 @@ use std::time::Duration;
 
 use raftcore::{Entry, EntryKind, Index, StorageApply};
 
-use super::Machine;
+use super::{Machine, digest};
 use crate::calls::Answer;
 use crate::engine::failure::{Failure, guarded};
 use crate::engine::formats::command::{self, Command, Kind, Part, RequestHeader, SessionHeader};
 use crate::engine::formats::decision::Decision;
+use crate::engine::formats::report::Digest;
 use crate::engine::state::State;
 use crate::engine::state::requests::{self, Requests, Seen};
 use crate::engine::state::sessions::{Known, Outcome, Sessions};
@@ -21,6 +22,11 @@ pub(crate) struct Application {
     pub(crate) batches: Vec<StorageApply>,
     /// A snapshot may contain the first entries: those up to this one.
     after: Index,
+    /// The entries up to this one were committed before the start. Nobody waits for their digests.
+    pub(crate) last_old: Index,
+    /// The commands that are not given to the state machine.
+    pub(crate) skipped: Vec<u64>,
+    machine_version: u32,
     commands: u64,
     time: u64,
     sessions: Sessions,
@@ -28,6 +34,8 @@ pub(crate) struct Application {
     /// One for each command, up to a failure. A request about members has an empty one.
     pub(crate) results: Vec<Answer>,
     pub(crate) has_member_requests: bool,
+    /// The digests that were made, each with the number of its inquiry and the cause of a failure.
+    pub(crate) digests: Vec<(u64, Digest, Option<Failure>)>,
     /// The entry that could not be applied.
     pub(crate) failure: Option<(Index, Failure)>,
 }
@@ -38,18 +46,23 @@ impl Application {
         Self {
             batches,
             after,
+            last_old: Index::ZERO,
+            skipped: Vec::new(),
+            machine_version: state.machine_version,
             commands: state.commands,
             time: state.time,
             sessions: std::mem::take(&mut state.sessions),
             requests: std::mem::take(&mut state.requests),
             results: Vec::new(),
             has_member_requests: false,
+            digests: Vec::new(),
             failure: None,
         }
     }
 
     pub(crate) fn give_back(&mut self, state: &mut State) {
         (state.commands, state.time) = (self.commands, self.time);
+        state.machine_version = self.machine_version;
         state.sessions = std::mem::take(&mut self.sessions);
         state.requests = std::mem::take(&mut self.requests);
     }
@@ -62,7 +75,12 @@ impl Application {
         let (batches, after) = (std::mem::take(&mut self.batches), self.after);
         let entries = batches.iter().flat_map(|batch| batch.entries.iter());
         for entry in entries.filter(|entry| entry.index > after) {
-            if let Err(failure) = guarded(|| self.apply_entry(entry, machine)).and_then(|it| it) {
+            let first = self.results.len();
+            let applied = guarded(|| self.apply_entry(entry, machine)).and_then(|it| it);
+            if let Err(mut failure) = applied {
+                if let Failure::InCommand { command, place, .. } = &mut failure {
+                    (self.commands, *place) = (*command - 1, (self.results.len() - first) as u32);
+                }
                 self.failure = Some((entry.index, failure));
                 break;
             }
@@ -87,7 +105,7 @@ impl Application {
         self.requests.expire(self.time);
         while !parts.is_empty() {
             let part = Part::take(&mut parts).ok_or(Failure::UnknownFormat)?;
-            self.apply_part(part, entry.index, &mut *machine.program)?;
+            self.apply_part(part, entry.index, machine)?;
         }
         Ok(())
     }
@@ -97,22 +115,22 @@ impl Application {
         &mut self,
         part: Part<'_>,
         index: Index,
-        machine: &mut dyn StateMachine,
+        machine: &mut Machine,
     ) -> Result<(), Failure> {
         let count = part.count as usize;
         let (mut plain, end) = (Vec::with_capacity(count), self.results.len() + count);
         self.results.reserve(count);
         for (kind, body) in part {
-            if kind == Kind::Plain {
+            if kind == Kind::Plain && !self.is_next_skipped() {
                 plain.push((body, self.next_at()));
                 continue;
             }
-            apply_plain(machine, &mut plain, &mut self.results)?;
+            apply_plain(&mut *machine.program, &mut plain, &mut self.results)?;
             let command = Command::read(kind, body).ok_or(Failure::UnknownFormat)?;
             let result = self.apply_special(command, index, machine)?;
             self.results.push(result);
         }
-        apply_plain(machine, &mut plain, &mut self.results)?;
+        apply_plain(&mut *machine.program, &mut plain, &mut self.results)?;
         if self.results.len() == end { Ok(()) } else { Err(Failure::UnknownFormat) }
     }
 
@@ -121,14 +139,45 @@ impl Application {
         At { index: self.commands, time: Duration::from_micros(self.time) }
     }
 
+    fn is_next_skipped(&self) -> bool {
+        self.skipped.binary_search(&(self.commands + 1)).is_ok()
+    }
+
+    /// Gives one command its index, and calls the state machine unless the command is skipped.
+    fn apply_one(
+        &mut self,
+        apply: impl FnOnce(At) -> Result<Vec<u8>, ApplyError>,
+    ) -> Result<Outcome, Failure> {
+        if self.is_next_skipped() {
+            return Ok(self.skip());
+        }
+        let at = self.next_at();
+        guarded(|| apply(at)).and_then(checked).map_err(|cause| in_command(at, cause))
+    }
+
+    fn skip(&mut self) -> Outcome {
+        Err(format!("command {} has failed, and was skipped", self.next_at().index).into_bytes())
+    }
+
     fn apply_special(
         &mut self,
         command: Command<'_>,
         index: Index,
-        machine: &mut dyn StateMachine,
+        whole: &mut Machine,
     ) -> Result<Answer, Failure> {
+        let machine = &mut *whole.program;
         Ok(match command {
-            Command::Plain => return Err(Failure::UnknownFormat),
+            // The other plain commands are applied in batches.
+            Command::Plain => self.skip().map_err(Error::rejected),
+            Command::Upgrade(version) => {
+                whole.raise_machine_version(version)?;
+                self.machine_version = self.machine_version.max(version);
+                Ok(u64::from(self.machine_version).to_le_bytes().to_vec())
+            }
+            Command::Verify(nonce) => {
+                self.make_digest(nonce, index, machine);
+                Ok(Vec::new())
+            }
             Command::OpenSession => Ok(self.sessions.open(index.0).to_le_bytes().to_vec()),
             Command::InSession(header, command) => {
                 self.apply_in_session(header, command, index, machine)?
@@ -149,10 +198,19 @@ impl Application {
     fn apply_timer(&mut self, machine: &mut dyn StateMachine) -> Result<(), Failure> {
         let time = Duration::from_micros(self.time);
         if machine.next_deadline().is_some_and(|deadline| deadline <= time) {
-            let called = machine.on_deadline(self.next_at());
-            called.map_err(|error| Failure::MachineFailed(error.to_string()))?;
+            let _ = self.apply_one(|at| Ok(machine.on_deadline(at).map(|()| Vec::new())?))?;
         }
         Ok(())
+    }
+
+    /// A state machine that fails here has changed nothing, so the member goes on.
+    fn make_digest(&mut self, nonce: u64, entry: Index, machine: &dyn StateMachine) {
+        if entry > self.last_old {
+            let made = guarded(|| digest::of(machine)).and_then(|made| Ok(made?));
+            let value = made.as_ref().ok().copied();
+            let digest = Digest { entry: entry.0, commands: self.commands, value };
+            self.digests.push((nonce, digest, made.err()));
+        }
     }
 
     /// Applies a command unless its session knows its result.
@@ -177,7 +235,7 @@ impl Application {
                 )));
             }
             Known::New => {
-                let outcome = checked(machine.apply(command, self.next_at()))?;
+                let outcome = self.apply_one(|at| machine.apply(command, at))?;
                 self.sessions.note(header, index.0, &outcome);
                 outcome
             }
@@ -206,7 +264,7 @@ impl Application {
                 return Ok(Err(Error::new(ErrorKind::NotAccepted, reason)));
             }
             Seen::New => {
-                let outcome = checked(machine.apply(command, self.next_at()))?;
+                let outcome = self.apply_one(|at| machine.apply(command, at))?;
                 self.requests.note(header, digest, self.time, &outcome);
                 outcome
             }
@@ -225,18 +283,29 @@ fn apply_plain(
         return Ok(());
     }
     let mut outcomes = Vec::with_capacity(commands.len());
-    machine.apply_many(commands, &mut outcomes);
+    let panic = guarded(|| machine.apply_many(commands, &mut outcomes)).err();
     let count = outcomes.len();
     let has_failed = outcomes.iter().any(|outcome| matches!(outcome, Err(ApplyError::Failed(_))));
     // After a skipped or doubled result, callers would get the answers to other commands.
-    if count > commands.len() || count < commands.len() && !has_failed {
+    if count > commands.len() || count < commands.len() && !has_failed && panic.is_none() {
         return Err(Failure::WrongResultCount { results: count, commands: commands.len() });
     }
-    for outcome in outcomes {
-        results.push(checked(outcome)?.map_err(Error::rejected));
+    for (outcome, (_, at)) in outcomes.into_iter().zip(&*commands) {
+        let outcome = checked(outcome).map_err(|cause| in_command(*at, cause))?;
+        results.push(outcome.map_err(Error::rejected));
+    }
+    match (panic, commands.get(count)) {
+        (Some(cause), Some((_, at))) => return Err(in_command(*at, cause)),
+        (Some(cause), None) => return Err(cause),
+        (None, _) => {}
     }
     commands.clear();
     Ok(())
+}
+
+/// Names the command that has failed. [`Application::run`] fills in its place.
+fn in_command(at: At, cause: Failure) -> Failure {
+    Failure::InCommand { command: at.index, place: 0, cause: Box::new(cause) }
 }
 
 /// A result or a rejection; an error if the state machine failed.

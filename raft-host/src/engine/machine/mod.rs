@@ -2,6 +2,7 @@
 //! a job, so the engine never waits for it, and its methods run one at a time.
 
 pub(crate) mod apply;
+mod digest;
 pub(crate) mod read;
 
 use std::io::Write;
@@ -18,16 +19,29 @@ use read::ReadBatch;
 
 pub(crate) struct Machine {
     program: Box<dyn StateMachine>,
-    /// The version that the state machine was told last.
-    version: Version,
+    /// The versions that the state machine was told last.
+    versions: Versions,
+    /// The latest version of its own that it supports, once it has been asked.
+    pub(crate) supported: u32,
     /// What `next_deadline` has returned since the state last changed.
     pub(crate) deadline: Option<Duration>,
     /// What `persisted` has returned, until the member starts. `None` if that was nothing.
     pub(crate) stored_mark: Option<Box<Result<Vec<u8>, Failure>>>,
 }
 
+/// The versions that are in force in a group: of the host's format, and of the state machine.
+#[derive(Clone, Copy)]
+pub(crate) struct Versions {
+    pub(crate) format: Version,
+    pub(crate) machine: u32,
+}
+
+impl Versions {
+    pub(crate) const FIRST: Self = Self { format: Version::ONE, machine: 1 };
+}
+
 pub(crate) enum Task {
-    /// Asks a durable state machine what it has stored.
+    /// Asks a state machine for its version, and what it has stored.
     Recall,
     Apply(Box<Application>),
     Read(ReadBatch),
@@ -101,27 +115,53 @@ impl Task {
 
 impl Machine {
     pub(crate) fn new(program: Box<dyn StateMachine>) -> Self {
-        Self { program, version: Version::ONE, deadline: None, stored_mark: None }
+        let versions = Versions::FIRST;
+        Self { program, versions, supported: 1, deadline: None, stored_mark: None }
     }
 
-    /// Runs a task in a group that has this version.
-    pub(crate) fn run(&mut self, task: Task, version: Version) -> Result<Output, Failure> {
+    /// Runs a task in a group that has these versions.
+    pub(crate) fn run(&mut self, task: Task, versions: Versions) -> Result<Output, Failure> {
         guarded(|| {
-            self.raise_version(version);
+            self.raise_version(versions.format);
+            self.raise_machine_version(versions.machine)?;
             self.call(task)
         })?
     }
 
     fn raise_version(&mut self, version: Version) {
-        if version > self.version {
-            self.version = version;
+        if version > self.versions.format {
+            self.versions.format = version;
             self.program.set_format_version(version.0);
         }
+    }
+
+    pub(crate) const fn check_supported(&self, version: u32) -> Result<(), Failure> {
+        if version > self.supported {
+            return Err(Failure::TooOld { group: version, supported: self.supported });
+        }
+        Ok(())
+    }
+
+    fn raise_machine_version(&mut self, version: u32) -> Result<(), Failure> {
+        if version > self.versions.machine {
+            self.check_supported(version)?;
+            self.versions.machine = version;
+            self.tell_machine_version()?;
+            self.deadline = self.program.next_deadline();
+        }
+        Ok(())
+    }
+
+    fn tell_machine_version(&mut self) -> Result<(), Failure> {
+        let version = self.versions.machine;
+        let failed = |error| Failure::MachineFailed(format!("in on_version({version}): {error}"));
+        self.program.on_version(version).map_err(failed)
     }
 
     fn call(&mut self, task: Task) -> Result<Output, Failure> {
         let output = match task {
             Task::Recall => {
+                self.supported = self.program.machine_version().max(1);
                 let mark = guarded(|| self.program.persisted()).and_then(|mark| Ok(mark?));
                 self.stored_mark = mark.transpose().map(Box::new);
                 Output::Recalled
@@ -135,6 +175,10 @@ impl Machine {
             }
             Task::Restore { mut reader, mark } => {
                 self.program.restore(&mut *reader).map_err(Failure::NotRestored)?;
+                // `restore` may have replaced the whole object, and with it the version.
+                if self.versions.machine > 1 {
+                    self.tell_machine_version()?;
+                }
                 self.program.persist(&mark).map_err(Failure::NotRestored)?;
                 Output::Restored
             }

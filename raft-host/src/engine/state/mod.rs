@@ -17,6 +17,8 @@ use sessions::Sessions;
 pub(crate) struct State {
     /// The version in force. It is the first byte of the encoded state.
     pub(crate) version: Version,
+    /// The version of the program's state machine that is in force. It is 1 in version 1.
+    pub(crate) machine_version: u32,
     /// How many commands were applied.
     pub(crate) commands: u64,
     /// The time of the last entry, in microseconds since 1970.
@@ -30,7 +32,15 @@ pub(crate) struct State {
 impl Default for State {
     fn default() -> Self {
         let (members, sessions, requests) = Default::default();
-        Self { version: Version::ONE, commands: 0, time: 0, members, sessions, requests }
+        Self {
+            version: Version::ONE,
+            machine_version: 1,
+            commands: 0,
+            time: 0,
+            members,
+            sessions,
+            requests,
+        }
     }
 }
 
@@ -43,6 +53,7 @@ impl State {
         self.sessions.encode(out);
         if self.version >= Version::TWO {
             self.requests.encode(out);
+            out.put_u32(self.machine_version);
         }
     }
 
@@ -56,7 +67,8 @@ impl State {
         let sessions = Sessions::decode(from)?;
         let requests =
             if version >= Version::TWO { Requests::decode(from)? } else { Requests::default() };
-        Some(Self { version, commands, time, members, sessions, requests })
+        let machine_version = if version >= Version::TWO { from.u32()? } else { 1 };
+        Some(Self { version, machine_version, commands, time, members, sessions, requests })
     }
 }
 

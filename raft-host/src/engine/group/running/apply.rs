@@ -33,7 +33,9 @@ impl Running {
         mut application: Application,
         context: &mut Context,
     ) -> Result<(), Failure> {
+        let version = self.applied.state.machine_version;
         application.give_back(&mut self.applied.state);
+        self.note_repairs(&mut application, context)?;
         let Application { batches, results, has_member_requests, mut failure, .. } = application;
         let unknown =
             |(_, it): &(_, Failure)| Error::new(ErrorKind::OutcomeUnknown, it.to_string());
@@ -57,6 +59,9 @@ impl Running {
             self.node.storage_response(reply)?;
         }
         let (applied, commands) = (self.applied.position.index.0, self.applied.state.commands);
+        if self.applied.state.machine_version != version {
+            context.publish(self.status(context));
+        }
         context.out.publish_applied(self.tag.group, applied, commands);
         Ok(())
     }

@@ -10,7 +10,7 @@ use crate::engine::context::Context;
 use crate::engine::failure::Failure;
 use crate::engine::jobs::Work;
 use crate::engine::machine::apply::Application;
-use crate::engine::machine::{Machine, Output, Task};
+use crate::engine::machine::{Machine, Output, Task, Versions};
 
 #[derive(Default)]
 pub(super) struct MachineWork {
@@ -25,6 +25,14 @@ pub(super) struct MachineWork {
     is_volatile: bool,
     /// The group is being closed: after a last `persist`, the state machine is not called again.
     is_halted: bool,
+    /// The last entry that was known to be committed at the start.
+    last_old: Index,
+}
+
+impl MachineWork {
+    pub(super) fn after_start(commit: Index) -> Self {
+        Self { last_old: commit, ..Self::default() }
+    }
 }
 
 impl Running {
@@ -74,13 +82,19 @@ impl Running {
         let (batches, after) = (std::mem::take(&mut self.to_apply), self.applied.position.index);
         let last = batches.last().and_then(|batch| batch.entries.last()).map(|entry| entry.index);
         (self.work.applying, self.work.has_read_last) = (last, false);
-        Some(Task::Apply(Box::new(Application::new(batches, after, &mut self.applied.state))))
+        let mut application = Box::new(Application::new(batches, after, &mut self.applied.state));
+        let skipped = self.skips.commands();
+        let done = skipped.partition_point(|command| *command <= self.applied.state.commands);
+        (application.skipped, application.last_old) =
+            (skipped[done..].to_vec(), self.work.last_old);
+        Some(Task::Apply(application))
     }
 
     pub(super) fn start_task(&mut self, task: Task, context: &mut Context) {
         if let Some(machine) = self.machine.take() {
-            let (group, version) = (self.tag.group, self.applied.state.version);
-            context.out.run(Work::Call { group, machine, version, task });
+            let (group, state) = (self.tag.group, &self.applied.state);
+            let versions = Versions { format: state.version, machine: state.machine_version };
+            context.out.run(Work::Call { group, machine, versions, task });
         }
     }
 

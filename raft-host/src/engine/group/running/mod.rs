@@ -14,6 +14,7 @@
 //! | `snapshots` | saving, restoring and sending the state |
 //! | `rest` | resting and waking |
 //! | `progress` | how far the members have applied |
+//! | `repairs` | upgrading, verifying and skipping |
 //! | `report` | status and events |
 //! | `waits` | calls that wait for a state of the group |
 
@@ -26,6 +27,7 @@ mod progress;
 mod propose;
 mod ready;
 mod receive;
+mod repairs;
 mod report;
 mod rest;
 mod snapshots;
@@ -45,6 +47,8 @@ use crate::engine::failure::Failure;
 use crate::engine::formats::command::Kind;
 use crate::engine::formats::frame::GroupFrame;
 use crate::engine::formats::records::Founders;
+use crate::engine::formats::report::Digest;
+use crate::engine::group::skips::Skips;
 use crate::engine::ids::{Endpoint, GroupTag, HostId, MemberId, Route};
 use crate::engine::machine::Machine;
 use crate::engine::peers::directory::Listing;
@@ -85,6 +89,11 @@ pub(crate) struct Running {
     readiness: Readiness,
     reports: Vec<Report>,
     reported: Reported,
+    skips: Skips,
+    /// The command at which an earlier run has stopped, until this one is past it.
+    failed: Option<u64>,
+    /// The latest digests of the state, by the number of their inquiry.
+    digests: Vec<(u64, Digest)>,
     /// Whether the program is closing the group.
     is_closing: bool,
 }

@@ -51,7 +51,7 @@ impl Running {
     }
 
     /// Whether version 1 is in force in the group now, and not only in its first entries.
-    fn is_staying_in_version_one(&self) -> bool {
+    pub(super) fn is_staying_in_version_one(&self) -> bool {
         self.readiness.is_caught_up && !self.awaits_first_version()
     }
 

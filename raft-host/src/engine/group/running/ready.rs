@@ -165,6 +165,7 @@ impl Running {
         let route = route.filter(|route| {
             route.folder.is_some() || !self.applied.configuration.is_learner(message.to)
         });
+        let route = route.filter(|route| self.may_send(message, *route, context));
         match (&message.body, route) {
             (Body::Snapshot(_), _) => self.order_snapshot(route, message.to, context)?,
             (_, Some(route)) => context.peers.send_raft(route, self.tag, message),

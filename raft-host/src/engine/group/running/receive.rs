@@ -41,6 +41,9 @@ impl Running {
                 self.on_wake(sender.endpoint, context);
             }
             GroupFrame::Rest { term, index } => self.on_rest(sender.endpoint, term, index, context),
+            GroupFrame::Skips { history, is_answer } => {
+                self.on_skips(sender.endpoint, (&history, is_answer), context);
+            }
             GroupFrame::Wake => self.on_wake(sender.endpoint, context),
             GroupFrame::AppliedQuery { asked } => {
                 self.on_applied_query(sender.endpoint, asked, context);
@@ -139,6 +142,7 @@ impl Running {
             }
             Body::TransferLeader | Body::ReadIndex { .. } => {}
             _ if !self.may_speak_for(sender.endpoint, from, context) => return Ok(()),
+            _ if !self.agrees_on_skips(from, sender.endpoint.into(), context) => return Ok(()),
             Body::AppendResponse(_) | Body::HeartbeatResponse { .. } => {
                 self.on_response(from, context.now());
             }
@@ -159,7 +163,12 @@ impl Running {
     }
 
     /// Only the member's own folder has its votes and entries.
-    fn may_speak_for(&mut self, sender: Endpoint, id: MemberId, context: &mut Context) -> bool {
+    pub(super) fn may_speak_for(
+        &mut self,
+        sender: Endpoint,
+        id: MemberId,
+        context: &mut Context,
+    ) -> bool {
         let members = &self.applied.state.members;
         if let Some(member) = members.get(id) {
             let is_member = self.route_of(member).leads_to(sender);

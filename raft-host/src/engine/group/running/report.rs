@@ -56,6 +56,8 @@ impl Running {
                 && self.leader().is_some()
                 && !self.work.is_restoring,
             is_resting: self.rest.is_resting,
+            machine_version: self.applied.state.machine_version,
+            skipped_commands: self.skips.commands().to_vec(),
             ..Status::default()
         }
     }

@@ -185,6 +185,7 @@ impl Running {
         let (to, from, term) = (order.member, self.node.id(), Term(order.term));
         let message = &Message { to, from, term, body: Body::Snapshot(Arc::clone(&snapshot)) };
         let (route, snapshot) = (self.route_to(to.into()), &*snapshot);
+        let route = route.filter(|_| self.skips.is_agreed_with(to.into()));
         if !configuration_of(&snapshot.conf_state)?.contains(message.to) {
             // A new member takes a snapshot only if it is in it.
             self.snapshots.request();

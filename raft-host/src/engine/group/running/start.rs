@@ -5,6 +5,7 @@ use raftcore::{Config, Membership, Node, Peer, Snapshot, Storage};
 use raftcore_log::GroupStorage;
 
 use super::log::{NodeLog, configuration_at};
+use super::machine::MachineWork;
 use super::{Applied, Routes, Running, Timers};
 use crate::engine::commands::Calls;
 use crate::engine::context::{Context, TICKS_PER_ELECTION};
@@ -13,6 +14,8 @@ use crate::engine::formats::command::Origin;
 use crate::engine::formats::founding::Answer;
 use crate::engine::formats::frame::Frame;
 use crate::engine::formats::records::{Founders, Seat};
+use crate::engine::formats::repairs::Repairs;
+use crate::engine::group::skips::Skips;
 use crate::engine::group::started_answer;
 use crate::engine::ids::{Endpoint, GroupId, GroupTag};
 use crate::engine::machine::Machine;
@@ -42,6 +45,7 @@ fn usable_mark(
     if mark.owner != owner {
         return Err(Failure::ForeignState);
     }
+    machine.check_supported(mark.state.machine_version)?;
     let state = mark.position.index;
     if state < snapshot.index() {
         return Ok(None);
@@ -91,6 +95,8 @@ impl Running {
         let is_restart = context.disk.incarnation().start > 1;
         let muted_until = is_restart
             .then(|| context.now() + context.election_timeout() * MUTED_ELECTION_TIMEOUTS);
+        let Repairs { skipped, failed } = Repairs::read(&storage)?;
+        let work = MachineWork::after_start(node.hard_state().commit);
         let mut running = Box::new(Self {
             tag: GroupTag { group: GroupId(storage.id()), identity: seat.identity },
             own: seat.member,
@@ -106,7 +112,7 @@ impl Running {
             leadership: None,
             machine: machine.take(),
             applied: Applied::default(),
-            work: Default::default(),
+            work,
             to_apply: Vec::new(),
             calls: Calls::new(Origin(context.random())),
             snapshots: Default::default(),
@@ -116,6 +122,9 @@ impl Running {
             readiness: Default::default(),
             reports: Vec::new(),
             reported: Default::default(),
+            skips: Skips::new(skipped),
+            failed: failed.map(|failed| failed.command),
+            digests: Vec::new(),
             is_closing: false,
         });
         let loaded = match mark {

@@ -188,6 +188,7 @@ impl Running {
             .collect();
         self.expire_waits_for_lost(context);
         let (has_leader, is_quorum_lost) = (self.leader().is_some(), self.is_quorum_lost(context));
+        let has_disagreement = self.has_disagreement();
         let Context { peers, out, clocks, .. } = context;
         self.calls.expire(clocks.now, peers, out, |kind| {
             let reason = match kind {
@@ -196,6 +197,10 @@ impl Running {
                 _ if is_quorum_lost => {
                     "no leader: too many voters run without their data. Start them on their \
                      folders, or else stop all hosts and call recover_lost_quorum"
+                }
+                _ if has_disagreement => {
+                    "no leader: the members disagree about a skipped command. Empty the folders of \
+                     the minority, and add them again"
                 }
                 _ => "no leader",
             };

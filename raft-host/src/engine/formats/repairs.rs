@@ -1,0 +1,118 @@
+//! The records of a group about commands that fail: the last one, and those that are skipped.
+
+use raftcore::{Index, Storage};
+use raftcore_log::GroupStorage;
+
+use super::command::{self, Command, Part};
+use super::records::{FAILED, SKIPPED};
+use crate::codec::{Put, Take};
+use crate::error::Error;
+
+/// Limit for the skipped commands of a group.
+const MAX_SKIPPED: usize = 4096;
+/// Limit for the stored reason of a failure, in characters.
+const MAX_REASON: usize = 2000;
+
+#[derive(Debug, Default)]
+pub(crate) struct Repairs {
+    /// Sorted.
+    pub(crate) skipped: Vec<u64>,
+    /// It is deleted when the member has got past that command.
+    pub(crate) failed: Option<Failed>,
+}
+
+/// A command at which this member has stopped.
+#[derive(Clone, Debug)]
+pub(crate) struct Failed {
+    /// Its [`At::index`](crate::At::index).
+    pub(crate) command: u64,
+    /// Its entry, and how many commands of any kind come before it there.
+    pub(crate) entry: Index,
+    pub(crate) place: u32,
+    pub(crate) reason: String,
+}
+
+pub(super) fn put_skipped(out: &mut impl Put, skipped: &[u64]) {
+    out.put_u32(skipped.len() as u32);
+    skipped.iter().for_each(|command| out.put_u64(*command));
+}
+
+pub(super) fn take_skipped(from: &mut Take<'_>) -> Option<Vec<u64>> {
+    let count = from.u32().filter(|count| *count as usize <= MAX_SKIPPED)?;
+    let skipped: Vec<u64> = (0..count).map(|_| from.u64()).collect::<Option<_>>()?;
+    skipped.is_sorted_by(|a, b| a < b).then_some(skipped)
+}
+
+impl Repairs {
+    pub(crate) fn read(storage: &GroupStorage) -> Result<Self, raftcore_log::Error> {
+        let mut repairs = Self::default();
+        for (key, record) in storage.records()? {
+            match key {
+                SKIPPED => repairs.skipped = take_skipped(&mut Take(&record)).unwrap_or_default(),
+                FAILED => repairs.failed = Failed::take(&mut Take(&record)),
+                _ => {}
+            }
+        }
+        Ok(repairs)
+    }
+
+    /// Stores `more` beside the commands that are `skipped`, and syncs. Returns all.
+    pub(crate) fn add_skipped(
+        storage: &GroupStorage,
+        skipped: &[u64],
+        more: &[u64],
+    ) -> Result<Vec<u64>, Error> {
+        let mut all = [skipped, more].concat();
+        all.sort_unstable();
+        all.dedup();
+        if all.len() > MAX_SKIPPED {
+            return Err(Error::misuse(format!(
+                "a group skips {MAX_SKIPPED} commands at most: correct the program"
+            )));
+        }
+        let mut record = Vec::new();
+        put_skipped(&mut record, &all);
+        storage.write_records(&[(SKIPPED, &record)])?;
+        storage.folder().sync()?;
+        Ok(all)
+    }
+}
+
+impl Failed {
+    pub(crate) fn write(&self, storage: &GroupStorage) -> Result<(), raftcore_log::Error> {
+        let mut record = Vec::new();
+        record.put_u64(self.command);
+        record.put_u64(self.entry.0);
+        record.put_u32(self.place);
+        record.put_bytes(self.reason.chars().take(MAX_REASON).collect::<String>().as_bytes());
+        storage.write_records(&[(FAILED, &record)])
+    }
+
+    pub(crate) fn delete(storage: &GroupStorage) -> Result<(), raftcore_log::Error> {
+        storage.write_records(&[(FAILED, &[])])
+    }
+
+    fn take(from: &mut Take<'_>) -> Option<Self> {
+        let (command, entry, place) = (from.u64()?, Index(from.u64()?), from.u32()?);
+        Some(Self { command, entry, place, reason: from.text()? })
+    }
+
+    /// Reads from the log what the state machine was given. A deadline has no bytes.
+    pub(crate) fn read_command(&self, storage: &GroupStorage) -> Result<Vec<u8>, Error> {
+        let log = storage.clone().with_blocking_reads(true);
+        let unreadable =
+            |why: &str| Error::stopped(format!("command {} cannot be read: {why}", self.command));
+        let entries = log.entries(self.entry, self.entry.next(), u64::MAX);
+        let entries = entries.map_err(|error| unreadable(&error.to_string()))?;
+        let found = entries.iter().next().and_then(|entry| {
+            let (_, mut parts) = command::read_entry(&entry.data)?;
+            let mut commands = std::iter::from_fn(|| Part::take(&mut parts)).flatten();
+            let (kind, body) = commands.nth(self.place as usize)?;
+            Some(match Command::read(kind, body)? {
+                Command::InSession(_, command) | Command::Once(_, command) => command.to_vec(),
+                _ => body.to_vec(),
+            })
+        });
+        found.ok_or_else(|| unreadable("its entry has another form"))
+    }
+}

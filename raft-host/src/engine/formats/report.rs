@@ -1,0 +1,86 @@
+//! What members tell each other for an operator's calls: upgrading, verifying and skipping.
+
+use super::repairs::{put_skipped, take_skipped};
+use crate::codec::{Put, Take};
+use crate::engine::ids::MemberId;
+
+/// A member's answer to an inquiry.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Report {
+    /// The random number of the inquiry.
+    pub(crate) nonce: u64,
+    /// The latest version that its state machine supports.
+    pub(crate) machine_version: u32,
+    /// The last entry that it has applied.
+    pub(crate) applied: u64,
+    pub(crate) is_stopped: bool,
+    /// The digest that it has made for this inquiry.
+    pub(crate) digest: Option<Digest>,
+    pub(crate) history: History,
+}
+
+/// The digest of a member's state at a certain place in the log.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Digest {
+    pub(crate) entry: u64,
+    pub(crate) commands: u64,
+    /// `None` if the state machine has failed to give one.
+    pub(crate) value: Option<u128>,
+}
+
+/// Which commands a member has applied: all up to `commands`, except the skipped ones.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct History {
+    pub(crate) member: MemberId,
+    pub(crate) commands: u64,
+    /// Whether that stays so until the member hears a leader.
+    pub(crate) is_idle: bool,
+    /// Sorted. It may have commands after `commands`.
+    pub(crate) skipped: Vec<u64>,
+}
+
+impl History {
+    pub(crate) fn has_applied(&self, command: u64) -> bool {
+        command <= self.commands && !self.skipped.contains(&command)
+    }
+
+    pub(super) fn put(&self, out: &mut impl Put) {
+        out.put_u64(self.member.0);
+        out.put_u64(self.commands);
+        out.put_u8(self.is_idle.into());
+        put_skipped(out, &self.skipped);
+    }
+
+    pub(super) fn take(from: &mut Take<'_>) -> Option<Self> {
+        let (member, commands, is_idle) = (MemberId(from.u64()?), from.u64()?, from.u8()? == 1);
+        Some(Self { member, commands, is_idle, skipped: take_skipped(from)? })
+    }
+}
+
+impl Report {
+    pub(super) fn put(&self, out: &mut impl Put) {
+        out.put_u64(self.nonce);
+        out.put_u32(self.machine_version);
+        out.put_u64(self.applied);
+        out.put_u8(self.is_stopped.into());
+        out.put_u8(self.digest.is_some().into());
+        if let Some(Digest { entry, commands, value }) = self.digest {
+            out.put_u64(entry);
+            out.put_u64(commands);
+            out.put_u8(value.is_some().into());
+            out.put_u128(value.unwrap_or(0));
+        }
+        self.history.put(out);
+    }
+
+    pub(super) fn take(from: &mut Take<'_>) -> Option<Self> {
+        let (nonce, machine_version, applied) = (from.u64()?, from.u32()?, from.u64()?);
+        let (is_stopped, mut digest) = (from.u8()? == 1, None);
+        if from.u8()? == 1 {
+            let (entry, commands, has_value) = (from.u64()?, from.u64()?, from.u8()? == 1);
+            digest = Some(Digest { entry, commands, value: has_value.then_some(from.u128()?) });
+        }
+        let history = History::take(from)?;
+        Some(Self { nonce, machine_version, applied, is_stopped, digest, history })
+    }
+}

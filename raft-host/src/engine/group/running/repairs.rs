@@ -1,0 +1,142 @@
+//! A running member's part in upgrading, verifying and skipping.
+
+use raftcore::{Body, Index, Message};
+
+use super::Running;
+use crate::engine::context::Context;
+use crate::engine::failure::Failure;
+use crate::engine::formats::Version;
+use crate::engine::formats::frame::GroupFrame;
+use crate::engine::formats::repairs::Failed;
+use crate::engine::formats::report::{Digest, History, Report};
+use crate::engine::group::stopped::Stopped;
+use crate::engine::ids::{Endpoint, MemberId, Route};
+use crate::engine::machine::apply::Application;
+
+/// How many digests a member keeps for those who ask.
+const KEPT_DIGESTS: usize = 16;
+
+impl Running {
+    pub(in crate::engine::group) const fn machine_version(&self) -> u32 {
+        self.applied.state.machine_version
+    }
+
+    pub(in crate::engine::group) const fn is_caught_up(&self) -> bool {
+        self.readiness.is_caught_up
+    }
+
+    /// Whether a member runs a release that does not know these calls.
+    pub(in crate::engine::group) fn has_old_release(&self) -> bool {
+        self.applied.state.version < Version::TWO && self.is_staying_in_version_one()
+    }
+
+    pub(in crate::engine::group) fn routes(&self) -> Vec<Route> {
+        self.others().map(|(route, _)| route).collect()
+    }
+
+    fn history(&self) -> History {
+        History {
+            member: self.own,
+            commands: self.applied.state.commands,
+            is_idle: self.applied.position.index >= self.node.hard_state().commit,
+            skipped: self.skips.commands().to_vec(),
+        }
+    }
+
+    pub(in crate::engine::group) fn digest(&self, nonce: u64) -> Option<Digest> {
+        self.digests.iter().find(|(known, _)| *known == nonce).map(|(_, digest)| *digest)
+    }
+
+    pub(in crate::engine::group) fn report(&self, nonce: u64, machine_version: u32) -> Report {
+        let (applied, digest, history) =
+            (self.applied.position.index.0, self.digest(nonce), self.history());
+        Report { nonce, machine_version, applied, is_stopped: false, digest, history }
+    }
+
+    /// Keeps the digests that a job has made, and records or forgets a failed command.
+    pub(super) fn note_repairs(
+        &mut self,
+        application: &mut Application,
+        context: &mut Context,
+    ) -> Result<(), Failure> {
+        for (nonce, digest, failure) in application.digests.drain(..) {
+            if let Some(failure) = failure {
+                context.warn(self.tag.group, format!("the state has no digest: {failure}"));
+            }
+            self.digests.truncate(KEPT_DIGESTS - 1);
+            self.digests.insert(0, (nonce, digest));
+        }
+        if let Some((entry, Failure::InCommand { command, place, cause })) = &application.failure {
+            let (command, entry, place) = (*command, *entry, *place);
+            Failed { command, entry, place, reason: cause.to_string() }.write(&self.storage)?;
+            context.disk.request_sync();
+        } else if self.failed.take_if(|command| *command <= self.applied.state.commands).is_some() {
+            Failed::delete(&self.storage)?;
+            context.disk.request_sync();
+        }
+        Ok(())
+    }
+
+    /// What remains after the state machine has failed in an entry.
+    pub(in crate::engine::group) fn make_stopped(
+        &mut self,
+        failed_command: Option<u64>,
+    ) -> Stopped {
+        Stopped {
+            tag: self.tag,
+            own: self.own,
+            storage: self.storage.clone(),
+            others: self.routes.listed.clone(),
+            applied: self.applied.position.index.0,
+            commands: self.applied.state.commands,
+            failed_command,
+            skips: std::mem::take(&mut self.skips),
+        }
+    }
+
+    /// Whether a member skips the same commands. If that is not known, it is asked.
+    pub(super) fn agrees_on_skips(
+        &self,
+        member: MemberId,
+        route: Route,
+        context: &mut Context,
+    ) -> bool {
+        let is_agreed = self.skips.is_agreed_with(member);
+        if !is_agreed {
+            let question = GroupFrame::Skips { history: self.history(), is_answer: false };
+            context.peers.send_to_group(route, self.tag, question);
+        }
+        is_agreed
+    }
+
+    pub(super) fn may_send(&self, message: &Message, route: Route, context: &mut Context) -> bool {
+        // A new member can answer only after a heartbeat has given it its seat.
+        let is_first_heartbeat = || {
+            matches!(&message.body, Body::Heartbeat(heartbeat) if heartbeat.commit == Index::ZERO)
+                && self.applied.configuration.is_learner(message.to)
+        };
+        self.agrees_on_skips(message.to.into(), route, context) || is_first_heartbeat()
+    }
+
+    /// Another member shows which commands it skips.
+    pub(super) fn on_skips(
+        &mut self,
+        sender: Endpoint,
+        (history, is_answer): (&History, bool),
+        context: &mut Context,
+    ) {
+        if self.is_muted(context) || !self.may_speak_for(sender, history.member, context) {
+            return;
+        }
+        let own = self.history();
+        self.skips.merge(&own, (sender.host, history), &self.storage, context);
+        if !is_answer {
+            let answer = GroupFrame::Skips { history: self.history(), is_answer: true };
+            context.peers.send_to_group(sender, self.tag, answer);
+        }
+    }
+
+    pub(super) fn has_disagreement(&self) -> bool {
+        self.voters().any(|voter| self.skips.disagrees_with(voter.id))
+    }
+}

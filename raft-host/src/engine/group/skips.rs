@@ -1,0 +1,100 @@
+//! Commands that an operator has skipped, because they fail on every member.
+//!
+//! The log cannot carry a skip: no member runs when it is needed. So each member stores the list in
+//! its folder. A member whose list is not empty exchanges messages of the core only with members
+//! that have shown it the same list. So nobody learns of a commit before it knows what to skip.
+//!
+//! A member takes over the skips of others, unless it has applied one of those commands. Then the
+//! two have different states for good, and ignore each other.
+
+use raftcore_log::GroupStorage;
+
+use crate::engine::context::Context;
+use crate::engine::formats::repairs::Repairs;
+use crate::engine::formats::report::History;
+use crate::engine::ids::{GroupId, HostId, MemberId};
+use crate::error::Error;
+
+#[derive(Default)]
+pub(super) struct Skips {
+    /// Sorted. It only grows, and is durable before others hear of it.
+    commands: Vec<u64>,
+    /// The members that have shown their lists, and whether they agree.
+    compared: Vec<(MemberId, bool)>,
+}
+
+impl Skips {
+    pub(super) const fn new(commands: Vec<u64>) -> Self {
+        Self { commands, compared: Vec::new() }
+    }
+
+    pub(super) fn commands(&self) -> &[u64] {
+        &self.commands
+    }
+
+    pub(super) fn is_agreed_with(&self, member: MemberId) -> bool {
+        self.commands.is_empty() || self.compared.contains(&(member, true))
+    }
+
+    pub(super) fn disagrees_with(&self, member: MemberId) -> bool {
+        self.compared.contains(&(member, false))
+    }
+
+    /// Stores more skips durably.
+    pub(super) fn add(
+        &mut self,
+        more: &[u64],
+        storage: &GroupStorage,
+        context: &mut Context,
+    ) -> Result<(), Error> {
+        let all = Repairs::add_skipped(storage, &self.commands, more)?;
+        context.disk.request_sync_for_promise();
+        *self = Self::new(all);
+        Ok(())
+    }
+
+    /// Compares this member's history with another's, and takes over the skips that are new.
+    pub(super) fn merge(
+        &mut self,
+        own: &History,
+        (host, other): (HostId, &History),
+        storage: &GroupStorage,
+        context: &mut Context,
+    ) {
+        let (group, here) = (GroupId(storage.id()), context.host());
+        let conflict = |(skipper, skipping): (HostId, &History),
+                        (applier, applying): (_, &History)| {
+            let command =
+                skipping.skipped.iter().find(|command| applying.has_applied(**command))?;
+            Some(format!(
+                "host {skipper} has skipped command {command}, which host {applier} has applied, \
+                 so they do not run together. Replace the members that are the minority: empty \
+                 their folders, and add them again"
+            ))
+        };
+        let (ours, theirs) = ((here, own), (host, other));
+        if let Some(reason) = conflict(ours, theirs).or_else(|| conflict(theirs, ours)) {
+            self.note(other.member, false);
+            return context.warn(group, reason);
+        }
+        // A member that is busy may be applying its log again after a restart. It will show
+        // whether it has applied the command before.
+        let is_new = |command: &u64| !self.commands.contains(command);
+        let new: Vec<u64> = other.skipped.iter().copied().filter(is_new).collect();
+        if !new.is_empty() && own.is_idle {
+            if let Err(error) = self.add(&new, storage, context) {
+                let reason = format!("the skips of host {host} were not stored: {}", error.reason);
+                return context.warn(group, reason);
+            }
+            context.warn(group, format!("commands {new:?} are skipped, as on host {host}"));
+        }
+        if self.commands == other.skipped {
+            self.note(other.member, true);
+        }
+    }
+
+    fn note(&mut self, member: MemberId, agrees: bool) {
+        self.compared.retain(|(known, _)| *known != member);
+        self.compared.push((member, agrees));
+    }
+}
