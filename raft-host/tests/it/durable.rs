@@ -96,9 +96,11 @@ fn founded<const N: usize>(change: fn(&mut Options)) -> (Cluster, [Database; N])
     (cluster, databases)
 }
 
-fn snapshots_made(cluster: &Cluster, host: u64) -> usize {
-    let about = format!("host {host}: group 1: snapshot");
-    cluster.told().iter().filter(|line| line.contains(&about) && line.contains(": made")).count()
+/// The last entries of the snapshots that a host has made.
+fn snapshots_made(cluster: &Cluster, host: u64) -> Vec<u64> {
+    let about = format!("host {host}: group 1: snapshot at entry ");
+    let index = |line: &String| line.split_once(&about)?.1.split_once(": made")?.0.parse().ok();
+    cluster.told().iter().filter_map(index).collect()
 }
 
 #[test]
@@ -185,37 +187,48 @@ fn the_log_is_compacted_when_no_single_start_reaches_the_limit() {
             open(&mut cluster, 1, Durable::on(&database)).unwrap();
             write(cluster.group(1), [&command; 10]);
         }
-        wait_for("a snapshot", || snapshots_made(&cluster, 1) > 0);
+        wait_for("a snapshot", || !snapshots_made(&cluster, 1).is_empty());
     });
 }
 
-/// Stops host 3, and writes until it needs a snapshot.
-fn leave_behind(cluster: &mut Cluster) {
+/// Stops host 3, and writes until it needs a snapshot. The databases are those of hosts 1 and 2.
+fn leave_behind(cluster: &mut Cluster, databases: &[Database]) {
     close(cluster, 3);
-    // A leader keeps the entries after a snapshot that it has sent, while the receiver is active.
-    wait_for("host 3 to be silent", || {
-        let silence = |host| cluster.member(host, 3).and_then(|member| member.last_contact);
-        [1, 2].into_iter().all(|host| silence(host).is_none_or(|time| time.as_secs() >= 2))
-    });
-    let goals = [1, 2].map(|host| (host, snapshots_made(cluster, host) + 3));
+    // A leader keeps the entries after a snapshot that it has sent, until its ticks show that the
+    // receiver is silent. A group at rest has no ticks, but a restart forgets the receiver.
+    for (host, database) in (1..).zip(databases) {
+        open(cluster, host, Durable::on(database)).unwrap();
+    }
+    // The log of host 3 ends before this entry, which one of the others has written since.
+    cluster.write(1, "x");
+    let missed = cluster.group(1).status().last;
+    // A snapshot drops the log up to the one before it.
     wait_for("snapshots", || {
         write(cluster.group(1), ["x"; 10]);
-        goals.iter().all(|&(host, goal)| snapshots_made(cluster, host) >= goal)
+        let later = |host| snapshots_made(cluster, host).into_iter().filter(|&at| at > missed);
+        [1, 2].into_iter().all(|host| later(host).count() >= 2)
     });
+}
+
+/// Starts host 3, and checks that a restore stops it for lack of space.
+fn assert_restore_fails(cluster: &mut Cluster, machine: Durable) {
+    let opened = open(cluster, 3, machine);
+    let reason = opened.map_or_else(|error| error.reason, |()| cluster.wait_for_stop(3));
+    assert!(reason.contains("no space"), "{reason}");
 }
 
 #[test]
 fn a_member_whose_restores_failed_twice_starts_when_the_cause_is_removed() {
-    let (mut cluster, [_, _, database]) = founded(|options| options.snapshot_entries = 10);
+    let (mut cluster, [others @ .., database]) =
+        founded::<3>(|options| options.snapshot_entries = 10);
     let no_space = || Err(io::Error::other("the database has no space"));
-    leave_behind(&mut cluster);
-    open(&mut cluster, 3, Durable { on_restore: Box::new(no_space), ..Durable::on(&database) })
-        .unwrap();
-    assert!(cluster.wait_for_stop(3).contains("no space"));
+    leave_behind(&mut cluster, &others);
+    let on_restore = Box::new(no_space);
+    assert_restore_fails(&mut cluster, Durable { on_restore, ..Durable::on(&database) });
 
     // The start restores the first snapshot. A second one arrives, and fails before the database
     // has stored anything.
-    leave_behind(&mut cluster);
+    leave_behind(&mut cluster, &others);
     let mut is_second = false;
     let on_restore = Box::new(move || {
         if std::mem::replace(&mut is_second, true) {
@@ -224,9 +237,7 @@ fn a_member_whose_restores_failed_twice_starts_when_the_cause_is_removed() {
         std::thread::sleep(Duration::from_millis(500));
         Ok(())
     });
-    let opened = open(&mut cluster, 3, Durable { on_restore, ..Durable::on(&database) });
-    let reason = opened.map_or_else(|error| error.reason, |()| cluster.wait_for_stop(3));
-    assert!(reason.contains("no space"), "{reason}");
+    assert_restore_fails(&mut cluster, Durable { on_restore, ..Durable::on(&database) });
 
     for _ in 0..2 {
         open(&mut cluster, 3, Durable::on(&database)).unwrap();
