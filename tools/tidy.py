@@ -58,7 +58,7 @@ WORDS = {"situation_outcome"}
 REFERENCES = [
     ("docs/src/host-options.md", "raft-host/src/options.rs", r"^    pub (\w+): "),
     ("docs/src/host-monitoring.md", "raft-host/src/metrics.rs",
-     r'(?:\(f, |^ +\()"(\w+)", '),
+     r'(?:\(f, |gauge\(|counter\()"(\w+)", '),
     ("docs/src/host-monitoring.md", "raft-host/src/event.rs", r"^    ([A-Z]\w+) \{"),
 ]
 

@@ -1,8 +1,11 @@
 //! Counters and sizes, and the text form of them that Prometheus reads.
 
-use std::fmt::{self, Display, Write};
+use std::fmt::{self, Display};
 
-use crate::status::Status;
+use crate::histogram::Histogram;
+use crate::status::{MemberStatus, Status};
+
+const SECONDS_PER_DAY: f64 = 86_400.0;
 
 /// The counters of a host since it was opened, and the status of its groups, a tick old at most.
 #[derive(Clone, PartialEq, Debug, Default)]
@@ -24,79 +27,125 @@ pub struct Metrics {
     pub rejected: u64,
     /// Other hosts that are connected.
     pub connections: u64,
-}
-
-/// Writes a metric: its type and one line for each of its values.
-fn put<T: Display>(
-    f: &mut fmt::Formatter<'_>,
-    name: &str,
-    kind: &str,
-    values: impl IntoIterator<Item = (String, T)>,
-) -> fmt::Result {
-    writeln!(f, "# TYPE raftcore_host_{name} {kind}")?;
-    for (labels, value) in values {
-        let labels = if labels.is_empty() { labels } else { format!("{{{labels}}}") };
-        writeln!(f, "raftcore_host_{name}{labels} {value}")?;
-    }
-    Ok(())
-}
-
-impl Metrics {
-    fn put_groups(
-        &self,
-        f: &mut fmt::Formatter<'_>,
-        name: &str,
-        value: impl Fn(&Status) -> u64,
-    ) -> fmt::Result {
-        let group = |status: &Status| (format!("group=\"{}\"", status.group), value(status));
-        put(f, name, "gauge", self.groups.iter().map(group))
-    }
+    /// For each batch of this host's commands: from proposing it until it is committed and
+    /// applied here.
+    pub commit_times: Histogram,
+    /// For each sync of the log: how long the write and the sync took.
+    pub sync_times: Histogram,
+    /// For each batch of committed entries: how long a state machine took to apply it.
+    pub apply_times: Histogram,
+    /// Days until the certificate in use expires, or an intermediate one; below zero afterwards.
+    /// `None` without TLS.
+    pub certificate_days: Option<f64>,
+    /// The same for the first certificate of the authority's file that expires.
+    pub authority_days: Option<f64>,
 }
 
 /// The text format of Prometheus, version 0.0.4.
 impl Display for Metrics {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.put_groups(f, "term", |status| status.term)?;
-        self.put_groups(f, "is_leader", |s| u64::from(s.leader == Some(s.host)))?;
-        self.put_groups(f, "has_leader", |status| u64::from(status.leader.is_some()))?;
-        self.put_groups(f, "has_stopped", |status| u64::from(status.stopped.is_some()))?;
-        self.put_groups(f, "commit_index", |status| status.commit)?;
-        self.put_groups(f, "applied_index", |status| status.applied)?;
-        self.put_groups(f, "last_index", |status| status.last)?;
-        self.put_groups(f, "commands", |status| status.commands)?;
-        let members = self.groups.iter().flat_map(|status| {
-            status.members.iter().map(|member| {
-                let mut labels = String::new();
-                // Writing to a string cannot fail.
-                let _ = write!(labels, "group=\"{}\",host=\"{}\"", status.group, member.host);
-                (labels, member)
-            })
+        self.put_groups(f)?;
+        self.put_members(f)?;
+        self.put_host(f)?;
+        let help = "Time from proposing a batch of commands here until it is applied here.";
+        put_histogram(f, "commit_seconds", help, &self.commit_times)?;
+        let help = "Time to write and sync the log.";
+        put_histogram(f, "sync_seconds", help, &self.sync_times)?;
+        let help = "Time that a state machine takes for a batch of entries.";
+        put_histogram(f, "apply_seconds", help, &self.apply_times)?;
+        // Prometheus wants base units: promtool refuses a name with "days".
+        let files = [("certificate", self.certificate_days), ("authority", self.authority_days)];
+        let left = files.into_iter().filter_map(|(file, days)| {
+            Some((format!("{{file=\"{file}\"}}"), (days? * SECONDS_PER_DAY).floor()))
         });
-        let lags = members.clone().filter_map(|(labels, member)| Some((labels, member.lag?)));
-        put(f, "member_lag_entries", "gauge", lags)?;
-        let contacts = members.filter_map(|(labels, member)| Some((labels, member.last_contact?)));
-        let seconds = contacts.map(|(labels, contact)| (labels, contact.as_secs_f64()));
-        put(f, "member_last_contact_seconds", "gauge", seconds)?;
-        let counters = [
-            ("answered_total", self.answered),
-            ("not_accepted_total", self.not_accepted),
-            ("unknown_total", self.unknown),
-            ("rejected_total", self.rejected),
-            ("log_syncs_total", self.log.syncs),
-            ("log_written_bytes_total", self.log.bytes_written),
-        ];
-        for (name, value) in counters {
-            put(f, name, "counter", [(String::new(), value)])?;
-        }
-        let gauges = [
-            ("log_files", self.log.segments),
-            ("log_memory_bytes", self.log.bytes_in_memory),
-            ("is_space_short", u64::from(self.is_space_short)),
-            ("connections", self.connections),
-        ];
-        for (name, value) in gauges {
-            put(f, name, "gauge", [(String::new(), value)])?;
-        }
-        Ok(())
+        let help = "Time until the first certificate of a TLS file in use expires.";
+        put(f, "certificate_remaining_seconds", "gauge", help, left)
     }
+}
+
+impl Metrics {
+    fn put_groups(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut gauge = |name, help, value: fn(&Status) -> u64| {
+            let line = |status: &Status| (format!("{{group=\"{}\"}}", status.group), value(status));
+            put(f, name, "gauge", help, self.groups.iter().map(line))
+        };
+        gauge("term", "The current term.", |it| it.term)?;
+        gauge("is_leader", "1 if this host leads.", |it| (it.leader == Some(it.host)).into())?;
+        gauge("has_leader", "1 if this host knows a leader.", |it| it.leader.is_some().into())?;
+        gauge("is_ready", "1 if this member has a leader and keeps up.", |it| it.is_ready.into())?;
+        gauge("has_stopped", "1 if the group has stopped here.", |it| it.stopped.is_some().into())?;
+        gauge("commit_index", "The last committed entry.", |it| it.commit)?;
+        gauge("applied_index", "The last applied entry.", |it| it.applied)?;
+        gauge("last_index", "The last entry of the log.", |it| it.last)?;
+        gauge("commands", "Commands applied since the group was founded.", |it| it.commands)?;
+        gauge("lost_members", "Members that have lost their disk.", |it| {
+            it.members.iter().filter(|member| member.is_lost).count() as u64
+        })
+    }
+
+    fn put_members(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let help = "Entries that a member is behind this host, which leads.";
+        put(f, "member_lag_entries", "gauge", help, self.of_members(|member| member.lag))?;
+        let seconds = self.of_members(|member| Some(member.last_contact?.as_secs_f64()));
+        let help = "Time since this host last heard from a member.";
+        put(f, "member_last_contact_seconds", "gauge", help, seconds)
+    }
+
+    /// The labels and the value of each member that has one.
+    fn of_members<T>(
+        &self,
+        value: fn(&MemberStatus) -> Option<T>,
+    ) -> impl Iterator<Item = (String, T)> {
+        self.groups.iter().flat_map(move |status| {
+            status.members.iter().filter_map(move |member| {
+                let labels = format!("{{group=\"{}\",host=\"{}\"}}", status.group, member.host);
+                Some((labels, value(member)?))
+            })
+        })
+    }
+
+    fn put_host(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut counter = |name, help, value| put(f, name, "counter", help, [("", value)]);
+        counter("answered_total", "Calls that succeeded.", self.answered)?;
+        counter("not_accepted_total", "Calls that were not accepted.", self.not_accepted)?;
+        counter("unknown_total", "Calls that ended with an unknown outcome.", self.unknown)?;
+        counter("rejected_total", "Calls that were rejected.", self.rejected)?;
+        counter("log_syncs_total", "Syncs of the log.", self.log.syncs)?;
+        counter("log_written_bytes_total", "Bytes written to the log.", self.log.bytes_written)?;
+        let mut gauge = |name, help, value| put(f, name, "gauge", help, [("", value)]);
+        gauge("log_files", "Number of log files.", self.log.segments)?;
+        gauge("log_memory_bytes", "Size of the entries in memory.", self.log.bytes_in_memory)?;
+        gauge("is_space_short", "1 if only the disk reserve is left.", self.is_space_short.into())?;
+        gauge("connections", "Other hosts that are connected.", self.connections)
+    }
+}
+
+/// Writes a metric: its help, its type, and a line for each value with what follows the name.
+fn put(
+    f: &mut fmt::Formatter<'_>,
+    name: &str,
+    kind: &str,
+    help: &str,
+    values: impl IntoIterator<Item = (impl Display, impl Display)>,
+) -> fmt::Result {
+    writeln!(f, "# HELP raftcore_host_{name} {help}")?;
+    writeln!(f, "# TYPE raftcore_host_{name} {kind}")?;
+    for (labels, value) in values {
+        writeln!(f, "raftcore_host_{name}{labels} {value}")?;
+    }
+    Ok(())
+}
+
+fn put_histogram(
+    f: &mut fmt::Formatter<'_>,
+    name: &str,
+    help: &str,
+    times: &Histogram,
+) -> fmt::Result {
+    let buckets = times.buckets().map(|(bound, count)| (bound.as_secs_f64().to_string(), count));
+    let buckets = buckets.chain([("+Inf".to_owned(), times.count())]);
+    let lines = buckets.map(|(bound, count)| (format!("_bucket{{le=\"{bound}\"}}"), count));
+    put(f, name, "histogram", help, lines)?;
+    writeln!(f, "raftcore_host_{name}_sum {}", times.sum().as_secs_f64())?;
+    writeln!(f, "raftcore_host_{name}_count {}", times.count())
 }

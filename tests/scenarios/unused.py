@@ -45,6 +45,9 @@ C_NAMES = {"raftcore_group_close": "close_group", "raftcore_group_delete": "dele
 
 # Other languages pass a timeout to each call, and ask each group for its status.
 ONLY_IN_RUST = {"Group.with_timeout", "Metrics.groups"}
+# They have these in the text of the metrics.
+ONLY_IN_RUST |= {f"Metrics.{name}_times" for name in ("commit", "sync", "apply")}
+ONLY_IN_RUST |= {"Metrics.certificate_days", "Metrics.authority_days"}
 ONLY_IN_C = re.compile(r"struct_size|reserved\d*|unused|member_count|event_\w+|\w*destroy")
 
 

@@ -115,6 +115,11 @@ impl Job {
         }
     }
 
+    /// Whether it gives committed entries to a state machine.
+    pub(crate) const fn is_apply(&self) -> bool {
+        matches!(self.0, Work::Call { task: Task::Apply(_), .. })
+    }
+
     /// Whether it only lets a state machine persist, which a closing host still wants.
     pub(crate) const fn is_last_persist(&self) -> bool {
         matches!(self.0, Work::Call { task: Task::Persist { freezes: false, .. }, .. })

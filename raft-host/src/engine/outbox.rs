@@ -31,6 +31,9 @@ pub(crate) struct Outbox {
     group_warnings: VecDeque<(Event, Duration)>,
     /// The counters of the host, without groups.
     pub(crate) metrics: Metrics,
+    /// The latest reading of the clock, for the histograms alone. Decisions use the time at which
+    /// the turn began.
+    pub(crate) stopwatch: Duration,
     pub(crate) board: Board,
     has_board_changed: bool,
 }

@@ -14,10 +14,12 @@ use super::events::Events;
 use super::names::Resolved;
 use super::pool::Pool;
 use super::task::Task;
+use super::tls::Expiry;
 use crate::calls::{Call, Callback, Calls, lock};
 use crate::engine::{Ask, Board, Done, Operation, OperationKind, Request};
 use crate::error::Error;
 use crate::event::Event;
+use crate::histogram::Histogram;
 use crate::metrics::Metrics;
 use crate::options::Options;
 use crate::status::Status;
@@ -52,6 +54,9 @@ pub(crate) struct Link {
     pub(super) pool: Pool,
     pub(super) events: Events,
     board: Board,
+    /// The two metrics that the engine cannot know: it neither runs jobs nor reads certificates.
+    pub(super) apply_times: Mutex<Histogram>,
+    pub(super) expiry: Mutex<Expiry>,
     /// The process that opened the host. A forked child does not have its threads.
     pub(super) process: u32,
     /// Whether the engine has ended. From then on `inbox` stays empty.
@@ -97,6 +102,8 @@ impl Link {
             pool: Pool::default(),
             events: Events::default(),
             board,
+            apply_times: Mutex::default(),
+            expiry: Mutex::default(),
             process: this_process(),
             has_ended: AtomicBool::new(false),
         }
@@ -234,7 +241,12 @@ impl Link {
 
     /// Empty in a forked process, where a thread of the parent may have left the lock held.
     pub(crate) fn metrics(&self) -> Metrics {
-        if self.process == this_process() { self.board.metrics() } else { Metrics::default() }
+        if self.process != this_process() {
+            return Metrics::default();
+        }
+        let apply_times = lock(&self.apply_times).clone();
+        let (certificate_days, authority_days) = lock(&self.expiry).days_left();
+        Metrics { apply_times, certificate_days, authority_days, ..self.board.metrics() }
     }
 }
 

@@ -20,6 +20,7 @@ use super::tls::{self, Identity};
 use super::warnings::Warnings;
 use super::{Input, Link};
 use crate::address::{Address, check_network};
+use crate::calls::lock;
 use crate::engine::Engine;
 use crate::event::Event;
 
@@ -64,7 +65,7 @@ impl Sockets {
         link: Arc<Link>,
     ) -> io::Result<Self> {
         listener.register(poll.registry(), LISTENER)?;
-        Ok(Self {
+        let sockets = Self {
             poll,
             events: Events::with_capacity(256),
             listener,
@@ -79,7 +80,9 @@ impl Sockets {
             next_review: REVIEW_INTERVAL,
             warnings: Warnings::default(),
             link,
-        })
+        };
+        sockets.publish_expiry();
+        Ok(sockets)
     }
 
     /// Waits until something happens or this moment has come, and tells the engine what happened.
@@ -104,6 +107,7 @@ impl Sockets {
             self.next_review = now + REVIEW_INTERVAL;
             let warnings = self.identity.as_mut().map(Identity::review).unwrap_or_default();
             warnings.into_iter().flatten().for_each(|warning| self.warn(&warning));
+            self.publish_expiry();
         }
         for (connection, reason) in self.ended.drain(..) {
             engine.on_closed(connection, &reason);
@@ -308,6 +312,11 @@ impl Sockets {
         if let Some(warning) = self.identity.as_mut().and_then(Identity::renew) {
             self.warn(&warning);
         }
+        self.publish_expiry();
+    }
+
+    fn publish_expiry(&self) {
+        self.identity.iter().for_each(|identity| *lock(&self.link.expiry) = identity.expiry());
     }
 
     pub(super) fn warn(&mut self, reason: &str) {

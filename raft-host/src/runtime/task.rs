@@ -3,7 +3,7 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use super::Link;
-use crate::calls::Reply;
+use crate::calls::{Reply, lock};
 use crate::engine::{Done, Job};
 
 /// Tasks that run one at a time, in order.
@@ -67,7 +67,12 @@ impl Task {
         match self.work {
             Work::Reply(reply) => reply.deliver(),
             Work::Job(job) if !link.is_closing() || job.is_last_persist() => {
-                return Some(job.run());
+                let began = job.is_apply().then(|| link.now());
+                let done = job.run();
+                if let Some(time) = began.map(|began| link.now().saturating_sub(began)) {
+                    lock(&link.apply_times).observe(time);
+                }
+                return Some(done);
             }
             // A closing host drops the jobs that have not begun. The next start repeats them.
             Work::Job(job) => drop(catch_unwind(AssertUnwindSafe(|| drop(job)))),

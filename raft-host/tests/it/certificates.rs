@@ -170,6 +170,34 @@ fn a_renewal_is_noticed_when_the_file_times_stay_the_same() {
 }
 
 #[test]
+fn the_days_until_expiry_follow_the_files_in_use() {
+    let site = Site::new();
+    let host = site.open().unwrap();
+    // Differences do not depend on today's date. rcgen's certificates end with 4096-01-01.
+    let days_before_authority = || {
+        let metrics = host.metrics();
+        (metrics.authority_days.unwrap() - metrics.certificate_days.unwrap()).round() as i64
+    };
+    assert_eq!(days_before_authority(), 0);
+    let renewed = site.authority.issue(IP, |it| it.not_after = date_time_ymd(4095, 12, 2));
+    site.authority.write(1, &renewed);
+    assert!(site.shows(&renewed.0));
+    assert_eq!(days_before_authority(), 30);
+    site.authority.write(1, &site.authority.issue(IP, expire));
+    assert!(site.shows(&renewed.0));
+    assert_eq!(days_before_authority(), 30);
+}
+
+#[test]
+fn an_expired_certificate_has_less_than_no_time_left() {
+    let site = Site::new();
+    drop(site.open().unwrap());
+    site.authority.write(1, &site.authority.issue(IP, expire));
+    let text = site.open().unwrap().metrics().to_string();
+    assert!(text.contains("certificate_remaining_seconds{file=\"certificate\"} -"), "{text}");
+}
+
+#[test]
 fn a_failed_renewal_is_reported_once_and_the_old_certificate_stays() {
     let site = Site::new();
     let _host = site.open().unwrap();

@@ -20,6 +20,7 @@ mod log_warnings;
 mod lost_disks;
 mod machines;
 mod members;
+mod metrics;
 mod network;
 mod operator;
 mod orchestration;

@@ -68,6 +68,8 @@ struct InFlight {
     calls: Vec<Proposal>,
     /// What was sent to the leader; empty if that is this host.
     part: Bytes,
+    /// When they were proposed.
+    since: Duration,
 }
 
 /// A part that another host wants proposed.
@@ -222,9 +224,9 @@ impl Proposals {
     }
 
     /// A batch was appended to the log of the leader, which is this host.
-    pub(crate) fn on_appended(&mut self, batch: Batch, term: u64) {
+    pub(crate) fn on_appended(&mut self, batch: Batch, term: u64, since: Duration) {
         if let Some(first) = batch.first {
-            let in_flight = InFlight { term, calls: batch.calls, part: Bytes::new() };
+            let in_flight = InFlight { term, calls: batch.calls, part: Bytes::new(), since };
             self.add_flight(first, in_flight);
         }
     }
@@ -245,13 +247,13 @@ impl Proposals {
     }
 
     /// On a follower: the next part for the leader of this term.
-    pub(crate) fn next_to_forward(&mut self, term: u64) -> Option<Bytes> {
+    pub(crate) fn next_to_forward(&mut self, term: u64, since: Duration) -> Option<Bytes> {
         if !self.may_send_next() {
             return None;
         }
         let (first, part, calls) = self.next_part(Vec::with_capacity(self.next_bytes()));
         let part = Bytes::from(part);
-        let in_flight = InFlight { term, calls, part: part.clone() };
+        let in_flight = InFlight { term, calls, part: part.clone(), since };
         self.add_flight(first, in_flight);
         Some(part)
     }
@@ -311,11 +313,17 @@ impl Proposals {
     }
 
     /// The callers of a part that is being applied, if they are here.
-    pub(crate) fn take_callers(&mut self, part: &Part<'_>) -> Option<Vec<Proposal>> {
+    pub(crate) fn take_callers(
+        &mut self,
+        part: &Part<'_>,
+        out: &mut Outbox,
+    ) -> Option<Vec<Proposal>> {
         if part.origin != self.origin {
             return None;
         }
-        self.remove_flight(part.first).map(|flight| flight.calls)
+        let flight = self.remove_flight(part.first)?;
+        out.metrics.commit_times.observe(out.stopwatch.saturating_sub(flight.since));
+        Some(flight.calls)
     }
 
     fn take_in_flight(&mut self, is_taken: impl Fn(&InFlight) -> bool) -> Vec<InFlight> {
@@ -435,7 +443,7 @@ mod tests {
     fn what_no_later_term_has_seen_is_proposed_again() {
         let mut proposals = with_calls(1..4);
         let batch = proposals.next_batch(0).unwrap();
-        proposals.on_appended(batch, 5);
+        proposals.on_appended(batch, 5, Duration::ZERO);
         proposals.on_term_applied(5);
         assert!(!proposals.is_waiting());
         proposals.on_term_applied(6);
@@ -448,9 +456,9 @@ mod tests {
     fn a_request_about_members_does_not_overtake_one_that_is_lost() {
         let mut proposals = Proposals::new(Origin(7));
         proposals.push(Proposal { kind: Kind::RemoveMember, ..proposal(1) });
-        proposals.next_to_forward(5).unwrap();
+        proposals.next_to_forward(5, Duration::ZERO).unwrap();
         proposals.push(Proposal { kind: Kind::AddMember, ..proposal(2) });
-        assert_eq!(proposals.next_to_forward(6), None);
+        assert_eq!(proposals.next_to_forward(6, Duration::ZERO), None);
         proposals.on_term_applied(6);
         let (_, _, calls) = proposals.next_part(Vec::new());
         let kinds: Vec<_> = calls.iter().map(|proposal| proposal.kind).collect();
@@ -460,7 +468,7 @@ mod tests {
     #[test]
     fn a_refusal_for_an_earlier_run_is_ignored() {
         let mut proposals = with_calls(1..2);
-        proposals.next_to_forward(5).unwrap();
+        proposals.next_to_forward(5, Duration::ZERO).unwrap();
         proposals.on_not_proposed(Origin(6), 1, None, &mut Outbox::default());
         assert!(!proposals.is_waiting());
         proposals.on_not_proposed(Origin(7), 1, None, &mut Outbox::default());
@@ -470,7 +478,7 @@ mod tests {
     #[test]
     fn a_part_that_is_forwarded_twice_is_proposed_once() {
         let (mut follower, mut leader) = (with_calls(1..4), Proposals::new(Origin(8)));
-        let part = follower.next_to_forward(5).unwrap();
+        let part = follower.next_to_forward(5, Duration::ZERO).unwrap();
         leader.on_forward(SENDER, 5, part);
         let again: Vec<Bytes> = follower.to_send_again(5).collect();
         again.into_iter().for_each(|part| leader.on_forward(SENDER, 5, part));
@@ -486,14 +494,14 @@ mod tests {
             |all, out| all.refuse_queue(&Error::new(ErrorKind::NotAccepted, ""), out),
             |all, out| all.fail(&Error::stopped(""), out),
             |all, out| {
-                all.next_to_forward(6);
+                all.next_to_forward(6, Duration::ZERO);
                 all.on_not_proposed(Origin(7), 2, Some("the disk is full".to_owned()), out);
             },
         ];
         for end in ends {
             let (mut proposals, mut out) = (Proposals::new(Origin(7)), Outbox::default());
             proposals.push(Proposal { kind: Kind::InSession, ..proposal(1) });
-            proposals.next_to_forward(5);
+            proposals.next_to_forward(5, Duration::ZERO);
             proposals.on_snapshot(5, &mut out);
             end(&mut proposals, &mut out);
             assert!(
@@ -508,7 +516,7 @@ mod tests {
         for kind in [Kind::AddMember, Kind::RemoveMember] {
             let (mut proposals, mut out) = (Proposals::new(Origin(7)), Outbox::default());
             proposals.push(Proposal { kind, ..proposal(1) });
-            proposals.next_to_forward(5);
+            proposals.next_to_forward(5, Duration::ZERO);
             proposals.on_snapshot(5, &mut out);
             assert_eq!((out.answers().len(), proposals.bytes()), (1, 0), "{kind:?}");
         }
@@ -518,7 +526,7 @@ mod tests {
     fn a_call_in_flight_ends_with_an_unknown_outcome_and_is_not_repeated() {
         let mut proposals = with_calls(1..3);
         let batch = proposals.next_batch(0).unwrap();
-        proposals.on_appended(batch, 5);
+        proposals.on_appended(batch, 5, Duration::ZERO);
         let mut out = Outbox::default();
         proposals.expire(Duration::from_secs(1), &mut out, |kind| Error::new(kind, ""));
         assert_eq!(out.answers(), [(1, Err(Error::new(ErrorKind::OutcomeUnknown, "")))]);

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::Engine;
+use crate::engine::environment::Environment;
 use crate::engine::group::{Group, Running};
 use crate::engine::ids::{Caller, GroupId};
 
@@ -28,7 +29,7 @@ impl Engine {
     }
 
     /// Takes the next step, and answers the call after the last one.
-    pub(super) fn continue_closing(&mut self) {
+    pub(super) fn continue_closing(&mut self, env: &mut dyn Environment) {
         let Some(mut closing) = self.closing.take() else { return };
         // Until the successor is known, the vote of this host may be missing.
         let is_done =
@@ -39,7 +40,7 @@ impl Engine {
         if !closing.awaited.is_empty() && now < closing.deadline {
             self.closing = Some(closing);
         } else if closing.is_persisting {
-            self.finish_closing(closing.caller);
+            self.finish_closing(closing.caller, env);
         } else {
             let (awaited, deadline) =
                 (self.groups.ids(), closing.deadline.max(now + PERSIST_GRACE));
@@ -54,11 +55,11 @@ impl Engine {
         }
     }
 
-    fn finish_closing(&mut self, caller: Caller) {
+    fn finish_closing(&mut self, caller: Caller, env: &mut dyn Environment) {
         // The record of the last snapshot may still wait for the next command.
         self.store_known();
         self.context.disk.request_sync();
-        self.sync();
+        self.sync(env);
         for id in self.groups.ticked_ids() {
             self.groups.get(id).iter().for_each(|group| group.publish(&mut self.context));
         }

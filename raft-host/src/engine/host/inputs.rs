@@ -37,6 +37,9 @@ impl Engine {
 
     fn take_results(&mut self, env: &mut dyn Environment) {
         let mut results = std::mem::take(&mut self.inputs.done);
+        if !results.is_empty() {
+            self.context.out.stopwatch = env.now();
+        }
         for done in results.drain(..) {
             self.inputs.has_late_results = true;
             self.on_finished(done, env);
@@ -143,7 +146,7 @@ impl Engine {
     ) -> Result<(), CloseReason> {
         if self.context.peers.known.has_new_run() {
             self.store_known();
-            if !self.sync() {
+            if !self.sync(env) {
                 return Err("this host cannot write to its disk".to_owned());
             }
         }

@@ -47,6 +47,7 @@ impl Engine {
         // A pause between the two readings must not make the wall clock seem ahead.
         let time = env.time().as_micros() as u64;
         self.context.clocks = Clocks { time, now: env.now() };
+        self.context.out.stopwatch = self.context.now();
         if let Some(wait) = self.deadlines.founding_wait.take() {
             self.context.settings.founding_wait_ends = Some(self.context.now() + wait);
         }
@@ -84,7 +85,7 @@ impl Engine {
             });
         });
         self.context.peers.flush(env);
-        if self.sync() {
+        if self.sync(env) {
             self.context.peers.flush(env);
         }
         self.each_active(Running::use_machine);
@@ -135,15 +136,17 @@ impl Engine {
 
     /// Makes everything durable that others or callers wait for, and tells the nodes. Returns
     /// whether that was possible.
-    pub(super) fn sync(&mut self) -> bool {
+    pub(super) fn sync(&mut self, env: &mut dyn Environment) -> bool {
         if self.context.now() < self.deadlines.retry_sync || self.stopped.is_some() {
             return false;
         }
         while self.context.disk.needs_sync() {
+            let began = env.now();
             if let Err(error) = self.context.disk.sync() {
                 self.on_log_error(error);
                 return false;
             }
+            self.context.out.metrics.sync_times.observe(env.now().saturating_sub(began));
             let Context { peers, disk, after_sync, .. } = &mut self.context;
             peers.on_synced(disk.incarnation());
             // The list is long only while many groups are founded, so its memory is not kept.
@@ -182,7 +185,7 @@ impl Engine {
             self.context.peers.directory.refresh();
             self.context.peers.dial(self.context.now());
         }
-        self.continue_closing();
+        self.continue_closing(env);
         self.groups.end_turn(&mut self.context);
         self.context.peers.flush(env);
         self.inputs.has_late_results = false;

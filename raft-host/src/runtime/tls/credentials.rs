@@ -13,6 +13,7 @@ use rustls::server::{NoServerSessionStorage, ParsedCertificate, WebPkiClientVeri
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{CertificateError, ClientConfig, RootCertStore, ServerConfig, version};
 
+use super::expiry::{Expiry, earliest};
 use super::{Tls, explain, pem, verify_names};
 
 /// Size limit for a TLS file. All public authorities together take less than 1 MiB.
@@ -72,6 +73,7 @@ pub(super) struct Credentials {
     pub(super) contents: Contents,
     pub(super) client: Arc<ClientConfig>,
     pub(super) server: Arc<ServerConfig>,
+    pub(super) expiry: Expiry,
     /// This host's certificate, then intermediate ones. It is not empty.
     chain: Vec<CertificateDer<'static>>,
     roots: Arc<RootCertStore>,
@@ -82,10 +84,12 @@ impl Credentials {
     pub(super) fn new(files: &Tls, contents: Contents) -> Result<Self, String> {
         #[allow(deprecated, reason = "the newer provider is several times as large")]
         let provider = Arc::new(ring::default_provider());
-        let roots =
-            roots(&contents.authority).map_err(|cause| in_file(&files.authority, &cause))?;
+        let in_authority = |cause: String| in_file(&files.authority, &cause);
+        let authority = pem::certificates(&contents.authority).map_err(in_authority)?;
+        let roots = roots(&authority).map_err(in_authority)?;
         let key = certified_key(files, &contents, &provider)?;
         let chain = key.cert.clone();
+        let expiry = Expiry { certificate: earliest(&chain), authority: earliest(&authority) };
         let key = Arc::new(SingleCertAndKey::from(key));
         let text = |error: rustls::Error| error.to_string();
 
@@ -108,7 +112,7 @@ impl Credentials {
         server.session_storage = Arc::new(NoServerSessionStorage {});
         server.send_tls13_tickets = 0;
         let (client, server) = (Arc::new(client), Arc::new(server));
-        Ok(Self { contents, client, server, chain, roots, client_verifier })
+        Ok(Self { contents, client, server, expiry, chain, roots, client_verifier })
     }
 
     /// Checks this host's certificate as other hosts will: dates, chain, both usages and the name.
@@ -133,10 +137,10 @@ impl Credentials {
     }
 }
 
-fn roots(bytes: &[u8]) -> Result<Arc<RootCertStore>, String> {
+fn roots(authority: &[CertificateDer<'_>]) -> Result<Arc<RootCertStore>, String> {
     let mut roots = RootCertStore::empty();
-    for (number, root) in (1..).zip(pem::certificates(bytes)?) {
-        roots.add(root).map_err(|error| {
+    for (number, root) in (1..).zip(authority) {
+        roots.add(root.clone()).map_err(|error| {
             format!("certificate {number} of the authority {}", explain::certificate(&error))
         })?;
     }

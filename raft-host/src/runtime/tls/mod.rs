@@ -4,6 +4,7 @@
 //! it is valid for the name or the IP address under which the group knows that host.
 
 mod credentials;
+mod expiry;
 mod explain;
 mod pem;
 
@@ -19,6 +20,7 @@ use crate::address::Address;
 use crate::error::Error;
 use crate::paths;
 use credentials::{Contents, Credentials};
+pub(super) use expiry::Expiry;
 pub(super) use explain::refusal;
 
 /// Three files, in PEM or DER form. A host checks its own certificate when it opens. It reads the
@@ -56,6 +58,10 @@ impl Identity {
         let credentials = credentials.map_err(Error::misuse)?;
         let names = addresses.iter().filter_map(|address| name_in(address).ok()).collect();
         Ok(Self { files, names, credentials, refused: None })
+    }
+
+    pub(super) const fn expiry(&self) -> Expiry {
+        self.credentials.expiry
     }
 
     /// Why other hosts would refuse the certificate in use, if they would.

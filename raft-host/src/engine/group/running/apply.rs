@@ -162,7 +162,8 @@ impl Running {
         let mut changes_members = false;
         while !parts.is_empty() {
             let mut part = Part::take(&mut parts).ok_or(Failure::UnknownFormat)?;
-            let proposals = self.calls.proposals.take_callers(&part).unwrap_or_default();
+            let proposals =
+                self.calls.proposals.take_callers(&part, &mut context.out).unwrap_or_default();
             for place in 0..part.count as usize {
                 let mut result = results.rest.next();
                 if results.has_member_requests

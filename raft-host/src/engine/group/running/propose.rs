@@ -37,7 +37,8 @@ impl Running {
             && let Some(leader) = self.leader()
             && context.peers.directory.is_connected(leader)
         {
-            while let Some(part) = self.calls.proposals.next_to_forward(term) {
+            while let Some(part) = self.calls.proposals.next_to_forward(term, context.out.stopwatch)
+            {
                 context.peers.send_to_group(leader, self.tag, GroupFrame::Forward { term, part });
             }
         }
@@ -66,7 +67,7 @@ impl Running {
         let proposals = &mut self.calls.proposals;
         while let Some(batch) = proposals.next_batch(time) {
             if refusal.is_none() && self.node.propose(batch.entry.clone()).is_ok() {
-                proposals.on_appended(batch, term);
+                proposals.on_appended(batch, term, context.out.stopwatch);
                 continue;
             }
             for forwarded in proposals.on_not_appended(batch) {

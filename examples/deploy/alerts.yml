@@ -1,0 +1,110 @@
+# Rules for Prometheus about raftcore hosts. The guide's page "When something is wrong" has the
+# cures. After a change, run: promtool test rules alerts_test.yml
+groups:
+  - name: raftcore
+    rules:
+      - record: raftcore_host:certificate_remaining:days
+        expr: floor(raftcore_host_certificate_remaining_seconds / 86400)
+
+      - alert: RaftcoreNoLeader
+        expr: raftcore_host_has_leader == 0 unless raftcore_host_has_stopped == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Group {{ $labels.group }} has no leader: run raftcore status"
+
+      - alert: RaftcoreStopped
+        expr: raftcore_host_has_stopped == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Group {{ $labels.group }} has stopped: raftcore status says why"
+
+      - alert: RaftcoreDiskFull
+        expr: raftcore_host_is_space_short == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk is full: free some space"
+
+      - alert: RaftcoreCertificateExpiresNow
+        expr: raftcore_host:certificate_remaining:days < 3
+        labels: {severity: critical}
+        annotations:
+          summary: "The {{ $labels.file }} has {{ $value }} days left: renew it"
+
+      - alert: RaftcoreCertificateExpiresSoon
+        expr: raftcore_host:certificate_remaining:days < 21 >= 3
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.file }} has {{ $value }} days left: renew it"
+
+      # A process that does not start, as on a damaged folder, has no metrics to alert on.
+      - alert: RaftcoreHostGone
+        expr: >-
+          max by (job, instance) (last_over_time(raftcore_host_connections[1h]))
+          unless max by (job, instance) (raftcore_host_connections)
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} gives no metrics: read the log of its process"
+
+      - alert: RaftcoreMemberSilent
+        expr: >-
+          raftcore_host_member_last_contact_seconds > 30
+          and ignoring (host) raftcore_host_is_leader == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Host {{ $labels.host }} is silent in group {{ $labels.group }}"
+
+      - alert: RaftcoreDiskLost
+        expr: raftcore_host_lost_members > 0 and raftcore_host_is_leader == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A member of group {{ $labels.group }} has lost its disk: add it again"
+
+      - alert: RaftcoreMemberBehind
+        expr: raftcore_host_is_ready == 0 and raftcore_host_has_leader == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "This member of group {{ $labels.group }} does not keep up with its leader"
+
+      # `changes` ignores the size of a step: a restore or a recovery raises the term by much.
+      - alert: RaftcoreFrequentElections
+        expr: changes(raftcore_host_term[15m]) > 5
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} elects often: check the network and the disks"
+
+      - alert: RaftcoreUnknownOutcomes
+        expr: >-
+          rate(raftcore_host_unknown_total[5m]) > 0.01 * (
+            rate(raftcore_host_unknown_total[5m]) + rate(raftcore_host_answered_total[5m])
+            + rate(raftcore_host_rejected_total[5m]) + rate(raftcore_host_not_accepted_total[5m]))
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "More than 1% of the calls end with an unknown outcome"
+
+      - alert: RaftcoreSlowCommits
+        expr: histogram_quantile(0.99, rate(raftcore_host_commit_seconds_bucket[5m])) > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Commits are slow: compare the times of sync and apply, then check the network"
+
+      - alert: RaftcoreSlowSyncs
+        expr: histogram_quantile(0.99, rate(raftcore_host_sync_seconds_bucket[5m])) > 0.25
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk is slow"
+
+      - alert: RaftcoreSlowApply
+        expr: histogram_quantile(0.99, rate(raftcore_host_apply_seconds_bucket[5m])) > 0.25
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A state machine is slow"

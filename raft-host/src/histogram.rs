@@ -1,0 +1,60 @@
+//! A histogram of durations with fixed buckets. It takes no memory from the heap.
+
+use std::time::Duration;
+
+/// The upper bounds of the buckets in microseconds: from a quick `apply` to a disk that hangs.
+const BOUNDS: [u64; 17] = [
+    10, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000, 25_000, 50_000, 100_000, 250_000, 500_000,
+    1_000_000, 2_500_000, 10_000_000,
+];
+
+/// How long something took, each time since the host was opened.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Histogram {
+    /// Each observation is in one bucket. The last one has no bound.
+    counts: [u64; BOUNDS.len() + 1],
+    sum: Duration,
+}
+
+impl Histogram {
+    /// The number of observations.
+    #[must_use]
+    pub fn count(&self) -> u64 {
+        self.counts.iter().sum()
+    }
+
+    /// The sum of the observed times.
+    #[must_use]
+    pub const fn sum(&self) -> Duration {
+        self.sum
+    }
+
+    /// Rising bounds, each with the number of observations that took at most so long.
+    pub fn buckets(&self) -> impl Iterator<Item = (Duration, u64)> {
+        BOUNDS.into_iter().zip(self.counts).scan(0, |total, (bound, count)| {
+            *total += count;
+            Some((Duration::from_micros(bound), *total))
+        })
+    }
+
+    pub(crate) fn observe(&mut self, time: Duration) {
+        self.counts[BOUNDS.partition_point(|bound| Duration::from_micros(*bound) < time)] += 1;
+        self.sum = self.sum.saturating_add(time);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_bucket_includes_its_bound_and_all_below() {
+        let mut histogram = Histogram::default();
+        for nanos in [0, 10_000, 10_001, 11_000_000_000] {
+            histogram.observe(Duration::from_nanos(nanos));
+        }
+        let counts: Vec<u64> = histogram.buckets().map(|(_, count)| count).collect();
+        assert_eq!((counts[0], &counts[1..]), (2, &[3; 16][..]));
+        assert_eq!((histogram.count(), histogram.sum().as_nanos()), (4, 11_000_020_001));
+    }
+}
