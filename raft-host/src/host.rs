@@ -42,7 +42,7 @@ impl Host {
             )),
             _ => error.into(),
         })?;
-        let runtime = Runtime::start(folder, setup)?;
+        let runtime = Runtime::start(folder, &path, setup)?;
         warnings.connect(runtime.link());
         Ok(Self { runtime: Arc::new(runtime) })
     }

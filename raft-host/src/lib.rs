@@ -71,7 +71,9 @@
 //! * `raftcore-watch` arranges these takeovers, and answers calls that time out while the engine
 //!   hangs in the disk. Such a host sends no heartbeats, so another member takes over;
 //! * `raftcore-files` reads old entries, and reads and writes the chunks of snapshot transfers;
-//! * `raftcore-events` calls [`Options::on_event`].
+//! * `raftcore-events` calls [`Options::on_event`];
+//! * `raftcore-control` sleeps until the tool `raftcore` connects, unless [`Options::control`] is
+//!   off. Each command of the tool then has a thread `raftcore-tool`.
 //!
 //! In addition, `raftcore-names` runs for each host name that is being resolved, and `raftcore-log`
 //! while the log prepares a new file.
@@ -90,6 +92,8 @@ mod address;
 mod background;
 mod calls;
 mod codec;
+#[doc(hidden)]
+pub mod control;
 pub mod engine;
 mod error;
 mod event;

@@ -83,6 +83,9 @@ pub struct Options {
     /// Whether to use a network without encryption and authentication. If this is off, a host
     /// without TLS uses only loopback addresses. Default off.
     pub allow_unencrypted_network: bool,
+    /// Whether the tool `raftcore` can reach this host. It does so through a local socket, and only
+    /// for users who may write the folder. Without effect on Windows. Default on.
+    pub control: bool,
     /// The options of the log. Its `blocking_reads` are always on. If its `log` is `None`, its
     /// lines go to `on_event` as warnings.
     pub log: raftcore_log::Options,
@@ -114,6 +117,7 @@ impl Options {
             max_request_bytes: 64 << 20,
             tls: None,
             allow_unencrypted_network: false,
+            control: true,
             log: raftcore_log::Options::default(),
             on_event: Some(crate::stderr::receiver(id)),
         }

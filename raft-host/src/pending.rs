@@ -82,11 +82,12 @@ impl<T: Send + 'static> Pending<T> {
         }
     }
 
-    /// Waits until the answer is there or the time is over, and discards the answer.
-    pub(crate) fn wait_at_most(self, timeout: Duration) {
+    /// Waits until the answer is there or the time is over. Returns whether it is there.
+    pub(crate) fn wait_at_most(&self, timeout: Duration) -> bool {
         let state = lock(&self.shared.state);
         let answered = &self.shared.answered;
-        drop(answered.wait_timeout_while(state, timeout, |state| state.answer.is_none()));
+        let woken = answered.wait_timeout_while(state, timeout, |state| state.answer.is_none());
+        woken.unwrap_or_else(PoisonError::into_inner).0.answer.is_some()
     }
 }
 

@@ -56,7 +56,8 @@ pub fn inspect(path: impl AsRef<Path>, reads_snapshots: bool) -> Result<Report, 
     report.map_err(|error| error.in_folder(Some(path)))
 }
 
-fn inspect_disk(disk: &dyn Disk, reads_snapshots: bool) -> Result<Report, Error> {
+/// As [`inspect`], on any disk.
+pub fn inspect_disk(disk: &dyn Disk, reads_snapshots: bool) -> Result<Report, Error> {
     let names = disk.list().map_err(|error| Error::io("", error))?;
     let (identity, log) = Log::verify(disk, &names)?;
     let mut groups = Vec::new();

@@ -83,7 +83,11 @@ pub use crate::error::{Error, ErrorKind};
 pub use crate::folder::{Folder, LogLine, Metrics, Options};
 #[doc(hidden)]
 pub use crate::fork::CloseOnFork;
+#[doc(hidden)]
+pub use crate::inspect::inspect_disk;
 pub use crate::inspect::{GroupReport, Report, inspect};
+#[doc(hidden)]
+pub use crate::platform::{CONTROL_FILE, is_in_use};
 #[doc(hidden)]
 pub use crate::process::this_process;
 pub use crate::sim::{PowerLoss, SimDisk};

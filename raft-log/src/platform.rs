@@ -5,6 +5,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use memmap2::MmapMut;
 
@@ -23,6 +24,13 @@ pub(crate) fn map_memory(len: usize) -> io::Result<MmapMut> {
 
 /// The lock file. The process that holds its lock has the folder open.
 const LOCK: &str = "lock";
+
+/// The file by which the tool `raftcore` finds a running host. It is no part of the log.
+pub const CONTROL_FILE: &str = "raftcore-control";
+
+/// How often, and with which pause, a log tries to get the lock from processes that only read.
+const LOCK_ATTEMPTS: u32 = 500;
+const LOCK_PAUSE: Duration = Duration::from_millis(10);
 
 /// A direct write costs more while any page of its file is in the page cache, as after a start or
 /// a backup. So a write that reaches a multiple of this offset drops these pages. Readers keep them
@@ -89,6 +97,35 @@ fn lock_error(error: io::Error) -> Error {
     }
 }
 
+/// Takes the lock for a log. It waits for readers, so that a look at a folder does not make its
+/// program fail to start. Another log is an error at once.
+fn lock_for_writing(path: &Path) -> io::Result<File> {
+    for _ in 1..LOCK_ATTEMPTS {
+        match system::lock(path, true) {
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock && !has_writer(path)? => {
+                std::thread::sleep(LOCK_PAUSE);
+            }
+            lock => return lock,
+        }
+    }
+    system::lock(path, true)
+}
+
+fn has_writer(lock: &Path) -> io::Result<bool> {
+    match system::lock(lock, false) {
+        Ok(file) => system::unlock(&file),
+        Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(true),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+        Err(error) => return Err(error),
+    }
+    Ok(false)
+}
+
+/// Whether a log has this folder open. It holds a reader's lock for a moment.
+pub fn is_in_use(folder: &Path) -> io::Result<bool> {
+    has_writer(&folder.join(LOCK))
+}
+
 impl RealDisk {
     /// Opens a folder for one log alone, and creates it if it does not exist.
     pub(crate) fn open(path: &Path) -> Result<Self, Error> {
@@ -97,7 +134,7 @@ impl RealDisk {
             create_folder(path).map_err(failed)?;
         }
         let mut disk = Self::unlocked(path, false)?;
-        let lock = system::lock(&disk.path.join(LOCK), true).map_err(lock_error)?;
+        let lock = lock_for_writing(&disk.path.join(LOCK)).map_err(lock_error)?;
         disk.lock = Some(CloseOnFork::new(lock));
         // Otherwise the log would work until it needs its next file.
         system::check_writable(&disk.path).map_err(failed)?;
@@ -179,7 +216,9 @@ impl Disk for RealDisk {
                 let name = entry?.file_name();
                 Ok(name.to_string_lossy().into_owned())
             });
-            names.filter(|name| !matches!(name, Ok(name) if name == LOCK)).collect()
+            names
+                .filter(|name| !matches!(name, Ok(name) if name == LOCK || name == CONTROL_FILE))
+                .collect()
         })
     }
 

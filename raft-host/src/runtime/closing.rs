@@ -28,6 +28,7 @@ pub(super) enum Duty {
     Watch,
     Events,
     Lookup,
+    Control,
 }
 
 impl Duty {
@@ -38,6 +39,7 @@ impl Duty {
             Self::Watch => "raftcore-watch",
             Self::Events => "raftcore-events",
             Self::Lookup => "raftcore-names",
+            Self::Control => "raftcore-control",
         }
     }
 
@@ -45,7 +47,7 @@ impl Duty {
     const fn blocker(self) -> &'static str {
         match self {
             Self::Pool | Self::Watch => "a state machine, the callback of a call, or the disk",
-            Self::Files => "the disk",
+            Self::Files | Self::Control => "the disk",
             Self::Events => "the receiver of events",
             Self::Lookup => "the name resolver",
         }
@@ -120,7 +122,7 @@ impl Link {
         loop {
             let running = self.threads.reap();
             // The other threads wait for the engine, and the one for events ends last.
-            let order = [Duty::Pool, Duty::Files, Duty::Watch, Duty::Events];
+            let order = [Duty::Pool, Duty::Files, Duty::Watch, Duty::Control, Duty::Events];
             let Some(duty) = order.into_iter().find(|duty| running.contains(duty)) else { break };
             if seen != delivered() {
                 (seen, last_progress) = (delivered(), Instant::now());
@@ -156,6 +158,7 @@ impl Runtime {
             ));
         }
         self.hand_over.call_once(|| self.link.hand_over());
+        self.stop_control();
         self.link.tell_threads_to_end();
         self.link.wait_for_threads()
     }
@@ -167,6 +170,7 @@ impl Drop for Runtime {
         if self.link.process != this_process() || self.link.is_closing() {
             return;
         }
+        self.stop_control();
         self.link.tell_threads_to_end();
         if !is_host_thread() {
             // A destructor cannot report a thread that hangs.

@@ -3,6 +3,8 @@
 mod admission;
 mod closing;
 mod connection;
+#[cfg(unix)]
+mod control;
 mod driver;
 mod environment;
 mod events;
@@ -19,6 +21,7 @@ mod tls;
 mod warnings;
 mod workers;
 
+use std::path::Path;
 use std::sync::{Arc, Once};
 
 use mio::{Poll, Waker};
@@ -43,6 +46,9 @@ pub(crate) use workers::random;
 pub(crate) struct Runtime {
     link: Arc<Link>,
     hand_over: Once,
+    /// `None` if the tool cannot reach this host, and when it closes.
+    #[cfg(unix)]
+    control: std::sync::Mutex<Option<control::Control>>,
 }
 
 impl Runtime {
@@ -50,7 +56,7 @@ impl Runtime {
         &self.link
     }
 
-    pub(crate) fn start(folder: Folder, setup: Setup) -> Result<Self, Error> {
+    pub(crate) fn start(folder: Folder, path: &Path, setup: Setup) -> Result<Self, Error> {
         let Setup { options, listen, identity, warnings } = setup;
         let text = |error: std::io::Error| Error::stopped(error.to_string());
         let listener = Listener::bind(options.listen_address().unwrap_or_default(), &listen)?;
@@ -65,12 +71,49 @@ impl Runtime {
         let mut sockets = sockets.map_err(text)?;
         warnings.iter().for_each(|warning| sockets.warn(warning));
         // If a thread cannot be started, dropping this ends the others.
-        let runtime = Self { link, hand_over: Once::new() };
+        let runtime = Self {
+            link,
+            hand_over: Once::new(),
+            #[cfg(unix)]
+            control: Default::default(),
+        };
         let link = &runtime.link;
         let system = System::start(sockets, link).map_err(text)?;
         link.pool.start(Driver::new(engine, system), link).map_err(text)?;
         workers::start_watch(link, options.election_timeout).map_err(text)?;
         events::start(link, options.on_event).map_err(text)?;
+        if options.control {
+            runtime.start_control(path);
+        }
         Ok(runtime)
     }
+}
+
+#[cfg(unix)]
+impl Runtime {
+    /// The host also runs if this fails.
+    fn start_control(&self, folder: &Path) {
+        match control::Control::start(folder, &self.link) {
+            Ok(control) => *crate::calls::lock(&self.control) = Some(control),
+            Err(error) => {
+                let reason = format!(
+                    "the tool `raftcore` cannot reach this host: {error}: remove the cause and \
+                     restart the host, or switch the option `control` off"
+                );
+                self.link.report(crate::Event::Warning { group: 0, reason });
+            }
+        }
+    }
+
+    fn stop_control(&self) {
+        crate::calls::lock(&self.control).take().into_iter().for_each(control::Control::stop);
+    }
+}
+
+/// Windows has no control channel.
+#[cfg(not(unix))]
+impl Runtime {
+    const fn start_control(&self, _: &Path) {}
+
+    const fn stop_control(&self) {}
 }

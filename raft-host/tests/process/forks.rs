@@ -3,8 +3,10 @@
 use std::io::{self, PipeWriter, Read};
 use std::net::TcpStream;
 use std::os::fd::AsRawFd;
+use std::os::unix::net::UnixStream;
 
 use raftcore_host::Host;
+use raftcore_host::control::Contact;
 
 use crate::in_own_process;
 use crate::support::{Cluster, TIMEOUT, wait_for};
@@ -77,6 +79,28 @@ fn a_crashed_host_frees_its_port_and_folder_while_a_worker_runs() {
         });
         assert_eq!(exit_status(crashing), 0);
         open().unwrap();
+    });
+}
+
+#[test]
+fn a_crashed_host_leaves_no_control_socket_in_its_worker() {
+    in_own_process(|| {
+        let (start_worker, _running) = workers();
+        let cluster = Cluster::new(&[1]);
+        let connect = || {
+            let contact = Contact::read(&cluster.path(1))?.ok_or(io::ErrorKind::NotFound)?;
+            UnixStream::connect_addr(&contact.address()?)
+        };
+        let crashing = fork(|| {
+            let _host =
+                std::mem::ManuallyDrop::new(Host::open(cluster.path(1), &cluster.options(1)));
+            start_worker();
+            i32::from(connect().is_err())
+        });
+        assert_eq!(exit_status(crashing), 0);
+        wait_for("the socket to end", || {
+            connect().is_err_and(|error| error.kind() == io::ErrorKind::ConnectionRefused)
+        });
     });
 }
 

@@ -1,0 +1,103 @@
+//! The socket of the control channel, and the file in the host's folder that names it.
+//!
+//! The socket itself is not in the folder: programs that copy folders fail at one, and its path
+//! may have only about 100 bytes. So anybody on the machine can connect, and the secret decides.
+
+use std::fs::{self, File, Metadata, OpenOptions, Permissions};
+use std::io::{self, Write};
+use std::os::unix::fs::{FileTypeExt, MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
+use std::os::unix::net::UnixListener;
+use std::path::{Path, PathBuf};
+
+use raftcore_log::CloseOnFork;
+
+use crate::control::{Contact, FILE};
+
+/// Linux has names that end with their socket. Elsewhere it is a file.
+const SOCKET_PREFIX: &str = if cfg!(target_os = "linux") { "@raftcore-" } else { "/tmp/raftcore-" };
+
+/// A contact in its folder. It is removed when this is dropped.
+pub(super) struct Published {
+    folder: PathBuf,
+    pub(super) contact: Contact,
+}
+
+impl Published {
+    pub(super) fn new(folder: &Path) -> io::Result<(Self, CloseOnFork<UnixListener>)> {
+        let folder = folder.canonicalize()?;
+        let metadata = folder.metadata()?;
+        // A host that was killed has left these.
+        if let Ok(Some(old)) = Contact::read(&folder) {
+            remove_socket(&old);
+        }
+        let path = folder.join(FILE);
+        let _ = fs::remove_file(&path);
+        let contact = Contact {
+            folder: Contact::name_of(&metadata),
+            socket: format!("{SOCKET_PREFIX}{}", secret()?),
+            tool_secret: secret()?,
+            host_secret: secret()?,
+        };
+        let address = contact.address()?;
+        let listener = CloseOnFork::new(UnixListener::bind_addr(&address)?);
+        let published = Self { folder, contact };
+        listener.set_nonblocking(true)?;
+        if let Some(socket) = address.as_pathname() {
+            fs::set_permissions(socket, Permissions::from_mode(0o666))?;
+        }
+        let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path)?;
+        share_with_writers(&file, &published.folder, &metadata);
+        file.write_all(published.contact.encode().as_bytes())?;
+        Ok((published, listener))
+    }
+}
+
+impl Drop for Published {
+    fn drop(&mut self) {
+        remove_socket(&self.contact);
+        // After a failure of the engine, another host may have the folder by now.
+        if Contact::read(&self.folder).is_ok_and(|it| it.as_ref() == Some(&self.contact)) {
+            let _ = fs::remove_file(self.folder.join(FILE));
+        }
+    }
+}
+
+fn remove_socket(Contact { socket, .. }: &Contact) {
+    let is_ours = socket.strip_prefix(SOCKET_PREFIX).is_some_and(|name| !name.contains('/'));
+    let is_socket = || fs::symlink_metadata(socket).is_ok_and(|it| it.file_type().is_socket());
+    if !cfg!(target_os = "linux") && is_ours && is_socket() {
+        let _ = fs::remove_file(socket);
+    }
+}
+
+fn secret() -> io::Result<String> {
+    #[allow(deprecated, reason = "TLS uses this provider")]
+    let source = rustls::crypto::ring::default_provider().secure_random;
+    let mut bytes = [0; 16];
+    source.fill(&mut bytes).map_err(|_| io::Error::other("the system has no random numbers"))?;
+    Ok(format!("{:032x}", u128::from_le_bytes(bytes)))
+}
+
+/// Lets those read the file who may change the files of the folder. Where that fails, fewer can.
+fn share_with_writers(file: &File, path: &Path, folder: &Metadata) {
+    let _ = fchown(file, Some(folder.uid()), None);
+    let has_group = fchown(file, None, Some(folder.gid())).is_ok();
+    // With the sticky bit, others can only add files. With an ACL, the bits mean something else.
+    if folder.mode() & 0o1000 != 0 || has_acl(path) {
+        return;
+    }
+    let group = if has_group && folder.mode() & 0o020 != 0 { 0o040 } else { 0 };
+    let all = if folder.mode() & 0o022 == 0o022 { 0o044 } else { 0 };
+    let _ = file.set_permissions(Permissions::from_mode(0o600 | group | all));
+}
+
+#[cfg(target_os = "linux")]
+fn has_acl(path: &Path) -> bool {
+    let names = [c"system.posix_acl_access", c"system.posix_acl_default"];
+    names.into_iter().any(|name| rustix::fs::getxattr(path, name, &mut [0u8; 0]).is_ok())
+}
+
+#[cfg(not(target_os = "linux"))]
+const fn has_acl(_: &Path) -> bool {
+    false
+}

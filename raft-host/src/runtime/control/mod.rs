@@ -1,0 +1,156 @@
+//! The host's side of the channel for the tool `raftcore`. [`crate::control`] has the protocol.
+//!
+//! One thread sleeps until somebody connects, and checks the secret. Each client that knows it gets
+//! a thread. None of them is the engine's, so the tool also reaches a host whose disk hangs.
+
+mod contact;
+mod session;
+
+use std::io::{self, Read, Write};
+use std::net::{Shutdown, TcpStream};
+use std::os::fd::OwnedFd;
+use std::os::unix::net::{UnixListener, UnixStream};
+use std::path::Path;
+use std::sync::{Arc, Weak};
+use std::thread::{self, JoinHandle};
+use std::time::Duration;
+
+use raftcore_log::CloseOnFork;
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
+
+use super::Link;
+use super::closing::Duty;
+use crate::control::{Reply, SECRET_BYTES};
+use crate::error::{Error, ErrorKind};
+use contact::Published;
+
+/// Limit for the clients that are served at a time.
+const MAX_SESSIONS: usize = 16;
+/// Limit for the clients that have not sent the secret yet. A new one displaces the oldest.
+const MAX_STRANGERS: usize = 8;
+/// They are closed when nothing has happened for so long.
+const STRANGER_TIMEOUT: Timespec = Timespec { tv_sec: 30, tv_nsec: 0 };
+/// The pause after the system has refused a call, as when descriptors are short.
+const RETRY_PAUSE: Duration = Duration::from_millis(50);
+
+/// A local connection. It has the type for TCP, because writes to that never raise `SIGPIPE`.
+type Socket = CloseOnFork<TcpStream>;
+
+fn socket(stream: UnixStream) -> Socket {
+    CloseOnFork::new(OwnedFd::from(stream).into())
+}
+
+/// The handle that ends the channel.
+#[derive(Debug)]
+pub(super) struct Control(Socket);
+
+impl Control {
+    /// Opens the channel of the host that has this folder.
+    pub(super) fn start(folder: &Path, link: &Arc<Link>) -> io::Result<Self> {
+        let (handle, stop) = UnixStream::pair()?;
+        let (handle, stop) = (socket(handle), socket(stop));
+        let (published, listener) = Published::new(folder)?;
+        let (strangers, sessions) = (Vec::new(), Vec::new());
+        let server = Server { published, listener, stop, strangers, sessions };
+        link.spawn(Duty::Control, |link| server.run(link))?;
+        Ok(Self(handle))
+    }
+
+    /// Tells the threads to end. Closing the host waits for them.
+    pub(super) fn stop(self) {
+        let _ = self.0.shutdown(Shutdown::Both);
+    }
+}
+
+struct Server {
+    published: Published,
+    listener: CloseOnFork<UnixListener>,
+    /// It becomes readable when the host closes.
+    stop: Socket,
+    /// The oldest first, each with the part of the secret that it has sent.
+    strangers: Vec<(Socket, Vec<u8>)>,
+    sessions: Vec<(JoinHandle<()>, Weak<Socket>)>,
+}
+
+impl Server {
+    fn run(mut self, link: &Arc<Link>) {
+        while self.wait() {
+            self.accept();
+            for (socket, received) in std::mem::take(&mut self.strangers) {
+                self.hear(socket, received, link);
+            }
+        }
+        drop(self.published);
+        for socket in self.sessions.iter().filter_map(|(_, socket)| socket.upgrade()) {
+            let _ = socket.shutdown(Shutdown::Both);
+        }
+        // The panic hook has reported a panic.
+        self.sessions.into_iter().for_each(|(thread, _)| drop(thread.join()));
+    }
+
+    /// Sleeps until something happens. Returns whether the host is still open.
+    fn wait(&mut self) -> bool {
+        let mut watched = vec![
+            PollFd::new(&*self.stop, PollFlags::IN),
+            PollFd::new(&*self.listener, PollFlags::IN),
+        ];
+        watched.extend(self.strangers.iter().map(|(it, _)| PollFd::new(&**it, PollFlags::IN)));
+        let polled = poll(&mut watched, (!self.strangers.is_empty()).then_some(&STRANGER_TIMEOUT));
+        let is_open = watched[0].revents().is_empty();
+        match polled {
+            Ok(0) => self.strangers.clear(),
+            Ok(_) => {}
+            Err(_) => thread::sleep(RETRY_PAUSE),
+        }
+        is_open
+    }
+
+    fn accept(&mut self) {
+        match self.listener.accept().map(|(stream, _)| socket(stream)) {
+            Ok(socket) if socket.set_nonblocking(true).is_ok() => {
+                if self.strangers.len() == MAX_STRANGERS {
+                    self.strangers.remove(0);
+                }
+                self.strangers.push((socket, Vec::new()));
+            }
+            Err(error) if error.kind() != io::ErrorKind::WouldBlock => thread::sleep(RETRY_PAUSE),
+            _ => {}
+        }
+    }
+
+    /// Reads what a stranger has sent. It stays one, is served, or is closed.
+    fn hear(&mut self, mut socket: Socket, mut received: Vec<u8>, link: &Arc<Link>) {
+        let mut part = [0; SECRET_BYTES];
+        match socket.read(&mut part[received.len()..]) {
+            Ok(len @ 1..) => received.extend_from_slice(&part[..len]),
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
+            _ => return,
+        }
+        if received.len() < SECRET_BYTES {
+            return self.strangers.push((socket, received));
+        }
+        let contact = &self.published.contact;
+        // The time of the comparison must not tell how much was right.
+        let pairs = received.iter().zip(contact.tool_secret.as_bytes());
+        let difference = pairs.fold(0, |sum, (a, b)| std::hint::black_box(sum | a ^ b));
+        if difference == 0 && socket.write_all(contact.host_secret.as_bytes()).is_ok() {
+            self.serve(Arc::new(socket), link);
+        }
+    }
+
+    fn serve(&mut self, socket: Arc<Socket>, link: &Arc<Link>) {
+        let ended = self.sessions.extract_if(.., |(thread, _)| thread.is_finished());
+        ended.for_each(|(thread, _)| drop(thread.join()));
+        if self.sessions.len() < MAX_SESSIONS {
+            let (own, link) = (Arc::clone(&socket), Arc::clone(link));
+            let builder = thread::Builder::new().name("raftcore-tool".to_owned());
+            // An error means that the client is gone or too slow. Nobody is left to be told.
+            if let Ok(thread) = builder.spawn(move || drop(session::run(&own, &link))) {
+                return self.sessions.push((thread, Arc::downgrade(&socket)));
+            }
+        }
+        let reason =
+            "the host serves too many tools at once: repeat the command when one has ended";
+        let _ = Reply::Failed(Error::new(ErrorKind::NotAccepted, reason)).write(&mut &**socket);
+    }
+}

@@ -1,0 +1,92 @@
+//! One request of the tool: it becomes calls of the groups, as a program would make them.
+
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
+
+use super::Socket;
+use crate::calls::{Callback, for_pending};
+use crate::control::{Call, Reply, Request};
+use crate::error::Error;
+use crate::group::Group;
+use crate::json;
+use crate::pending::Pending;
+use crate::runtime::Link;
+use crate::status::Status;
+
+/// A client that neither sends nor reads for so long is closed.
+const CLIENT_TIMEOUT: Duration = Duration::from_secs(60);
+/// How often a session that waits for the host looks whether its client is still there.
+const CHECK_INTERVAL: Duration = Duration::from_millis(50);
+
+pub(super) fn run(socket: &Arc<Socket>, link: &Arc<Link>) -> io::Result<()> {
+    let mut stream = &***socket;
+    stream.set_nonblocking(false)?;
+    stream.set_read_timeout(Some(CLIENT_TIMEOUT))?;
+    stream.set_write_timeout(Some(CLIENT_TIMEOUT))?;
+    let Some(Request { call, groups, timeout }) = Request::read(&mut stream)? else {
+        return Reply::Failed(unknown_call()).write(&mut stream);
+    };
+    if call == Call::Status {
+        return Reply::Done(status(link, &groups).into()).write(&mut stream);
+    }
+    let mut answers = Vec::new();
+    for id in groups {
+        let (pending, callback) = Pending::new();
+        for_pending(|| start(&call, &Group::new(id, Arc::clone(link), timeout), callback));
+        answers.push(pending);
+    }
+    for pending in answers {
+        while !pending.wait_at_most(CHECK_INTERVAL) {
+            if has_ended(socket) {
+                return Ok(());
+            }
+        }
+        pending.wait().map_or_else(Reply::Failed, Reply::Done).write(&mut stream)?;
+    }
+    Ok(())
+}
+
+fn unknown_call() -> Error {
+    Error::misuse("the host does not know this request: use the tool of the host's release")
+}
+
+/// A client sends nothing after its request, so only the end makes its socket readable.
+fn has_ended(socket: &Socket) -> bool {
+    poll(&mut [PollFd::new(&**socket, PollFlags::IN)], Some(&Timespec::default())) == Ok(1)
+}
+
+fn status(link: &Link, wanted: &[u64]) -> String {
+    let mut groups = link.metrics().groups;
+    groups.retain(|status| wanted.is_empty() || wanted.contains(&status.group));
+    let groups: Vec<String> = groups.iter().map(Status::to_json).collect();
+    let address = json::string(&link.address);
+    json::object(&[("host", &link.host), ("address", &address), ("groups", &json::array(&groups))])
+}
+
+fn start(call: &Call, group: &Group, done: Callback) {
+    match call {
+        Call::AddMember(host, address) => group.add_member_with(*host, address, number(done)),
+        Call::AddLearner(host, address) => group.add_learner_with(*host, address, number(done)),
+        Call::WaitUntilVoter(host) => group.wait_until_voter_with(*host, nothing(done)),
+        Call::RemoveMember(host) => group.remove_member_with(*host, nothing(done)),
+        Call::ReplaceMember(old, new, address) => {
+            group.replace_member_with(*old, *new, address, nothing(done));
+        }
+        Call::TransferLeadership(host) => group.transfer_leadership_with(*host, nothing(done)),
+        Call::HandOver => group.hand_over_with(nothing(done)),
+        Call::Snapshot => group.snapshot_with(number(done)),
+        Call::WaitUntilSafeToStop => group.wait_until_safe_to_stop_with(nothing(done)),
+        _ => done(Err(unknown_call())),
+    }
+}
+
+fn number(done: Callback) -> Callback<u64> {
+    Box::new(|answer| done(answer.map(|number| number.to_string().into())))
+}
+
+fn nothing(done: Callback) -> Callback<()> {
+    Box::new(|answer| done(answer.map(|()| "null".into())))
+}
