@@ -112,8 +112,8 @@ impl fmt::Display for Failure {
             ),
             Self::InCommand { command, cause, .. } => write!(
                 f,
-                "{cause} (command {command}: correct the program, or skip the command if it fails \
-                 on every member)"
+                "command {command} cannot be applied (correct the program, or skip the command if \
+                 it fails on every member): {cause}"
             ),
             Self::InEntry(index, cause) => write!(f, "entry {index}: {cause}"),
         }

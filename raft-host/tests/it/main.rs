@@ -35,6 +35,7 @@ mod replacements;
 mod request_ids;
 mod rest;
 mod sessions;
+mod skips;
 mod slow;
 mod snapshots;
 mod support;
@@ -45,3 +46,4 @@ mod tls;
 mod traces;
 #[cfg(feature = "serde")]
 mod typed;
+mod versions;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use raftcore_host::engine::{
     Ask, CommandKind, OperationKind, Reader, Request, add_member, session_command,
 };
-use raftcore_host::{Answer, ErrorKind};
+use raftcore_host::{Answer, ErrorKind, Verification};
 
 use crate::failure::check;
 use crate::machine::{is_rejected, read_state};
@@ -50,6 +50,8 @@ enum Call {
     OpenSession,
     InSession(InSession),
     CloseGroup,
+    Verify,
+    Skip,
     OpenGroup,
     Order(Order),
     /// Its answer is not checked.
@@ -200,6 +202,22 @@ impl Clients {
         self.operate(host, group, Call::CloseGroup, close, Duration::MAX);
     }
 
+    /// Asks to upgrade, verify or skip.
+    pub(crate) fn inquire(
+        &mut self,
+        host: usize,
+        group: usize,
+        kind: OperationKind,
+        now: Duration,
+    ) {
+        let call = match kind {
+            OperationKind::Verify => Call::Verify,
+            OperationKind::SkipCommand(_) => Call::Skip,
+            _ => Call::Other,
+        };
+        self.operate(host, group, call, kind, now + self.timeout);
+    }
+
     fn read_locally(&mut self, host: usize, group: usize, now: Duration) {
         let (index, least) = self.referee(host, group).last_index();
         let read =
@@ -342,6 +360,13 @@ impl Clients {
             }
             (Call::Once { command, .. }, Ok(place)) => {
                 self.referee(host, group).on_written(command, number(&place));
+            }
+            (Call::Verify, Ok(answer)) => {
+                let found = Verification::decode(&answer);
+                check!(found.differing.is_empty(), "digest", "{found:?}");
+            }
+            (Call::Skip, Err(error)) => {
+                check!(error.kind != ErrorKind::Rejected, "skip", "nobody can apply it: {error}");
             }
             (Call::CloseGroup, Ok(_)) => self.closed.push(group),
             (Call::Read { floor }, Ok(state)) => {

@@ -31,6 +31,8 @@ pub(crate) struct SimHost {
     pub(crate) folder: FolderState,
     /// `None` if its state machines are in memory only.
     pub(crate) databases: Option<Databases>,
+    /// The version of the state machine that its program supports.
+    pub(crate) program: u32,
     pub(crate) engine: Option<Engine>,
     /// Counts its starts.
     pub(crate) life: u64,
@@ -75,6 +77,7 @@ impl SimHost {
             disk: SimDisk::new(random.next()),
             folder: FolderState::default(),
             databases: random.percent(40).then(new_databases),
+            program: 1,
             engine: None,
             life: 0,
             is_off: place >= HOSTS,
@@ -208,6 +211,7 @@ impl World {
         let database = self.hosts[host].databases.as_ref().map(|all| Arc::clone(&all[group]));
         let is_big = self.plan.has(Feature::BigSnapshots);
         let mut machine = Machine::new(referee, self.random.percent(50), is_big, database);
+        machine.supported = self.hosts[host].program;
         machine.has_timers = self.plan.has(Feature::Service);
         self.clients.ask(host, group, Ask::Open(Box::new(machine)), self.host_time(host));
     }

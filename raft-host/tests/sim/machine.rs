@@ -13,6 +13,9 @@ use crate::world::GROUPS;
 /// The length of a big snapshot: three chunks of a transfer.
 const BIG_SNAPSHOT_BYTES: usize = (2 << 20) + 4096;
 
+/// This command fails on every member.
+pub(crate) const FAILING_COMMAND: u64 = u64::MAX;
+
 /// Commands with such a number are rejected.
 pub(crate) const fn is_rejected(command: u64) -> bool {
     command % 16 == 7
@@ -57,6 +60,9 @@ pub(crate) struct Machine {
     /// Whether some commands set a deadline, and the next one in microseconds, or zero.
     pub(crate) has_timers: bool,
     deadline: u64,
+    /// The latest version of its program, and the one in force. The hash depends on the latter.
+    pub(crate) supported: u32,
+    version: u32,
 }
 
 impl Machine {
@@ -76,6 +82,8 @@ impl Machine {
             last: At::default(),
             has_timers: false,
             deadline: 0,
+            supported: 1,
+            version: 1,
         }
     }
 
@@ -100,12 +108,16 @@ impl StateMachine for Machine {
         check!(at.time >= self.last.time, "time", "{at:?} follows {:?}", self.last);
         self.last = at;
         let command = u64::from_le_bytes(command[..8].try_into().expect("eight bytes"));
+        if command == FAILING_COMMAND {
+            self.hash = !self.hash;
+            return Err(ApplyError::Failed("on purpose".to_owned()));
+        }
         if is_rejected(command) {
             return Err(ApplyError::rejected(command));
         }
         let place = self.count;
         self.count += 1;
-        self.hash = mix(self.hash, command);
+        self.hash = mix(self.hash, command ^ u64::from(self.version) << 48);
         let mut referee = self.referee.lock().expect("no panic before");
         referee.on_apply(place, Applied { command, hash: self.hash, at });
         if self.has_timers && command % 8 == 1 {
@@ -134,12 +146,15 @@ impl StateMachine for Machine {
     }
 
     fn save(&self, out: &mut dyn Write) -> io::Result<()> {
+        out.write_all(&[self.version as u8])?;
         out.write_all(&self.deadline.to_le_bytes())?;
         out.write_all(&snapshot(self.state(), self.is_big))
     }
 
     fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
-        let (mut deadline, mut state) = ([0; 8], [0; 16]);
+        let (mut version, mut deadline, mut state) = ([0], [0; 8], [0; 16]);
+        from.read_exact(&mut version)?;
+        check!(version == [self.version as u8], "version", "a snapshot has version {version:?}");
         from.read_exact(&mut deadline)?;
         self.deadline = u64::from_le_bytes(deadline);
         from.read_exact(&mut state)?;
@@ -156,11 +171,24 @@ impl StateMachine for Machine {
 
     fn freeze(&self) -> Option<Frozen> {
         let (deadline, state, is_big) = (self.deadline, self.state(), self.is_big);
+        let version = self.version as u8;
         let write = move |out: &mut dyn Write| {
+            out.write_all(&[version])?;
             out.write_all(&deadline.to_le_bytes())?;
             out.write_all(&snapshot(state, is_big))
         };
         self.can_freeze.then(|| Box::new(write) as Frozen)
+    }
+
+    fn machine_version(&self) -> u32 {
+        self.supported
+    }
+
+    fn on_version(&mut self, version: u32) -> io::Result<()> {
+        let is_possible = (self.version..=self.supported).contains(&version);
+        check!(is_possible, "version", "version {version} follows {}", self.version);
+        self.version = version;
+        Ok(())
     }
 
     fn persist(&mut self, mark: &[u8]) -> io::Result<bool> {

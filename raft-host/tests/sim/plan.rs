@@ -79,10 +79,16 @@ pub(crate) enum Feature {
     Balance,
     /// Some commands set a deadline, some have request ids, and some reads are local.
     Service,
+    /// Restarts hosts with newer and older programs, and raises the state machine's version.
+    Upgrade,
+    /// Compares the members' digests.
+    Verify,
+    /// A command fails on every member, and is skipped.
+    FailingCommand,
 }
 
 /// Each feature, its name, and the percentage of seeds that enable it.
-const FEATURES: [(Feature, &str, u64); 38] = [
+const FEATURES: [(Feature, &str, u64); 41] = [
     (Feature::Wipe, "wipe", 35),
     (Feature::OldCopy, "old-copy", 25),
     (Feature::YoungCopy, "young-copy", 12),
@@ -121,6 +127,9 @@ const FEATURES: [(Feature, &str, u64); 38] = [
     (Feature::CloseGroup, "close-group", 30),
     (Feature::Balance, "balance", 25),
     (Feature::Service, "service", 50),
+    (Feature::Upgrade, "upgrade", 30),
+    (Feature::Verify, "verify", 30),
+    (Feature::FailingCommand, "failing-command", 15),
 ];
 
 /// The settings of one run. Times are in microseconds.

@@ -101,6 +101,9 @@ impl World {
             self.crash(host, state.may_stop.then_some(PowerLoss::WholeSectors));
             return;
         }
+        if self.is_stopped_by_program(host, reason) {
+            return;
+        }
         let is_whole_host = state.engine.as_ref().is_some_and(|engine| engine.stopped().is_some());
         let may_refuse = &state.folder.may_refuse;
         let is_mistake = may_refuse[group] || is_whole_host && may_refuse.contains(&true);
@@ -136,6 +139,9 @@ impl World {
 
     /// Wipes a folder that cannot be used, and restarts a host that has stopped.
     fn cure_host(&mut self, host: usize) {
+        if self.cure_program(host) {
+            return;
+        }
         let stopped: Vec<usize> =
             (0..GROUPS).filter(|&group| self.stop_reason(host, group).is_some()).collect();
         let folder = &self.hosts[host].folder;

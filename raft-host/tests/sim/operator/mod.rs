@@ -1,12 +1,13 @@
 //! The operator: a person who acts at any moment, several times in a row, and makes mistakes.
 //!
-//! `limits` says what the operator never does. `members`, `folders`, `setup` and `recovery` have
-//! the actions, and `cures` has what the guide tells an operator to do about a mistake.
+//! `limits` says what the operator never does. `cures` has what the guide tells an operator to do
+//! about a mistake, and the other files have the actions.
 
 mod cures;
 mod folders;
 mod limits;
 mod members;
+mod programs;
 mod recovery;
 mod setup;
 
@@ -56,6 +57,10 @@ pub(crate) enum Step {
     Outage {
         group: usize,
         before: usize,
+    },
+    Upgrade {
+        group: usize,
+        host: usize,
     },
     EndClone,
     /// The second cluster gives back the address of this host.
@@ -184,6 +189,7 @@ impl World {
             Step::CorrectList { host } => self.correct_list(host),
             Step::CorrectClock { host } => self.set_clock(host, 0),
             Step::Outage { group, before } => self.outage(group, before),
+            Step::Upgrade { group, host } => self.ask_for_upgrade(group, host),
             Step::EndClone => self.end_clone(),
             Step::ReturnAddress { host } => self.return_address(host),
             Step::EndSecondCluster => self.end_second_cluster(),
@@ -244,6 +250,9 @@ impl World {
             Feature::LateBytes => self.delay_bytes_past_restart(group, host),
             Feature::StaleLeader => self.remove_behind_leader(group, host),
             Feature::ExpireSessions => self.expire_sessions(group),
+            Feature::Upgrade => self.upgrade(group, host),
+            Feature::Verify => self.verify(group, host),
+            Feature::FailingCommand => self.propose_failing_command(group, host),
             // These are settings of the whole run.
             Feature::FounderList
             | Feature::Outage

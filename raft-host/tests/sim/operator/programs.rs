@@ -1,0 +1,88 @@
+//! The operator changes the hosts' programs, and deals with a command that fails on all of them.
+
+use raftcore_host::engine::{Ask, CommandKind, OperationKind};
+
+use crate::machine::FAILING_COMMAND;
+use crate::plan::Feature;
+use crate::world::{GROUPS, HOSTS, World, trace};
+
+/// The version of the newest program.
+const NEWEST: u32 = 3;
+
+impl World {
+    /// Starts hosts with another program, also with one that is too old, or asks for an upgrade.
+    pub(super) fn upgrade(&mut self, group: usize, host: usize) {
+        let version = self.random.between(1, u64::from(NEWEST) + 1) as u32;
+        match self.random.next() % 6 {
+            0 => self.start_program(host, version),
+            1 | 2 => {
+                let newer = (self.hosts[host].program + 1).min(NEWEST);
+                (0..HOSTS).for_each(|host| self.start_program(host, newer));
+                self.later(8, super::Step::Upgrade { group, host });
+            }
+            _ => self.ask_for_upgrade(group, host),
+        }
+    }
+
+    fn start_program(&mut self, host: usize, version: u32) {
+        trace!(self, "operator: gives {} program {version}", self.hosts[host]);
+        self.hosts[host].program = version;
+        self.restart(host);
+    }
+
+    pub(super) fn ask_for_upgrade(&mut self, group: usize, host: usize) {
+        trace!(self, "operator: asks {} to upgrade group {}", self.hosts[host], group + 1);
+        self.inquire(host, group, OperationKind::Upgrade);
+    }
+
+    pub(super) fn verify(&mut self, group: usize, host: usize) {
+        self.inquire(host, group, OperationKind::Verify);
+    }
+
+    fn inquire(&mut self, host: usize, group: usize, kind: OperationKind) {
+        if self.hosts[host].engine.is_some() {
+            self.clients.inquire(host, group, kind, self.host_time(host));
+            self.plan_turn(host, self.now + 1);
+        }
+    }
+
+    /// A recovery may give the number of a skipped command to another one, which no caller expects.
+    pub(super) fn propose_failing_command(&mut self, group: usize, host: usize) {
+        if self.hosts[host].engine.is_some()
+            && !self.plan.has(Feature::Recover)
+            && self.once(Feature::FailingCommand)
+        {
+            trace!(self, "a caller of {} proposes a command that fails", self.hosts[host]);
+            let ask = Ask::Propose(CommandKind::Plain, FAILING_COMMAND.to_le_bytes().to_vec());
+            self.clients.ask(host, group, ask, self.host_time(host));
+        }
+    }
+
+    /// Whether a host has stopped because of its program, and rightly so.
+    pub(super) fn is_stopped_by_program(&self, host: usize, reason: &str) -> bool {
+        reason.contains("too old") && self.hosts[host].program < NEWEST
+            || self.plan.has(Feature::FailingCommand)
+                && (reason.contains("on purpose") || reason.contains("is skipped now"))
+    }
+
+    /// Replaces a program that is too old, and skips a command that has failed. Returns whether
+    /// the host must keep running for that.
+    pub(super) fn cure_program(&mut self, host: usize) -> bool {
+        let mut is_skipping = false;
+        for group in 0..GROUPS {
+            if self.stop_reason(host, group).is_some_and(|reason| reason.contains("too old")) {
+                self.start_program(host, NEWEST);
+                return true;
+            }
+            let status = self.hosts[host].status(group);
+            let failed = status
+                .and_then(|it| it.failed_command.filter(|n| !it.skipped_commands.contains(n)));
+            if let Some(command) = failed.filter(|_| self.hosts[host].engine.is_some()) {
+                trace!(self, "operator: skips command {command} on {}", self.hosts[host]);
+                self.inquire(host, group, OperationKind::SkipCommand(command));
+                is_skipping = true;
+            }
+        }
+        is_skipping
+    }
+}
