@@ -75,8 +75,9 @@
 //! * `raftcore-control` sleeps until the tool `raftcore` connects, unless [`Options::control`] is
 //!   off. Each command of the tool then has a thread `raftcore-tool`.
 //!
-//! In addition, `raftcore-names` runs for each host name that is being resolved, and `raftcore-log`
-//! while the log prepares a new file.
+//! In addition, `raftcore-names` runs for each host name that is being resolved, `raftcore-log`
+//! while the log prepares a new file, and `raftcore-backup` for each backup that no caller waits
+//! for.
 //!
 //! # What is in a folder
 //!
@@ -90,6 +91,7 @@
 
 mod address;
 mod background;
+mod backup;
 mod calls;
 mod codec;
 #[doc(hidden)]
@@ -114,6 +116,7 @@ mod reads;
 mod recover;
 #[doc(hidden)]
 pub mod repair;
+mod restore;
 mod runtime;
 mod session;
 mod state_machine;
@@ -126,6 +129,9 @@ mod traces;
 pub mod typed;
 mod verification;
 
+#[doc(hidden)]
+pub use crate::backup::backup_stored_snapshot;
+pub use crate::backup::{BackupInfo, check_backup};
 pub use crate::calls::{Answer, Callback};
 pub use crate::error::{Error, ErrorKind};
 pub use crate::event::Event;
@@ -137,7 +143,15 @@ pub use crate::metrics::Metrics;
 pub use crate::opening::NewGroup;
 pub use crate::options::{FirstStart, OnEvent, Options};
 pub use crate::pending::Pending;
-pub use crate::recover::{Recovered, recover_lost_quorum};
+pub use crate::recover::{
+    Recovered, RecoveryAction, RecoveryStep, inspect_survivor, plan_recovery, recover_lost_quorum,
+    recover_survivor,
+};
+#[doc(hidden)]
+pub use crate::recover::{inspect_survivor_on, plan_recovery_on};
+#[doc(hidden)]
+pub use crate::restore::restore_backup_on;
+pub use crate::restore::{Restored, restore_backup};
 pub use crate::runtime::Tls;
 pub use crate::session::Session;
 pub use crate::state_machine::{ApplyError, At, Frozen, StateMachine};

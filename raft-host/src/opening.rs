@@ -44,27 +44,33 @@ impl NewGroup {
 
     fn check(&self, own: u64, is_network_allowed: bool) -> Result<(), Error> {
         let Some(members) = &self.members else { return Ok(()) };
-        let wrong = |cause| Error::misuse(format!("the members of group {}: {cause}", self.id));
-        if members.is_empty() {
-            return Err(wrong("name at least one host".to_owned()));
-        }
-        let mut seen: Vec<(u64, Address<'_>)> = Vec::new();
-        for (&host, text) in members {
-            check_host_id(host).map_err(|error| wrong(error.reason))?;
-            let parsed = if host == own {
-                Address::parse(text)
-            } else {
-                parse_peer(text, is_network_allowed)
-            };
-            let about = |cause| wrong(format!("the address \"{text}\" of host {host}: {cause}"));
-            let address = parsed.map_err(about)?;
-            if let Some((other, _)) = seen.iter().find(|(_, other)| other.is_same(&address)) {
-                return Err(about(format!("host {other} has it too")));
-            }
-            seen.push((host, address));
-        }
-        Ok(())
+        check_members(members, own, is_network_allowed)
+            .map_err(|cause| Error::misuse(format!("the members of group {}: {cause}", self.id)))
     }
+}
+
+/// Checks the ids and addresses of a group's first members. The error names the cause.
+pub(crate) fn check_members(
+    members: &BTreeMap<u64, String>,
+    own: u64,
+    is_network_allowed: bool,
+) -> Result<(), String> {
+    if members.is_empty() {
+        return Err("name at least one host".to_owned());
+    }
+    let mut seen: Vec<(u64, Address<'_>)> = Vec::new();
+    for (&host, text) in members {
+        check_host_id(host).map_err(|error| error.reason)?;
+        let parsed =
+            if host == own { Address::parse(text) } else { parse_peer(text, is_network_allowed) };
+        let about = |cause| format!("the address {text:?} of host {host}: {cause}");
+        let address = parsed.map_err(about)?;
+        if let Some((other, _)) = seen.iter().find(|(_, other)| other.is_same(&address)) {
+            return Err(about(format!("host {other} has it too")));
+        }
+        seen.push((host, address));
+    }
+    Ok(())
 }
 
 impl std::fmt::Debug for NewGroup {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 
+use super::backups::source::BackupSlot;
 use super::formats::command::CommandKind;
 use super::jobs::{Done, Job};
 use super::machine::read::Reader;
@@ -156,6 +157,8 @@ pub enum OperationKind {
     Verify,
     FailedCommand,
     SkipCommand(u64),
+    /// The last step of a backup.
+    OpenSnapshot(BackupSlot),
 }
 
 impl std::fmt::Debug for Operation {

@@ -43,6 +43,8 @@ pub(crate) enum Failure {
     },
     /// Another host knows a later state of the folder. The text is that host's.
     OldCopy(String),
+    /// The restore of a backup into this folder has not ended.
+    RestoreInterrupted,
     /// The removal of this member is settled.
     Removed,
     /// The program has closed the group.
@@ -100,6 +102,10 @@ impl fmt::Display for Failure {
                  folder"
             ),
             Self::OldCopy(reason) => f.write_str(reason),
+            Self::RestoreInterrupted => f.write_str(
+                "the restore of a backup into this folder was interrupted: stop the host, and \
+                 restore the backup again",
+            ),
             Self::Removed => f.write_str(
                 "this host was removed from the group. To join it again, add it, and restart it or \
                  close and open the group",

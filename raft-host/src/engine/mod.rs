@@ -22,6 +22,7 @@ mod disk;
 mod state;
 mod turns;
 
+mod backups;
 mod machine;
 
 mod jobs;
@@ -41,6 +42,11 @@ mod group;
 
 mod host;
 
+pub(crate) use self::backups::restore::Target;
+#[doc(hidden)]
+pub use self::backups::source::BackupSlot;
+pub(crate) use self::backups::source::Source;
+pub(crate) use self::backups::{Opened, raised_term};
 pub(crate) use self::board::Board;
 pub use self::environment::{Ask, Environment, Operation, OperationKind, Request};
 pub(crate) use self::failure::{guarded, panic_text};
@@ -50,6 +56,8 @@ pub(crate) use self::formats::records::{GroupRecords, HOST_GROUP, HostRecords, S
 pub(crate) use self::formats::repairs::Repairs;
 pub use self::host::Engine;
 pub(crate) use self::host::check_host_id;
-pub(crate) use self::ids::{GroupId, GroupIdentity};
+#[cfg(test)]
+pub(crate) use self::ids::mix;
+pub(crate) use self::ids::{GroupId, GroupIdentity, HostId, MemberId};
 pub use self::jobs::{Done, Job};
 pub use self::machine::read::Reader;

@@ -29,6 +29,7 @@ pub(super) enum Duty {
     Events,
     Lookup,
     Control,
+    Backup,
 }
 
 impl Duty {
@@ -40,6 +41,7 @@ impl Duty {
             Self::Events => "raftcore-events",
             Self::Lookup => "raftcore-names",
             Self::Control => "raftcore-control",
+            Self::Backup => "raftcore-backup",
         }
     }
 
@@ -50,6 +52,7 @@ impl Duty {
             Self::Files | Self::Control => "the disk",
             Self::Events => "the receiver of events",
             Self::Lookup => "the name resolver",
+            Self::Backup => "the writer or the callback of a backup",
         }
     }
 }
@@ -92,6 +95,15 @@ impl Link {
         Ok(())
     }
 
+    /// Starts the thread that copies a backup.
+    pub(crate) fn spawn_for_backup(
+        self: &Arc<Self>,
+        work: impl FnOnce(&Arc<Self>) + Send + 'static,
+    ) -> io::Result<()> {
+        self.threads.reap();
+        self.spawn(Duty::Backup, work)
+    }
+
     /// A closing host delivers its last events, but a slow receiver must not keep it open.
     pub(super) fn may_deliver_events(&self) -> bool {
         self.closing_since.get().is_none_or(|since| since.elapsed() < HANG_TIMEOUT)
@@ -122,7 +134,8 @@ impl Link {
         loop {
             let running = self.threads.reap();
             // The other threads wait for the engine, and the one for events ends last.
-            let order = [Duty::Pool, Duty::Files, Duty::Watch, Duty::Control, Duty::Events];
+            let order =
+                [Duty::Pool, Duty::Files, Duty::Backup, Duty::Watch, Duty::Control, Duty::Events];
             let Some(duty) = order.into_iter().find(|duty| running.contains(duty)) else { break };
             if seen != delivered() {
                 (seen, last_progress) = (delivered(), Instant::now());

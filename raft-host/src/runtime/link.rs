@@ -151,7 +151,7 @@ impl Link {
         }
     }
 
-    pub(super) fn is_closing(&self) -> bool {
+    pub(crate) fn is_closing(&self) -> bool {
         self.closing_since.get().is_some()
     }
 

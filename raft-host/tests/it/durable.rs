@@ -244,3 +244,23 @@ fn a_member_whose_restores_failed_twice_starts_when_the_cause_is_removed() {
         assert_eq!(cluster.list(3), cluster.list(1));
     }
 }
+
+#[test]
+fn a_backup_fills_the_empty_databases_of_a_new_cluster() {
+    let (mut old, [old_database]) = founded::<1>(|_| {});
+    let backup = crate::backups::backup_of(old.group(1));
+    close(&mut old, 1);
+    let mut new = Cluster::new(&[1, 2]);
+    new.restore(&backup[..]).unwrap();
+    let error = open(&mut new, 1, Durable::on(&old_database)).unwrap_err();
+    assert!(error.reason.contains("empty it first"), "{error}");
+    let databases = [Database::default(), Database::default()];
+    (1..).zip(&databases).for_each(|(host, it)| open(&mut new, host, Durable::on(it)).unwrap());
+    new.wait_for_voters(2, &[1, 2]);
+    new.write(2, "b");
+    for (host, database) in (1..).zip(&databases) {
+        assert_eq!(new.list(host), "a b");
+        open(&mut new, host, Durable::on(database)).unwrap();
+        assert_eq!(database.lock().unwrap().0, " a b");
+    }
+}

@@ -36,6 +36,8 @@ pub(crate) enum Standing {
     AnotherFolder,
     /// The host is no member.
     NoFounder,
+    /// The host is in the table without a folder, or the member that answers has no table yet.
+    MayBeInvited,
 }
 
 impl Answer {
@@ -88,6 +90,7 @@ impl Standing {
             }
             Self::AnotherFolder => out.put_u8(2),
             Self::NoFounder => out.put_u8(3),
+            Self::MayBeInvited => out.put_u8(4),
         }
     }
 
@@ -95,6 +98,7 @@ impl Standing {
         Some(match from.u8()? {
             1 => Self::Member(MemberId(from.u64()?)),
             2 => Self::AnotherFolder,
+            4 => Self::MayBeInvited,
             _ => Self::NoFounder,
         })
     }

@@ -1,5 +1,6 @@
 //! The bytes that hosts store and send. Nothing here decides anything.
 
+pub(crate) mod backup;
 pub(crate) mod command;
 pub(crate) mod decision;
 pub(crate) mod founding;

@@ -21,6 +21,7 @@ const REFUSAL: u64 = OWN_ID + 1;
 
 /// Keys in every other group.
 const SEAT: u64 = 1;
+const IS_RESTORING: u64 = 16;
 const FOUNDERS: u64 = 2;
 const TOMBSTONES: u64 = 3;
 const IS_NEW: u64 = 4;
@@ -228,6 +229,8 @@ pub(crate) struct GroupRecords {
     pub(crate) tombstones: Vec<Seat>,
     /// Whether this folder has never been a member, so that it may still found the group.
     pub(crate) is_new: bool,
+    /// Whether the restore of a backup has begun and not ended. `write` leaves it as it is.
+    pub(crate) is_restoring: bool,
     pub(crate) objection: Option<StoredObjection>,
 }
 
@@ -243,6 +246,7 @@ impl GroupRecords {
                     records.tombstones = std::iter::from_fn(|| Seat::take(&mut from)).collect();
                 }
                 IS_NEW => records.is_new = true,
+                IS_RESTORING => records.is_restoring = true,
                 OBJECTION => {
                     let fields = from.u64().zip(from.text());
                     records.objection = fields
@@ -275,6 +279,10 @@ impl GroupRecords {
             (IS_NEW, is_new),
             (OBJECTION, &objection),
         ])
+    }
+
+    pub(crate) fn write_restoring(storage: &GroupStorage, is_restoring: bool) -> Result<(), Error> {
+        storage.write_records(&[(IS_RESTORING, if is_restoring { &[1] } else { &[] })])
     }
 
     /// Whether this folder has had this seat or a later one. It must never take it again: it has

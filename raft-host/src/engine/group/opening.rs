@@ -71,6 +71,9 @@ impl Group {
             return Ok(());
         }
         let mut records = GroupRecords::read(&storage)?;
+        if records.is_restoring {
+            return Err(Failure::RestoreInterrupted);
+        }
         records.is_new |= is_created;
         let calls = std::mem::replace(&mut opening.calls, Calls::new(Origin(0)));
         let applicant = Applicant::new(storage, records, opening.machine.take(), calls);

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::Engine;
+use crate::engine::backups::source::{BackupSlot, Source};
 use crate::engine::commands::proposals::Proposal;
 use crate::engine::commands::{Calls, Until, Wait};
 use crate::engine::environment::{Ask, Environment, Operation, OperationKind, Request};
@@ -139,7 +140,16 @@ impl Engine {
                 self.context.out.answer(call.caller, group.failed_command());
                 Ok(())
             }
+            OperationKind::OpenSnapshot(slot) => self.open_snapshot(call, &slot),
         }
+    }
+
+    fn open_snapshot(&mut self, call: Call, slot: &BackupSlot) -> Result<(), Error> {
+        self.calls(call.group)?;
+        let storage = self.context.disk.folder.group(call.group.0)?;
+        slot.put(Source::open(&storage, self.context.clocks.time)?);
+        self.context.out.answer(call.caller, Ok(Vec::new()));
+        Ok(())
     }
 
     fn calls(&mut self, id: GroupId) -> Result<&mut Calls, Error> {

@@ -153,6 +153,11 @@ impl Founding {
             Some(View::Started { standing: Standing::AnotherFolder, .. }) => {
                 Some(Objection::AnotherFolder { witness, host })
             }
+            // A founder that does not confirm prevents the first start by that alone.
+            Some(View::Started { standing: Standing::MayBeInvited, .. }) if is_founder => {
+                self.confirmed.remove(&witness);
+                None
+            }
             Some(View::Started { .. }) => Some(Objection::NoFounder { witness, host }),
             None if !is_founder => {
                 answer.refusal.filter(|text| text.contains(ANOTHER_FOLDER)).map(Objection::Text)
@@ -220,6 +225,8 @@ pub(crate) fn standing(asker: Endpoint, members: &Members, founders: &Founders) 
         Some(folder) if folder != asker.folder => Standing::AnotherFolder,
         Some(_) if !members.was_removed(as_founder) => Standing::Member(as_founder),
         _ if of_host().any(|member| member.folder.is_some()) => Standing::AnotherFolder,
+        _ if members.staying(asker.host).is_some() => Standing::MayBeInvited,
+        _ if members.iter().next().is_none() && founders.0.is_empty() => Standing::MayBeInvited,
         _ => Standing::NoFounder,
     }
 }

@@ -1,30 +1,18 @@
 //! The host's own state beside the program's: at the start of a snapshot, or in the mark that a
 //! durable state machine stores.
 
-use std::io::Read;
-
 use raftcore::{Index, Position, Term};
 use raftcore_log::SnapshotReader;
 
 use crate::codec::{Put, Take};
 use crate::engine::failure::Failure;
 use crate::engine::ids::{FolderId, GroupId, MemberId};
-use crate::engine::state::State;
-
-pub(crate) fn encode(state: &State) -> Vec<u8> {
-    let (mut encoded, mut header) = (Vec::new(), Vec::new());
-    state.encode(&mut encoded);
-    header.put_bytes(&encoded);
-    header
-}
+pub(crate) use crate::engine::state::prefix::encode;
+use crate::engine::state::{State, prefix};
 
 /// Reads the start of a snapshot. The reader is then at the program's state.
 pub(crate) fn read(reader: &mut SnapshotReader) -> Result<State, Failure> {
-    let mut len = [0; 4];
-    reader.read_exact(&mut len)?;
-    let mut bytes = Vec::new();
-    reader.take(u64::from(u32::from_le_bytes(len))).read_to_end(&mut bytes)?;
-    State::decode(&mut Take(&bytes)).ok_or(Failure::UnknownFormat)
+    prefix::read(reader)?.ok_or(Failure::UnknownFormat)
 }
 
 /// Whose state a durable state machine holds: the lower half of a folder's id, and a member.

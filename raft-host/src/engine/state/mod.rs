@@ -3,6 +3,7 @@
 //! they apply the same entries. It is part of every snapshot.
 
 pub(crate) mod members;
+pub(crate) mod prefix;
 pub(crate) mod requests;
 pub(crate) mod sessions;
 

@@ -1,0 +1,202 @@
+//! Making and checking backups. `restore` has the way back.
+
+use std::io::{self, Read, Write};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::Path;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use crate::calls::{Answer, Callback, check_may_wait, lock};
+use crate::engine::{BackupSlot, Opened, OperationKind, Reader, Source, panic_text};
+use crate::error::{Error, ErrorKind};
+use crate::group::Group;
+use crate::pending::Pending;
+use crate::recover::{open_existing, unix_micros};
+use crate::runtime::Link;
+
+/// A backup waits for `save`, however large the state is.
+const SAVE_TIMEOUT: Duration = Duration::MAX;
+
+impl Group {
+    /// Writes a backup of the group, and flushes `out`. Returns the [`index`](Self::index) that it
+    /// contains. [`restore_backup`](crate::restore_backup) makes a new cluster from it.
+    ///
+    /// Any member can make one. It has every command that was acknowledged before this call. On a
+    /// [`local`](Self::local) handle it needs no quorum, and has what this member has applied.
+    ///
+    /// The member stores a [`snapshot`](Self::snapshot), and this thread copies it while the group
+    /// goes on. The timeout limits the wait for the quorum, but not the snapshot or the copy.
+    /// Closing the host ends the backup with an error.
+    ///
+    /// ```no_run
+    /// # fn back_up(group: &raftcore_host::Group) -> Result<(), Box<dyn std::error::Error>> {
+    /// let mut file = std::fs::File::create_new("monday.backup")?;
+    /// group.backup(&mut file)?;
+    /// file.sync_all()?;
+    /// # Ok(()) }
+    /// ```
+    ///
+    /// # Errors
+    /// As [`read`](Self::read); [`ErrorKind::NotAccepted`] when `save`, the disk or `out` fails.
+    /// Discard what was written then. The call can always be repeated.
+    pub fn backup(&self, out: &mut dyn Write) -> Result<u64, Error> {
+        check_may_wait()?;
+        let source = Pending::of(|callback| self.open_source(callback)).wait()?;
+        source.write(&mut UntilClosed { out, link: &self.link })
+    }
+
+    /// As [`backup`](Self::backup), without waiting. A thread of its own makes the copy, also if
+    /// the answer is dropped. `out` is dropped before the answer comes.
+    pub fn backup_async(&self, out: Box<dyn Write + Send>) -> Pending<u64> {
+        Pending::of(|callback| self.backup_with(out, callback))
+    }
+
+    /// As [`backup_async`](Self::backup_async), with a callback for the answer. It may run at the
+    /// same time as other callbacks of the group. Like a callback, `out` must not wait for a host.
+    pub fn backup_with(&self, out: Box<dyn Write + Send>, callback: Callback<u64>) {
+        let link = Arc::clone(&self.link);
+        let backup = Backup { out, callback };
+        self.open_source(Box::new(move |source| match source {
+            Ok(source) => backup.begin(source, &link),
+            Err(error) => backup.end(Err(error)),
+        }));
+    }
+
+    /// Waits until this member is current, stores a snapshot, and opens it or a later one.
+    fn open_source(&self, callback: Callback<Source>) {
+        let barrier = OperationKind::Read { reader: Reader::Index, min_index: self.min_index };
+        self.then(barrier, callback, |group, callback| {
+            let group = group.with_timeout(SAVE_TIMEOUT);
+            group.then(OperationKind::Snapshot, callback, |group, callback| {
+                let slot = BackupSlot::default();
+                let open = OperationKind::OpenSnapshot(slot.clone());
+                group.then(open, callback, move |_, callback| callback(slot.take()));
+            });
+        });
+    }
+
+    /// Starts an operation, and takes the next step if it succeeds.
+    fn then(
+        &self,
+        kind: OperationKind,
+        callback: Callback<Source>,
+        next: impl FnOnce(Self, Callback<Source>) + Send + 'static,
+    ) {
+        let group = self.clone();
+        let on_answer = move |answer: Answer| match answer {
+            Ok(_) => next(group, callback),
+            Err(error) => callback(Err(error)),
+        };
+        self.start(kind, Box::new(on_answer));
+    }
+}
+
+/// A backup whose caller does not wait.
+struct Backup {
+    out: Box<dyn Write + Send>,
+    callback: Callback<u64>,
+}
+
+impl Backup {
+    fn begin(self, source: Source, link: &Arc<Link>) {
+        // The caller needs an answer also if the thread does not start.
+        let shared = Arc::new(Mutex::new(Some(self)));
+        let for_thread = Arc::clone(&shared);
+        let started = link.spawn_for_backup(move |link| {
+            let Some(mut backup) = lock(&for_thread).take() else { return };
+            let copy = || source.write(&mut UntilClosed { out: &mut backup.out, link });
+            let answer = catch_unwind(AssertUnwindSafe(copy)).unwrap_or_else(|panic| {
+                Err(Error::misuse(format!("the writer panicked: {}", panic_text(&*panic))))
+            });
+            backup.end(answer);
+        });
+        if let Err(error) = started
+            && let Some(backup) = lock(&shared).take()
+        {
+            let reason = format!("the thread for the backup does not start: {error}");
+            backup.end(Err(Error::new(ErrorKind::NotAccepted, reason)));
+        }
+    }
+
+    fn end(self, answer: Answer<u64>) {
+        // The panic hook has reported a panic of the destructor.
+        let _ = catch_unwind(AssertUnwindSafe(|| drop(self.out)));
+        (self.callback)(answer);
+    }
+}
+
+/// A writer that fails once the host closes, which must not wait for a long copy.
+struct UntilClosed<'a> {
+    out: &'a mut dyn Write,
+    link: &'a Link,
+}
+
+impl Write for UntilClosed<'_> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        if self.link.is_closing() {
+            return Err(io::Error::other("the host is closed"));
+        }
+        self.out.write(bytes)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.out.flush()
+    }
+}
+
+/// What a backup contains.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct BackupInfo {
+    /// The group.
+    pub group: u64,
+    /// The [`At::index`](crate::At::index) of the last command in it.
+    pub index: u64,
+    /// The version of the state machine that was in force. A program must support it.
+    pub machine_version: u32,
+    /// The term of the member that made it.
+    pub term: u64,
+    /// When it was made, by that member's clock: the time since 1970.
+    pub time: Duration,
+    /// The size of the state, as the state machine's `save` wrote it.
+    pub state_bytes: u64,
+}
+
+/// Reads a backup to the end of the stream, and checks it as
+/// [`restore_backup`](crate::restore_backup) does. It does not call a state machine.
+///
+/// # Errors
+/// [`ErrorKind::Misuse`] when it is damaged, cut, followed by other bytes or of a later format;
+/// [`ErrorKind::NotAccepted`] when `from` fails.
+pub fn check_backup(from: &mut dyn Read) -> Result<BackupInfo, Error> {
+    let (mut backup, mut state_bytes) = (Opened::new(from)?, 0);
+    backup.copy(|block| {
+        state_bytes += block.len() as u64;
+        Ok(())
+    })?;
+    let Opened { header, state, .. } = backup;
+    Ok(BackupInfo {
+        group: header.group.0,
+        index: state.commands,
+        machine_version: state.machine_version,
+        term: header.term.0,
+        time: Duration::from_micros(header.time),
+        state_bytes,
+    })
+}
+
+/// For the tool: writes a backup of the last snapshot in a folder whose host does not run, and
+/// returns its index. The commands after that snapshot are not in it.
+///
+/// # Errors
+/// [`ErrorKind::CannotContinue`] when the folder cannot be opened or lacks the group;
+/// [`ErrorKind::NotAccepted`] when the group has no snapshot, or the disk or `out` fails.
+#[doc(hidden)]
+pub fn backup_stored_snapshot(
+    folder: &Path,
+    group: u64,
+    out: &mut dyn Write,
+) -> Result<u64, Error> {
+    let folder = open_existing(folder)?;
+    Source::open(&folder.group(group)?, unix_micros())?.write(out)
+}

@@ -1,0 +1,81 @@
+//! Backups: a stored snapshot on its way out of one folder, and into another one as a new group.
+//! The engine only opens the snapshot. The rest runs on other threads, or without a host.
+
+pub(crate) mod restore;
+pub(crate) mod source;
+
+use std::io::{self, Read};
+
+use raftcore::Term;
+
+use super::formats::backup::{Flaw, Header, Reader};
+use super::state::{State, prefix};
+use crate::error::{Error, ErrorKind};
+
+/// The least that a restore or a recovery adds to the term.
+const TERM_STEP: u64 = 1 << 20;
+/// The clock counts up to here, the year 2112. So terms stay below 2^53, where a double is exact.
+const MAX_CLOCK_TERM: u64 = 1 << 52;
+
+/// The term of a group that continues without its quorum, at `time` in microseconds since 1970.
+///
+/// Terms are fencing tokens, and the old group may have had later ones than `known`. The step
+/// passes its elections. The clock also passes its restores and recoveries.
+pub(crate) fn raised_term(known: Term, time: u64) -> Term {
+    Term(known.0.saturating_add(TERM_STEP).max(time.min(MAX_CLOCK_TERM)))
+}
+
+/// A backup that is read up to the program's state.
+pub(crate) struct Opened<'a> {
+    pub(crate) header: Header,
+    pub(crate) state: State,
+    reader: Reader<'a>,
+}
+
+impl<'a> Opened<'a> {
+    pub(crate) fn new(from: &'a mut dyn Read) -> Result<Self, Error> {
+        let (header, mut reader) = Reader::new(from).map_err(unreadable)?;
+        let state = read_state(&mut reader).map_err(unreadable)?;
+        Ok(Self { header, state, reader })
+    }
+
+    /// Passes on the program's state, and checks the rest of the backup.
+    pub(crate) fn copy(
+        &mut self,
+        mut write: impl FnMut(&[u8]) -> Result<(), Error>,
+    ) -> Result<(), Error> {
+        loop {
+            match self.reader.next_block().map_err(unreadable)? {
+                [] => return Ok(()),
+                block => write(block)?,
+            }
+        }
+    }
+}
+
+/// Reads the host's state from the start of a snapshot.
+fn read_state(snapshot: &mut dyn Read) -> io::Result<State> {
+    Ok(prefix::read(snapshot)?.ok_or(Flaw::UnknownContents)?)
+}
+
+fn unreadable(error: io::Error) -> Error {
+    match Flaw::of(&error) {
+        Some(flaw) => Error::misuse(flaw.to_string()),
+        None => Error::new(ErrorKind::NotAccepted, format!("the backup cannot be read: {error}")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_raised_term_passes_the_known_one_and_the_clock_and_fits_a_double() {
+        let (now, second) = (1_800_000_000_000_000, 1_000_000);
+        let first = raised_term(Term(7), now);
+        assert_eq!(first, Term(now));
+        assert_eq!(raised_term(first, 0), Term(now + TERM_STEP));
+        assert!(raised_term(first, now + 2 * second) < raised_term(first, now + 3 * second));
+        assert!(raised_term(raised_term(first, u64::MAX), u64::MAX).0 < 1 << 53);
+    }
+}

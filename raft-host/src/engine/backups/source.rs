@@ -1,0 +1,89 @@
+//! The stored snapshot of a group, opened to be written as a backup.
+
+use std::io::{self, Write};
+use std::sync::{Arc, Mutex};
+
+use raftcore::Storage;
+use raftcore_log::{GroupStorage, SnapshotReader};
+
+use super::read_state;
+use crate::calls::lock;
+use crate::engine::failure::Failure;
+use crate::engine::formats::backup::{self, CopyError, Header};
+use crate::engine::ids::GroupId;
+use crate::error::{Error, ErrorKind};
+
+/// An open snapshot. It stays readable when a newer one replaces it or the folder is closed.
+#[derive(Debug)]
+pub(crate) struct Source {
+    header: Header,
+    snapshot: SnapshotReader,
+}
+
+impl Source {
+    /// `time` is in microseconds since 1970.
+    pub(crate) fn open(storage: &GroupStorage, time: u64) -> Result<Self, Error> {
+        let group = GroupId(storage.id());
+        let open = || -> Result<Option<Self>, Failure> {
+            let stored = storage.snapshot()?;
+            if stored.is_empty() {
+                return Ok(None);
+            }
+            let (position, snapshot) = (stored.position, storage.open_snapshot(&stored)?);
+            let term = storage.initial_state()?.0.term.max(position.term);
+            let header = Header { group, position, term, time, bytes: snapshot.bytes() };
+            Ok(Some(Self { header, snapshot }))
+        };
+        open().map_err(unreadable)?.ok_or_else(|| {
+            let reason = format!(
+                "this host has no snapshot of group {group}: take the backup on a member that \
+                 runs and has the state"
+            );
+            Error::new(ErrorKind::NotAccepted, reason)
+        })
+    }
+
+    /// Writes the backup. Returns the number of commands that it contains.
+    pub(crate) fn write(mut self, out: &mut dyn Write) -> Result<u64, Error> {
+        let commands = read_state(&mut self.snapshot).map_err(unreadable)?.commands;
+        self.snapshot.seek_to(0);
+        match backup::write(&self.header, &mut self.snapshot, out) {
+            Ok(()) => Ok(commands),
+            Err(CopyError::Read(error)) => Err(unreadable(error)),
+            Err(CopyError::Write(error)) => Err(unwritable(&error)),
+        }
+    }
+}
+
+fn unreadable(cause: impl std::fmt::Display) -> Error {
+    let reason = format!("the snapshot cannot be read: {cause}. Take the backup on another member");
+    Error::new(ErrorKind::NotAccepted, reason)
+}
+
+fn unwritable(error: &io::Error) -> Error {
+    let reason = format!("the backup cannot be written: {error}. Discard what was written");
+    Error::new(ErrorKind::NotAccepted, reason)
+}
+
+/// Where the engine puts the snapshot that it has opened for a backup.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default)]
+pub struct BackupSlot(Arc<Mutex<Option<Source>>>);
+
+impl BackupSlot {
+    pub(crate) fn put(&self, source: Source) {
+        *lock(&self.0) = Some(source);
+    }
+
+    pub(crate) fn take(&self) -> Result<Source, Error> {
+        lock(&self.0).take().ok_or_else(|| Error::stopped("the host has opened no snapshot"))
+    }
+
+    /// For the simulator: writes the backup, once the operation has succeeded.
+    ///
+    /// # Errors
+    /// As [`Group::backup`](crate::Group::backup).
+    pub fn write(&self, out: &mut dyn Write) -> Result<u64, Error> {
+        self.take()?.write(out)
+    }
+}

@@ -1,0 +1,216 @@
+//! A survey as text, which people carry from one machine to another.
+//!
+//! ```text
+//! raftcore-survivor 1
+//! host 3 folder 5f0c…e1 starts 4 old-copy no
+//! group 1 identity 9d27…0b member 3 term 7 last-term 7 last-index 120 voters 1,2,3
+//! end 1a2b3c4d
+//! ```
+//!
+//! Only the words count, and the checksum at the end is theirs. So line ends, indentation, wrapped
+//! lines and byte order marks do no harm.
+
+use std::collections::BTreeMap;
+use std::fmt::{self, Write};
+
+use raftcore::{Index, Position, Term};
+
+use super::decision::{Survey, Survivor};
+use crate::engine::{GroupIdentity, MemberId, Seat};
+
+const MAGIC: &str = "raftcore-survivor";
+const FORMAT: u32 = 1;
+const END: &str = "end";
+/// Stands for an unknown host, and for an empty list.
+const NONE: &str = "-";
+
+/// Why a text is no usable report.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Flaw {
+    NoReport,
+    LaterFormat(u32),
+    Cut,
+    Changed,
+}
+
+impl fmt::Display for Flaw {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let cause = match self {
+            Self::LaterFormat(format) => {
+                return write!(f, "has format {format}: use the same release on all machines");
+            }
+            Self::NoReport => "is empty, or has other text than reports",
+            Self::Cut => "is cut short",
+            Self::Changed => "was changed on its way",
+        };
+        write!(f, "{cause}: copy it again, from \"{MAGIC}\" to the number after \"{END}\"")
+    }
+}
+
+fn words(text: &str) -> Vec<&str> {
+    let is_space = |c: char| c.is_whitespace() || c == '\u{feff}';
+    text.split(is_space).filter(|word| !word.is_empty()).collect()
+}
+
+fn checksum(words: &[&str]) -> String {
+    format!("{:08x}", crc32c::crc32c(words.join(" ").as_bytes()))
+}
+
+pub(super) fn write(survey: &Survey) -> String {
+    let Survey { host, folder, starts, is_old_copy, groups } = survey;
+    let host = host.map_or_else(|| NONE.to_owned(), |host| host.to_string());
+    let old_copy = if *is_old_copy { "yes" } else { "no" };
+    let mut text = format!(
+        "{MAGIC} {FORMAT}\nhost {host} folder {folder:032x} starts {starts} old-copy {old_copy}\n"
+    );
+    for (group, Survivor { seat, term, last, voters }) in groups {
+        let voters: Vec<String> = voters.iter().map(u64::to_string).collect();
+        let voters = if voters.is_empty() { NONE.to_owned() } else { voters.join(",") };
+        // Writing to a string cannot fail.
+        let _ = writeln!(
+            text,
+            "group {group} identity {:016x} member {} term {} last-term {} last-index {} voters \
+             {voters}",
+            seat.identity.0, seat.member, term.0, last.term.0, last.index.0
+        );
+    }
+    let checksum = checksum(&words(&text));
+    text + &format!("{END} {checksum}\n")
+}
+
+/// Reads a text with one report or several.
+pub(super) fn read(text: &str) -> Result<Vec<Survey>, Flaw> {
+    let words = words(text);
+    let (mut rest, mut surveys) = (&words[..], Vec::new());
+    while surveys.is_empty() || !rest.is_empty() {
+        let format = match rest {
+            [MAGIC, format, ..] => format.parse().map_err(|_| Flaw::Changed)?,
+            [MAGIC] => return Err(Flaw::Cut),
+            _ => return Err(Flaw::NoReport),
+        };
+        if format > FORMAT {
+            return Err(Flaw::LaterFormat(format));
+        }
+        let end = rest.iter().position(|word| *word == END).ok_or(Flaw::Cut)?;
+        let (expected, found) = (checksum(&rest[..end]), rest.get(end + 1).ok_or(Flaw::Cut)?);
+        if expected != *found {
+            return Err(if expected.starts_with(found) { Flaw::Cut } else { Flaw::Changed });
+        }
+        surveys.push(Fields(&rest[2..end]).survey().ok_or(Flaw::Changed)?);
+        rest = &rest[end + 2..];
+    }
+    Ok(surveys)
+}
+
+/// Pairs of a name and a value.
+struct Fields<'a>(&'a [&'a str]);
+
+impl<'a> Fields<'a> {
+    fn value(&mut self, name: &str) -> Option<&'a str> {
+        let (&[found, value], rest) = self.0.split_first_chunk()?;
+        self.0 = rest;
+        (found == name).then_some(value)
+    }
+
+    fn number(&mut self, name: &str) -> Option<u64> {
+        self.value(name)?.parse().ok()
+    }
+
+    /// The limit leaves a recovered group room for its elections.
+    fn term(&mut self, name: &str) -> Option<Term> {
+        self.number(name).filter(|term| *term < 1 << 62).map(Term)
+    }
+
+    fn survey(&mut self) -> Option<Survey> {
+        let host = match self.value("host")? {
+            NONE => None,
+            host => Some(host.parse().ok()?),
+        };
+        let folder = u128::from_str_radix(self.value("folder")?, 16).ok()?;
+        let (starts, is_old_copy) = (self.number("starts")?, self.value("old-copy")? != "no");
+        let mut groups = BTreeMap::new();
+        while !self.0.is_empty() {
+            groups.insert(self.number("group")?, self.survivor()?);
+        }
+        Some(Survey { host, folder, starts, is_old_copy, groups })
+    }
+
+    fn survivor(&mut self) -> Option<Survivor> {
+        let identity = GroupIdentity(u64::from_str_radix(self.value("identity")?, 16).ok()?);
+        let seat = Seat { member: MemberId(self.number("member")?), identity };
+        let term = self.term("term")?;
+        let last =
+            Position { term: self.term("last-term")?, index: Index(self.number("last-index")?) };
+        let voters = self.value("voters")?.split(',').filter(|voter| *voter != NONE);
+        let voters = voters.map(|voter| voter.parse().ok()).collect::<Option<_>>()?;
+        Some(Survivor { seat, term, last, voters })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::engine::mix;
+
+    fn survey(seed: u64) -> Survey {
+        let mut state = seed;
+        let mut random = || {
+            state = mix(state);
+            state >> (2 + state % 62)
+        };
+        let mut groups = BTreeMap::new();
+        for _ in 0..seed % 4 {
+            let seat = Seat { member: MemberId(random()), identity: GroupIdentity(random()) };
+            let last = Position { term: Term(random()), index: Index(random()) };
+            let voters = (0..random() % 4).map(|_| random()).collect();
+            groups.insert(random(), Survivor { seat, term: Term(random()), last, voters });
+        }
+        let (host, folder) = (Some(random()).filter(|host| host % 5 > 0), random().into());
+        Survey { host, folder, starts: random(), is_old_copy: seed % 3 == 0, groups }
+    }
+
+    #[test]
+    fn reports_are_read_back_whatever_happens_to_their_spaces() {
+        for seed in 0..100 {
+            let text = write(&survey(seed));
+            let from_windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
+            for text in [&text, &from_windows, &text.replace(' ', "\n  "), text.trim()] {
+                assert_eq!(read(text), Ok(vec![survey(seed)]), "{text}");
+            }
+            let both = write(&survey(seed + 1)) + &from_windows;
+            assert_eq!(read(&both), Ok(vec![survey(seed + 1), survey(seed)]));
+        }
+    }
+
+    #[test]
+    fn every_cut_and_every_changed_character_is_refused() {
+        for seed in 0..8 {
+            let text = write(&survey(seed));
+            let text = text.trim();
+            for place in 0..text.len() {
+                let flaw = if place < MAGIC.len() { Flaw::NoReport } else { Flaw::Cut };
+                assert_eq!(read(&text[..place]), Err(flaw), "{}", &text[..place]);
+                for other in ["0", "ä"].into_iter().filter(|it| **it != text[place..=place]) {
+                    let changed = [&text[..place], other, &text[place + 1..]].concat();
+                    assert!(read(&changed).is_err(), "{changed}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn wrong_words_under_a_right_checksum_are_refused_or_can_be_written_again() {
+        let odd = [NONE, END, MAGIC, "group", "0", "-1", "1,,2", "99999999999999999999999", "ä"];
+        for seed in 0..2000 {
+            let text = write(&survey(seed));
+            let mut words = words(&text);
+            words.truncate(words.len() - 2);
+            let place = mix(seed) as usize % words.len();
+            words.splice(place..=place, odd.get(mix(!seed) as usize % 12).copied());
+            let text = format!("{} {END} {}", words.join(" "), checksum(&words));
+            for survey in read(&text).into_iter().flatten() {
+                assert_eq!(read(&write(&survey)), Ok(vec![survey]), "seed {seed}");
+            }
+        }
+    }
+}

@@ -1,0 +1,148 @@
+//! Restoring a backup into a folder: the arguments, and the folder's files. `engine::backups` makes
+//! the group.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
+use std::fs;
+use std::io::Read;
+use std::path::{Path, PathBuf};
+
+use raftcore_log::{ErrorKind, Folder, Options};
+
+use crate::engine::{GroupIdentity, HostId, Opened, Target};
+use crate::error::Error;
+use crate::opening::check_members;
+use crate::paths;
+use crate::recover::unix_micros;
+use crate::runtime::random;
+
+/// A group that was restored from a backup.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Restored {
+    /// The group.
+    pub group: u64,
+    /// The [`At::index`](crate::At::index) of the last command that it has.
+    pub index: u64,
+}
+
+/// Makes the first member of a new cluster from what [`Group::backup`](crate::Group::backup) wrote.
+/// It reads `from` to its end.
+///
+/// 1. Call it on the host with the lowest id in `members`, while that host does not run. For more
+///    groups, repeat it on the same folder.
+/// 2. Start this host on the folder, and the other `members` on empty ones, in any order. They join
+///    by themselves. A durable state machine starts with an empty database on every host.
+///
+/// The group has a new identity, so it never mixes with the old one, and a much higher term. Its
+/// sessions and request ids are those of the backup. After a crash in this call, repeat it.
+///
+/// ```no_run
+/// let members = [(1, "db1:7100"), (2, "db2:7100"), (3, "db3:7100")];
+/// let mut file = std::fs::File::open("monday.backup")?;
+/// raftcore_host::restore_backup(&mut file, "data".as_ref(), 1, members)?;
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+///
+/// # Errors
+/// [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) when the backup is damaged, cut, followed by
+/// other bytes or of a later format, when `id` or `members` are wrong, and when the folder has the
+/// group or belongs to another host. [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) when
+/// `from` fails. [`ErrorKind::CannotContinue`](crate::ErrorKind::CannotContinue) when the folder is
+/// in use or its disk fails. A refusal changes nothing, and removes a folder that the call made.
+pub fn restore_backup<A: Into<String>>(
+    from: &mut dyn Read,
+    folder: &Path,
+    id: u64,
+    members: impl IntoIterator<Item = (u64, A)>,
+) -> Result<Restored, Error> {
+    let members = checked_members(id, members)?;
+    let path = paths::folder(folder)?;
+    let mut backup = Opened::new(from)?;
+    let before = Contents::of(&path);
+    let folder = Folder::open(&path, &Options::default()).inspect_err(|error| {
+        if error.kind != ErrorKind::Locked && !paths::has_log(&path) {
+            before.put_back(&path);
+        }
+    })?;
+    // Another process may have made the log between the look and the lock.
+    let is_new = !before.has_log && folder.groups().is_empty();
+    let identity = GroupIdentity(random().max(1));
+    let target = Target { host: HostId(id), members: &members, identity, time: unix_micros() };
+    let restored = target.restore(&mut backup, &folder);
+    if restored.is_err() && is_new {
+        before.put_back(&path);
+    }
+    restored.map(|()| Restored { group: backup.header.group.0, index: backup.state.commands })
+}
+
+/// For the simulator: [`restore_backup`] into an open folder, with a given random number and time.
+///
+/// # Errors
+/// As [`restore_backup`].
+#[doc(hidden)]
+pub fn restore_backup_on(
+    from: &mut dyn Read,
+    folder: &Folder,
+    (id, members): (u64, &[(u64, String)]),
+    (random, unix_micros): (u64, u64),
+) -> Result<Restored, Error> {
+    let members = &checked_members(id, members.iter().cloned())?;
+    let (mut backup, identity) = (Opened::new(from)?, GroupIdentity(random.max(1)));
+    Target { host: HostId(id), members, identity, time: unix_micros }
+        .restore(&mut backup, folder)?;
+    Ok(Restored { group: backup.header.group.0, index: backup.state.commands })
+}
+
+fn checked_members<A: Into<String>>(
+    id: u64,
+    given: impl IntoIterator<Item = (u64, A)>,
+) -> Result<BTreeMap<u64, String>, Error> {
+    let wrong = |cause: String| Error::misuse(format!("the members of the new cluster: {cause}"));
+    let mut members = BTreeMap::new();
+    for (host, address) in given {
+        if members.insert(host, address.into().trim().to_owned()).is_some() {
+            return Err(wrong(format!("host {host} is named twice")));
+        }
+    }
+    // Whether addresses on a network are allowed is up to the options of the hosts.
+    check_members(&members, id, true).map_err(wrong)?;
+    match members.keys().next() {
+        _ if !members.contains_key(&id) => Err(wrong(format!("name this host, {id}, too"))),
+        Some(&lowest) if lowest != id => Err(Error::misuse(format!(
+            "restore the backup only on host {lowest}, which has the lowest id. Start host {id} \
+             with an empty folder: it joins by itself"
+        ))),
+        _ => Ok(members),
+    }
+}
+
+/// What was at the path of a folder before the restore.
+struct Contents {
+    has_log: bool,
+    /// `None` if the folder exists and cannot be listed.
+    names: Option<BTreeSet<OsString>>,
+    /// The folder and those above it, as far as they did not exist.
+    missing: Vec<PathBuf>,
+}
+
+impl Contents {
+    fn of(path: &Path) -> Self {
+        let is_missing =
+            |path: &&Path| !path.as_os_str().is_empty() && fs::symlink_metadata(path).is_err();
+        let missing: Vec<_> = path.ancestors().take_while(is_missing).map(Path::to_owned).collect();
+        let names = if missing.is_empty() { names_in(path) } else { Some(BTreeSet::new()) };
+        Self { has_log: paths::has_log(path), names, missing }
+    }
+
+    /// Removes what is new, as far as that is possible. The caller has an error to report already.
+    fn put_back(&self, path: &Path) {
+        let Some((now, before)) = names_in(path).zip(self.names.as_ref()) else { return };
+        now.difference(before).for_each(|name| _ = fs::remove_file(path.join(name)));
+        self.missing.iter().for_each(|folder| _ = fs::remove_dir(folder));
+    }
+}
+
+fn names_in(path: &Path) -> Option<BTreeSet<OsString>> {
+    fs::read_dir(path).ok()?.map(|entry| Some(entry.ok()?.file_name())).collect()
+}

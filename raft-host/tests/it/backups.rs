@@ -1,0 +1,190 @@
+//! Making backups of a running group. `restores` has the way back.
+
+use std::io::{self, Read, Write};
+use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use raftcore_host::{
+    ApplyError, At, ErrorKind, Group, Host, StateMachine, backup_stored_snapshot, check_backup,
+};
+
+use crate::operator::IN_VAIN;
+use crate::support::{Cluster, TIMEOUT, wait_for};
+
+pub(crate) fn backup_of(group: &Group) -> Vec<u8> {
+    let mut backup = Vec::new();
+    let index = group.backup(&mut backup).unwrap();
+    assert_eq!(check_backup(&mut &backup[..]).unwrap().index, index);
+    backup
+}
+
+/// A writer that calls a function with each write.
+struct Calling<F>(F);
+
+impl<F: FnMut(&[u8]) -> io::Result<()>> Write for Calling<F> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        (self.0)(bytes).map(|()| bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// A writer that reports its first write, and then waits until the sender is dropped.
+fn held(written: &Arc<Mutex<Vec<u8>>>) -> (Box<dyn Write + Send>, Receiver<()>, Sender<()>) {
+    let ((begins, has_begun), (hold, released)) = (channel(), channel());
+    let written = Arc::clone(written);
+    let writer = Calling(move |bytes: &[u8]| {
+        let _ = (begins.send(()), released.recv_timeout(2 * TIMEOUT));
+        written.lock().unwrap().write_all(bytes)
+    });
+    (Box::new(writer), has_begun, hold)
+}
+
+#[test]
+fn every_member_backs_up_all_that_was_acknowledged() {
+    let cluster = Cluster::founded(&[1, 2, 3]);
+    for host in 1..=3 {
+        cluster.write(host % 3 + 1, "b");
+        let info = check_backup(&mut &backup_of(cluster.group(host))[..]).unwrap();
+        assert_eq!((info.group, info.index, info.state_bytes), (1, host + 1, 2 * host + 1));
+    }
+}
+
+#[test]
+fn without_a_quorum_only_a_local_handle_backs_up() {
+    let mut cluster = Cluster::founded(&[1, 2]);
+    cluster.stop(2);
+    let (group, mut written) = (cluster.group(1), Vec::new());
+    assert!(group.with_timeout(IN_VAIN).backup(&mut written).is_err() && written.is_empty());
+    assert_eq!(group.local(0).backup(&mut written), Ok(1));
+}
+
+#[test]
+fn a_slow_copy_outlasts_writes_newer_snapshots_and_the_close_of_its_group() {
+    let cluster = Cluster::founded(&[1]);
+    // The snapshot is larger than what is read of it at once.
+    cluster.write(1, &"x".repeat(3 << 19));
+    let written = Arc::default();
+    let (writer, has_begun, hold) = held(&written);
+    let backup = cluster.group(1).backup_async(writer);
+    has_begun.recv_timeout(2 * TIMEOUT).unwrap();
+    for index in 3..=4 {
+        cluster.write(1, "later");
+        assert_eq!(cluster.group(1).snapshot(), Ok(index));
+    }
+    cluster.group(1).delete().unwrap();
+    drop(hold);
+    assert_eq!(backup.wait(), Ok(2));
+    assert_eq!(Arc::strong_count(&written), 1, "the writer is dropped before the answer");
+    assert_eq!(check_backup(&mut &written.lock().unwrap()[..]).unwrap().index, 2);
+}
+
+#[test]
+fn closing_the_host_ends_a_copy_and_waits_for_its_callback() {
+    let mut cluster = Cluster::founded(&[1]);
+    let (host, group) = cluster.hosts.remove(&1).unwrap();
+    let (written, (answers, answer)) = (Arc::default(), channel());
+    let (writer, has_begun, hold) = held(&written);
+    group.backup_with(writer, Box::new(move |result| answers.send(result).unwrap()));
+    has_begun.recv_timeout(2 * TIMEOUT).unwrap();
+    wait_for("the writer to be named", || host.try_close().unwrap_err().reason.contains("backup"));
+    drop(hold);
+    wait_for("the host to close", || host.try_close().is_ok());
+    let error = answer.try_recv().unwrap().unwrap_err();
+    assert!(error.reason.contains("the host is closed"), "{error}");
+    let error = check_backup(&mut &written.lock().unwrap()[..]).unwrap_err();
+    assert!(error.reason.contains("cut short"), "{error}");
+}
+
+#[test]
+fn a_writer_that_fails_or_panics_ends_only_its_backup() {
+    let cluster = Cluster::founded(&[1]);
+    let group = cluster.group(1);
+    let mut full = Calling(|_: &[u8]| Err(io::Error::other("no space")));
+    let error = group.backup(&mut full).unwrap_err();
+    assert!(error.kind == ErrorKind::NotAccepted && error.reason.contains("no space"), "{error}");
+    let panics = Calling(|_: &[u8]| panic!("on purpose"));
+    let error = group.backup_async(Box::new(panics)).wait().unwrap_err();
+    assert!(error.reason.contains("the writer panicked: on purpose"), "{error}");
+    assert_eq!(group.backup(&mut io::sink()), Ok(1));
+}
+
+/// A state machine without a state, whose `save` waits for its result.
+struct Saving(Mutex<Receiver<io::Result<()>>>, Sender<()>);
+
+impl StateMachine for Saving {
+    fn apply(&mut self, _: &[u8], _: At) -> Result<Vec<u8>, ApplyError> {
+        Ok(Vec::new())
+    }
+
+    fn read(&self, _: &[u8]) -> Vec<u8> {
+        Vec::new()
+    }
+
+    fn save(&self, _: &mut dyn Write) -> io::Result<()> {
+        let _ = self.1.send(());
+        self.0.lock().unwrap().recv().unwrap_or(Ok(()))
+    }
+
+    fn restore(&mut self, _: &mut dyn Read) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+#[test]
+fn a_backup_waits_for_save_beyond_its_timeout_and_reports_its_failure() {
+    let cluster = Cluster::new(&[1]);
+    let host = Host::open(cluster.path(1), &cluster.founder_options(1)).unwrap();
+    let ((results, result), (begins, has_begun)) = (channel(), channel());
+    let group = host.group(1, Box::new(Saving(Mutex::new(result), begins))).unwrap();
+    group.propose("a").unwrap();
+    // A local handle that is current waits for nothing but the snapshot.
+    let impatient = group.local(0).with_timeout(Duration::from_millis(100));
+    let (answers, answer) = channel();
+    let begin = || {
+        let answers = answers.clone();
+        impatient.backup_with(Box::new(io::sink()), Box::new(move |it| answers.send(it).unwrap()));
+    };
+    begin();
+    wait_for("the snapshot to begin", || {
+        // On a busy machine even the first step can time out.
+        answer.try_recv().into_iter().for_each(|_| begin());
+        has_begun.try_recv().is_ok()
+    });
+    assert_eq!(impatient.snapshot().unwrap_err().kind, ErrorKind::OutcomeUnknown);
+    results.send(Err(io::Error::other("not today"))).unwrap();
+    drop(results);
+    let error = answer.recv_timeout(2 * TIMEOUT).unwrap().unwrap_err();
+    assert!(error.reason.contains("not today"), "{error}");
+}
+
+#[test]
+fn a_stopped_host_gives_its_last_snapshot() {
+    let mut cluster = Cluster::founded(&[1]);
+    let stored = |cluster: &Cluster, group| {
+        let mut backup = Vec::new();
+        let index = backup_stored_snapshot(&cluster.path(1), group, &mut backup)?;
+        check_backup(&mut &backup[..]).map(|info| (index, info.state_bytes))
+    };
+    assert_eq!(stored(&cluster, 1).unwrap_err().kind, ErrorKind::CannotContinue, "it is in use");
+    cluster.close(1);
+    assert!(stored(&cluster, 1).unwrap_err().reason.contains("no snapshot of group 1"));
+    cluster.start(1);
+    cluster.group(1).barrier().unwrap();
+    cluster.group(1).snapshot().unwrap();
+    cluster.write(1, "b");
+    cluster.close(1);
+    assert_eq!(stored(&cluster, 1), Ok((1, 1)));
+    assert!(stored(&cluster, 2).is_err());
+}
+
+impl Cluster {
+    /// Closes a host, and waits until its folder is free.
+    pub(crate) fn close(&mut self, host: u64) {
+        let (host, _) = self.hosts.remove(&host).unwrap();
+        wait_for("the host to close", || host.try_close().is_ok());
+    }
+}

@@ -1,0 +1,119 @@
+//! A lost quorum whose survivors are on different machines, and exchange reports.
+
+use raftcore_host::{
+    ErrorKind, RecoveryAction, inspect_survivor, plan_recovery, recover_lost_quorum,
+    recover_survivor,
+};
+
+use crate::support::{Cluster, wait_for};
+
+impl Cluster {
+    fn report(&self, host: u64) -> String {
+        inspect_survivor(&self.path(host)).unwrap()
+    }
+
+    fn close_all(&mut self) {
+        // All end at once, and nobody takes over.
+        self.hosts.clear();
+        let is_free = |host: &u64| inspect_survivor(&self.path(*host)).is_ok();
+        wait_for("free folders", || self.members.iter().all(is_free));
+    }
+
+    fn actions(&self, host: u64, reports: &[&str]) -> Vec<RecoveryAction> {
+        plan_recovery(&self.path(host), reports).unwrap().iter().map(|step| step.action).collect()
+    }
+
+    /// Checks that the reports are refused for this cause, and that the folder stays as it is.
+    fn assert_refuses(&self, host: u64, reports: &[&str], cause: &str) {
+        let before = self.report(host);
+        let error = recover_survivor(&self.path(host), reports).unwrap_err();
+        assert!(error.kind == ErrorKind::Misuse && error.reason.contains(cause), "{error}");
+        assert_eq!(plan_recovery(&self.path(host), reports), Err(error));
+        assert_eq!(self.report(host), before);
+    }
+}
+
+#[test]
+fn each_machine_decides_for_the_newest_survivor_and_the_others_join_it() {
+    let mut cluster = Cluster::founded(&[1, 2, 3, 4, 5]);
+    cluster.close(4);
+    cluster.write(2, "b");
+    let term = cluster.group(2).status().term;
+    cluster.close_all();
+    // Only hosts 2 and 4 are left, and host 4 lacks the last command.
+    let (two, four) = (cluster.report(2), cluster.report(4));
+    let mailed = format!("\u{feff}{}", two.replace('\n', "\r\n  "));
+    let steps = plan_recovery(&cluster.path(4), &[&mailed]).unwrap();
+    let [step] = &steps[..] else { panic!("{steps:?}") };
+    assert_eq!((step.action, step.newest_host), (RecoveryAction::Leave, Some(2)));
+    assert!(step.own_last < step.last && (step.surviving_voters, step.voters) == (2, 5));
+    assert_eq!(cluster.report(4), four, "a dry run changes nothing");
+
+    assert_eq!(recover_survivor(&cluster.path(4), &[&four, &mailed, &two]), Ok(Vec::new()));
+    let recovered = recover_survivor(&cluster.path(2), &[&(four.clone() + &two)]).unwrap();
+    let recovered: Vec<_> =
+        recovered.into_iter().map(|it| (it.group, it.folder, it.last)).collect();
+    assert_eq!(recovered, [(1, cluster.path(2), step.last)]);
+    cluster.assert_refuses(2, &[&two, &four], "If it was recovered, nothing is left to do");
+    cluster.assert_refuses(2, &[&four], "one was recovered already");
+
+    [2, 4].into_iter().for_each(|host| cluster.start(host));
+    cluster.wipe(1);
+    cluster.start(1);
+    cluster.write(2, "c");
+    [4, 1].into_iter().for_each(|host| cluster.add(2, host));
+    assert_eq!((cluster.list(4), cluster.list(1)), ("a b c".to_owned(), "a b c".to_owned()));
+    assert!((term + 1_000_000..1 << 53).contains(&cluster.group(4).status().term));
+}
+
+#[test]
+fn of_any_two_survivors_exactly_one_continues_and_three_of_four_are_a_quorum() {
+    let mut cluster = Cluster::founded(&[1, 2, 3, 4]);
+    cluster.close_all();
+    let reports = [1, 2, 3, 4].map(|host| cluster.report(host));
+    let of = |host: u64| reports[host as usize - 1].as_str();
+    for (a, b) in [(1, 2), (2, 3), (1, 4)] {
+        let both = [cluster.actions(a, &[of(b)]), cluster.actions(b, &[of(b), of(a)])].concat();
+        let (continues, leaves) = (RecoveryAction::Continue, RecoveryAction::Leave);
+        assert!(both == [continues, leaves] || both == [leaves, continues], "{both:?}");
+    }
+    assert_eq!(cluster.actions(1, &[of(2), of(3)]), [RecoveryAction::Keep]);
+    assert_eq!(recover_survivor(&cluster.path(1), &[of(2), of(3)]), Ok(Vec::new()));
+    assert_eq!(cluster.report(1), of(1));
+}
+
+#[test]
+fn reports_that_are_cut_changed_outdated_or_of_another_cluster_are_refused() {
+    let (mut cluster, mut other) = (Cluster::founded(&[1, 2]), Cluster::founded(&[2]));
+    assert_eq!(inspect_survivor(&cluster.path(1)).unwrap_err().kind, ErrorKind::CannotContinue);
+    cluster.close_all();
+    other.close_all();
+    let outdated = [cluster.report(1), cluster.report(2)];
+    [1, 2].into_iter().for_each(|host| cluster.start(host));
+    cluster.write(1, "b");
+    cluster.close_all();
+    let two = cluster.report(2);
+    for (reports, cause) in [
+        (&[&*two, ""][..], "report 2 is empty"),
+        (&[&two[..two.len() / 2]], "report 1 is cut short"),
+        (&[&two.replace("member 2", "member 3")], "was changed"),
+        (&[&two.replace("survivor 1", "survivor 2")], "has format 2"),
+        (&[&other.report(2)], "different histories of group 1"),
+        (&[&outdated[0], &two], "this folder has changed since"),
+        (&[&outdated[1]], "that host has run since"),
+        (&[&two, &outdated[1]], "two reports of host 2"),
+    ] {
+        cluster.assert_refuses(1, reports, cause);
+    }
+    assert!(inspect_survivor(&cluster.path(9)).is_err() && !cluster.path(9).exists());
+}
+
+#[test]
+fn a_recovery_on_one_machine_raises_the_term_too() {
+    let mut cluster = Cluster::founded(&[1, 2]);
+    let term = cluster.group(1).status().term;
+    cluster.close_all();
+    recover_lost_quorum(&[&cluster.path(1)]).unwrap();
+    cluster.start(1);
+    assert!(cluster.group(1).watch_leadership(0).unwrap() > term + 1_000_000);
+}
