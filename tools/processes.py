@@ -1,6 +1,5 @@
 """What the test scripts share to run programs: free ports, and processes that answer lines."""
 
-import itertools
 import random
 import re
 import socket
@@ -14,22 +13,38 @@ PATIENCE_SECONDS = 300
 # The system gives ports from 32768 on to outgoing connections, also while a member is down.
 PORTS = range(10000, 30000)
 BLOCK = 4
-_blocks = itertools.count(random.randrange(len(PORTS)), BLOCK)
+RESERVED = 100
 
 Process = subprocess.Popen[str]
 
 
-def free_port() -> int:
-    """A free port on the loopback, with three more behind it. Each call returns other ones."""
-    for place in itertools.islice(_blocks, len(PORTS) // BLOCK):
-        first = PORTS[place % len(PORTS)]
-        with ExitStack() as probes:
+def _own_blocks() -> Iterator[int]:
+    """Ports that no other test process uses, also while their members are down.
+
+    A hundred belong to the process that holds the first of them for UDP, until it ends.
+    """
+    starts = PORTS[::RESERVED]
+    for start in random.sample(starts, len(starts)):
+        with socket.socket(type=socket.SOCK_DGRAM) as reservation:
             try:
-                for port in range(first, first + BLOCK):
-                    probes.enter_context(socket.socket()).bind(("127.0.0.1", port))
+                reservation.bind(("127.0.0.1", start))
             except OSError:
                 continue
-        return first
+            reservation.detach()
+        yield from range(start, start + RESERVED, BLOCK)
+
+
+_blocks, _blocks_lock = _own_blocks(), threading.Lock()
+
+
+def free_port() -> int:
+    """A free port on the loopback, with three more behind it. Each call returns other ones."""
+    with _blocks_lock:
+        for first in _blocks:
+            with suppress(OSError), ExitStack() as probes:
+                for port in range(first, first + BLOCK):
+                    probes.enter_context(socket.socket()).bind(("127.0.0.1", port))
+                return first
     raise OSError(f"no port from {PORTS.start} to {PORTS.stop} is free on 127.0.0.1")
 
 

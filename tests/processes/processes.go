@@ -16,29 +16,49 @@ import (
 const (
 	firstPort = 20000
 	portCount = 12000
+	reserved  = 100
 )
 
 var (
 	portMutex sync.Mutex
-	lastPort  = rand.IntN(portCount)
+	unused    []int
+	// A hundred ports belong to the test process that holds the first of them for UDP.
+	reservations []net.PacketConn
 )
 
-// FreeAddress returns a free address on the loopback. It returns a port again only after it has
-// tried all others, and panics if none is free.
+func loopback(port int) string { return fmt.Sprint("127.0.0.1:", port) }
+
+// reservePorts adds ports that no other test process uses, also while their members are down.
+func reservePorts() {
+	for _, place := range rand.Perm(portCount / reserved) {
+		first := firstPort + place*reserved
+		if reservation, err := net.ListenPacket("udp", loopback(first)); err == nil {
+			reservations = append(reservations, reservation)
+			for offset := range reserved {
+				unused = append(unused, first+offset)
+			}
+			return
+		}
+	}
+	panic("no port is free on the loopback")
+}
+
+// FreeAddress returns a free address on the loopback, another one each time. It panics if none is
+// left.
 func FreeAddress() string {
 	portMutex.Lock()
 	defer portMutex.Unlock()
-	var err error
-	for range portCount {
-		lastPort = (lastPort + 1) % portCount
-		address := fmt.Sprint("127.0.0.1:", firstPort+lastPort)
-		var listener net.Listener
-		if listener, err = net.Listen("tcp", address); err == nil {
+	for {
+		if len(unused) == 0 {
+			reservePorts()
+		}
+		address := loopback(unused[0])
+		unused = unused[1:]
+		if listener, err := net.Listen("tcp", address); err == nil {
 			_ = listener.Close()
 			return address
 		}
 	}
-	panic(fmt.Errorf("no port is free on the loopback: %w", err))
 }
 
 // starter runs functions on a thread that never ends. The kernel sends Pdeathsig when the thread

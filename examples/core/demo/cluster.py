@@ -6,9 +6,9 @@ of PROTOCOL.md, so it does not matter in which language a node is written.
 
 import atexit
 import http.client
-import itertools
 import json
 import os
+import random
 import shutil
 import signal
 import socket
@@ -255,9 +255,22 @@ class Cluster:
         os._exit(128 + number)
 
 
-# Ports from 32768 on are given to whatever connects, also while a node is down.
-_ports = itertools.cycle(range(10000, 30000))
-next(itertools.islice(_ports, os.getpid() * 101 % 20000, None))
+def _own_ports():
+    """A hundred ports belong to the process that holds the first of them for UDP, until it ends."""
+    # Ports from 32768 on are given to whatever connects, also while a node is down.
+    starts = range(10000, 30000, 100)
+    for start in random.sample(starts, len(starts)):
+        with socket.socket(type=socket.SOCK_DGRAM) as reservation:
+            try:
+                reservation.bind(("127.0.0.1", start))
+            except OSError:
+                continue
+            reservation.detach()
+        yield from range(start, start + 100)
+    raise Failure("no port from 10000 to 30000 is free on 127.0.0.1")
+
+
+_ports = _own_ports()
 _ports_lock = threading.Lock()
 
 

@@ -118,8 +118,11 @@ static inline const char *free_address(int number)
 #endif
     CHECK(bind(fd, (struct sockaddr *)&it, sizeof it) == 0);
     CHECK(getsockname(fd, (struct sockaddr *)&it, &len) == 0);
-#ifdef _WIN32
+#if defined(_WIN32)
     closesocket(fd);
+#elif defined(__linux__)
+    /* It stays bound, so the system gives the port to nobody else. A host can still listen there. */
+    CHECK(setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) == 0);
 #else
     close(fd);
 #endif

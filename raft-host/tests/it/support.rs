@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
-use std::net::TcpListener;
+use std::net::{TcpListener, UdpSocket};
+use std::ops::Range;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
@@ -70,7 +71,6 @@ pub(crate) struct Cluster {
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 
 static FOLDERS: AtomicU64 = AtomicU64::new(0);
-static PORTS: AtomicU32 = AtomicU32::new(0);
 
 impl Cluster {
     /// A group with these founders, none of which runs yet.
@@ -194,14 +194,27 @@ pub(crate) fn votes(cluster: &Cluster, at: u64, host: u64) -> bool {
 /// connects: one of those could be taken before the host listens. The tests of other languages run
 /// at the same time, and use the ports from 7000 on.
 pub(crate) fn free_address() -> String {
-    let first = std::process::id().wrapping_mul(101) % 5000;
+    static UNUSED: Mutex<Range<u16>> = Mutex::new(0..0);
+    let mut unused = UNUSED.lock().unwrap();
     loop {
-        let port = 2000 + (first + PORTS.fetch_add(1, Ordering::Relaxed)) % 5000;
+        let Some(port) = unused.next() else {
+            *unused = reserve_ports();
+            continue;
+        };
         let address = format!("127.0.0.1:{port}");
         if TcpListener::bind(&address).is_ok() {
             return address;
         }
     }
+}
+
+/// A hundred ports that no other test process uses, also while their hosts are down. They belong
+/// to the process that holds the first of them for UDP, until it ends.
+fn reserve_ports() -> Range<u16> {
+    let reserve = |first| Some((first, UdpSocket::bind(("127.0.0.1", first)).ok()?));
+    let (first, socket) = (2000..7000).step_by(100).find_map(reserve).expect("unreserved ports");
+    std::mem::forget(socket);
+    first..first + 100
 }
 
 /// Waits until something is so; fails after two minutes.
