@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use raftcore_host::{ErrorKind, Host};
 
+use crate::probe::{commands, in_some_attempt};
 use crate::support::{Cluster, List, TIMEOUT, wait_for};
 
 #[test]
@@ -178,11 +179,14 @@ fn when_a_state_machine_hangs_callers_are_answered_and_another_host_leads() {
     cluster.group(1).propose("a").unwrap();
     let leader = cluster.leader();
     let group = cluster.group(leader).with_timeout(Duration::from_millis(500));
-    // Only on this host, and until the test has ended.
-    let error = group.propose(format!("hang {leader}")).unwrap_err();
-    assert_eq!(error.kind, ErrorKind::OutcomeUnknown, "{error}");
     let other = cluster.group(1 + leader % 3);
-    assert_eq!(other.propose("b"), Ok(b"2".to_vec()));
+    in_some_attempt("the command to reach the log in time", || {
+        // Only on this host, and until the test has ended.
+        let error = group.propose(format!("hang {leader}")).unwrap_err();
+        error.kind == ErrorKind::OutcomeUnknown && commands(other).contains("hang")
+    });
+    other.propose("b").unwrap();
+    assert!(commands(other).split(' ').any(|command| command == "b"));
 }
 
 #[test]

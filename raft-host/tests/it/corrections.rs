@@ -2,25 +2,14 @@
 
 use std::time::Duration;
 
-use raftcore_host::{Group, Options};
+use raftcore_host::Options;
 
 use crate::authority::Authority;
 use crate::operator::{for_each_case, write};
-use crate::support::{Cluster, List, free_address, wait_for};
+use crate::support::{Cluster, List, free_address};
 
 const fn small_snapshots(options: &mut Options) {
     options.snapshot_entries = 10;
-}
-
-/// Writes until a new member needs a snapshot.
-fn outrun(cluster: &Cluster, group: &Group) {
-    let made = format!("group {}: snapshot", group.id());
-    let count = || cluster.told().iter().filter(|line| line.contains(&made)).count();
-    let goal = count() + 3 * cluster.hosts.len();
-    wait_for("snapshots", || {
-        write(group, ["x"; 10]);
-        count() >= goal
-    });
 }
 
 #[test]
@@ -65,7 +54,7 @@ fn start_without_a_way_to_the_group(cluster: &mut Cluster) {
 #[test]
 fn adding_a_host_again_corrects_its_address() {
     let mut cluster = Cluster::founded_with(&[1], small_snapshots);
-    outrun(&cluster, cluster.group(1));
+    cluster.outrun(cluster.group(1), &[1]);
     start_without_a_way_to_the_group(&mut cluster);
     let number = cluster.group(1).add_member(2, &free_address()).unwrap();
     cluster.wait_until_told(1, "not connected");
@@ -85,7 +74,7 @@ fn a_wrong_address_in_one_group_does_not_harm_another() {
             let (host, group) = &cluster.hosts[&host];
             [group.clone(), host.group(2, Box::new(List::default())).unwrap()]
         });
-        outrun(&cluster, &first[right]);
+        cluster.outrun(&first[right], &[1]);
         first[wrong].add_member(2, &free_address()).unwrap();
         first[right].add_member(2, &cluster.addresses[&2]).unwrap();
         first[right].wait_until_voter(2).unwrap();
@@ -127,7 +116,7 @@ fn a_member_that_cannot_be_dialed_is_reported_and_receives_its_snapshot() {
     cluster.hidden.insert(3, free_address());
     cluster.found();
     cluster.stop(3);
-    outrun(&cluster, cluster.group(1));
+    cluster.outrun(cluster.group(1), &[1, 2]);
     cluster.start(3);
     assert_eq!(cluster.list(3), cluster.list(1));
     cluster.wait_for_event("host 3 cannot be dialed to send it a snapshot");

@@ -96,13 +96,6 @@ fn founded<const N: usize>(change: fn(&mut Options)) -> (Cluster, [Database; N])
     (cluster, databases)
 }
 
-/// The last entries of the snapshots that a host has made.
-fn snapshots_made(cluster: &Cluster, host: u64) -> Vec<u64> {
-    let about = format!("host {host}: group 1: snapshot at entry ");
-    let index = |line: &String| line.split_once(&about)?.1.split_once(": made")?.0.parse().ok();
-    cluster.told().iter().filter_map(index).collect()
-}
-
 #[test]
 fn an_emptied_database_is_rebuilt_with_the_members_and_sessions() {
     let changes: [fn(&mut Options); 2] = [|_| {}, |options| options.snapshot_entries = 10];
@@ -187,7 +180,7 @@ fn the_log_is_compacted_when_no_single_start_reaches_the_limit() {
             open(&mut cluster, 1, Durable::on(&database)).unwrap();
             write(cluster.group(1), [&command; 10]);
         }
-        wait_for("a snapshot", || !snapshots_made(&cluster, 1).is_empty());
+        wait_for("a snapshot", || !cluster.snapshots_made(1, 1).is_empty());
     });
 }
 
@@ -199,15 +192,7 @@ fn leave_behind(cluster: &mut Cluster, databases: &[Database]) {
     for (host, database) in (1..).zip(databases) {
         open(cluster, host, Durable::on(database)).unwrap();
     }
-    // The log of host 3 ends before this entry, which one of the others has written since.
-    cluster.write(1, "x");
-    let missed = cluster.group(1).status().last;
-    // A snapshot drops the log up to the one before it.
-    wait_for("snapshots", || {
-        write(cluster.group(1), ["x"; 10]);
-        let later = |host| snapshots_made(cluster, host).into_iter().filter(|&at| at > missed);
-        [1, 2].into_iter().all(|host| later(host).count() >= 2)
-    });
+    cluster.outrun(cluster.group(1), &[1, 2]);
 }
 
 /// Starts host 3, and checks that a restore stops it for lack of space.

@@ -32,7 +32,7 @@ fn a_founder_that_lost_its_disk_does_not_vote_and_can_be_replaced() {
     let reason = cluster.group(1).status().stopped.unwrap();
     assert!(reason.contains("add it again"), "{reason}");
 
-    cluster.group(2).remove_member(1).unwrap();
+    cluster.remove(2, 1);
     wait_for("host 1 to be gone", || cluster.group(2).status().members.len() == 2);
     cluster.group(2).add_member(1, &cluster.addresses[&1]).unwrap();
     // It takes part as a new member, without a restart.

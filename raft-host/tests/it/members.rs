@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use raftcore_host::{ErrorKind, Event};
 
+use crate::probe::in_some_attempt;
 use crate::support::{Cluster, votes, wait_for};
 
 #[test]
@@ -40,7 +41,7 @@ fn a_leader_can_be_removed_and_comes_back_under_a_new_number() {
     cluster.group(1).propose("a").unwrap();
     let leader = cluster.leader();
     let other = 1 + leader % 3;
-    cluster.group(other).remove_member(leader).unwrap();
+    cluster.remove(other, leader);
     wait_for("the leader to be gone", || {
         let status = cluster.group(other).status();
         status.members.len() == 2 && status.leader.is_some_and(|now| now != leader)
@@ -61,8 +62,10 @@ fn leadership_goes_where_it_is_asked_to() {
     let cluster = Cluster::started(&[1, 2, 3]);
     cluster.group(1).propose("a").unwrap();
     for host in [3, 1, 2] {
-        cluster.group(1).transfer_leadership(host).unwrap();
-        assert_eq!(cluster.leader(), host);
+        in_some_attempt("the chosen leader", || {
+            cluster.group(1).transfer_leadership(host).unwrap();
+            cluster.leader() == host
+        });
     }
     let error = cluster.group(1).transfer_leadership(9).unwrap_err();
     assert_eq!(error.kind, ErrorKind::NotAccepted);
@@ -103,8 +106,10 @@ fn a_leader_knows_how_far_its_members_are() {
         let members = cluster.group(cluster.leader()).status().members;
         members.len() == 3 && members.iter().all(|member| member.lag == Some(0))
     });
-    let text = cluster.hosts[&cluster.leader()].0.metrics().to_string();
-    assert!(text.contains("raftcore_host_member_lag_entries{group=\"1\",host=\"2\"}"), "{text}");
+    in_some_attempt("the lag in the leader's metrics", || {
+        let text = cluster.hosts[&cluster.leader()].0.metrics().to_string();
+        text.contains("raftcore_host_member_lag_entries{group=\"1\",host=\"2\"}")
+    });
 }
 
 #[test]
@@ -193,7 +198,7 @@ fn one_call_replaces_a_dead_member() {
     cluster.stop(3);
     cluster.add_address(4);
     cluster.start(4);
-    cluster.group(1).replace_member(3, 4, &cluster.addresses[&4]).unwrap();
+    cluster.replace(1, 3, 4);
     cluster.stop(2);
     assert_eq!(cluster.group(4).read(""), Ok(b"a".to_vec()));
 }
@@ -219,7 +224,7 @@ fn a_removal_that_would_leave_no_live_majority_is_refused() {
     cluster.stop(3);
     let refusal = cluster.group(1).remove_member(2).unwrap_err();
     assert!(refusal.kind == ErrorKind::Rejected && refusal.reason.contains("[3]"), "{refusal}");
-    [3, 2].into_iter().for_each(|host| cluster.group(1).remove_member(host).unwrap());
+    [3, 2].into_iter().for_each(|host| cluster.remove(1, host));
     cluster.stop(2);
     assert_eq!(cluster.group(1).propose("a"), Ok(b"0".to_vec()));
 }

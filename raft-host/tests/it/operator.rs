@@ -69,9 +69,39 @@ impl Cluster {
         remove(self.group(at), host);
     }
 
+    /// Replaces a member through `at`. On a busy machine the removal may be refused at first.
+    pub(crate) fn replace(&self, at: u64, old: u64, new: u64) {
+        let call = || self.group(at).replace_member(old, new, &self.addresses[&new]);
+        wait_for("the replacement", || match call() {
+            Err(error) if error.reason.contains("no majority") => false,
+            answer => answer.map(|()| true).unwrap(),
+        });
+    }
+
     /// Applies a command exactly once, whatever elections and snapshots come in between.
     pub(crate) fn write(&self, at: u64, command: &str) {
         write(self.group(at), [command]);
+    }
+
+    /// Writes until the logs of these hosts no longer reach back to a member that is new or down.
+    pub(crate) fn outrun(&self, group: &Group, hosts: &[u64]) {
+        write(group, ["x"]);
+        let missed = group.status().last;
+        // A snapshot drops the log up to the one before it.
+        let has_dropped = |&host: &u64| {
+            self.snapshots_made(host, group.id()).iter().filter(|&&at| at > missed).count() >= 2
+        };
+        wait_for("snapshots", || {
+            write(group, ["x"; 10]);
+            hosts.iter().all(has_dropped)
+        });
+    }
+
+    /// The last entries of the snapshots that a host has made in a group.
+    pub(crate) fn snapshots_made(&self, host: u64, group: u64) -> Vec<u64> {
+        let about = format!("host {host}: group {group}: snapshot at entry ");
+        let index = |line: &String| line.split_once(&about)?.1.split_once(": made")?.0.parse().ok();
+        self.told().iter().filter_map(index).collect()
     }
 
     /// The commands that a host has applied, by a linearizable read.

@@ -20,7 +20,18 @@ fn a_member_is_ready_when_it_has_a_leader_and_has_caught_up() {
     cluster.restart(3);
     let controls = Arc::<Controls>::default();
     index_of(&probes[&1].group, "y");
+    let applied = probes[&1].group.status().applied;
+    let held = controls.apply.hold();
     let late = cluster.probe_with(3, controls);
+    // Heartbeats name no entry that a member lacks, so only an append tells it that it is behind.
+    // The barrier wakes the leader: a member cannot before it has applied who the others are.
+    wait_for("the commit index", || {
+        probes[&1].group.barrier().unwrap();
+        late.group.status().commit >= applied
+    });
+    std::thread::sleep(IN_VAIN);
+    wait_for("the lag to show", || !late.group.status().is_ready);
+    drop(held);
     wait_for("readiness", || late.group.status().is_ready);
     assert_eq!(commands(&late.group.local(0)), "x y");
 

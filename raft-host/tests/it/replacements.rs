@@ -8,20 +8,11 @@ use crate::network::Relays;
 use crate::operator::{IN_VAIN, for_each_case};
 use crate::support::{Cluster, wait_for};
 
-/// Replaces a member through `at`. On a busy machine the removal may be refused at first.
-fn replace(cluster: &Cluster, at: u64, old: u64, new: u64) {
-    let call = || cluster.group(at).replace_member(old, new, &cluster.addresses[&new]);
-    wait_for("the replacement", || match call() {
-        Err(error) if error.reason.contains("no majority") => false,
-        answer => answer.map(|()| true).unwrap(),
-    });
-}
-
 #[test]
 fn the_only_member_replaces_itself() {
     let mut cluster = Cluster::founded(&[1]);
     cluster.start_new(2);
-    replace(&cluster, 1, 1, 2);
+    cluster.replace(1, 1, 2);
     cluster.stop(1);
     cluster.write(2, "b");
     assert_eq!(cluster.list(2), "a b");
@@ -35,7 +26,7 @@ fn a_new_host_replaces_a_dead_one_at_its_address() {
     cluster.addresses.insert(4, address);
     cluster.members = vec![1, 2];
     cluster.start(4);
-    replace(&cluster, 1, 3, 4);
+    cluster.replace(1, 3, 4);
     cluster.stop(2);
     assert_eq!(cluster.list(4), "a");
     cluster.wait_for_voters(4, &[1, 2, 4]);
@@ -46,7 +37,7 @@ fn a_host_that_lost_its_disk_replaces_its_own_member() {
     let mut cluster = Cluster::founded(&[1, 2, 3]);
     cluster.wipe(3);
     cluster.start(3);
-    replace(&cluster, 1, 3, 3);
+    cluster.replace(1, 3, 3);
     cluster.stop(2);
     assert_eq!(cluster.list(3), "a");
     assert_eq!(cluster.group(3).status().member, 4);
@@ -63,9 +54,9 @@ fn a_replacement_keeps_the_old_member_until_the_new_one_votes_and_can_be_repeate
     });
     assert_eq!(cluster.voters(1), [1, 2]);
     cluster.start(3);
-    replace(&cluster, 1, 2, 3);
+    cluster.replace(1, 2, 3);
     cluster.wait_for_voters(1, &[1, 3]);
-    replace(&cluster, 1, 2, 3);
+    cluster.replace(1, 2, 3);
     assert_eq!(cluster.member(1, 3).unwrap().member, 3);
 }
 
@@ -117,7 +108,7 @@ fn a_replacement_through_a_host_that_is_behind_removes_the_old_member() {
         let replacement = cluster.group(2).replace_member_async(4, 5, &cluster.addresses[&5]);
         [1, 3, 4, 5].into_iter().for_each(|host| network.release(host, 2));
         match replacement.wait() {
-            Err(error) if error.reason.contains("no majority") => replace(&cluster, 2, 4, 5),
+            Err(error) if error.reason.contains("no majority") => cluster.replace(2, 4, 5),
             answer => answer.unwrap(),
         }
         cluster.write(2, "b");
