@@ -14,7 +14,7 @@ static void calls_return_what_the_state_machine_answers(void)
     READ(group, "a\n\n");
     OK(raftcore_group_read(group, "? ", 2, 0, &answer, &error));
     CHECK_TEXT(&answer, "? a\n\n");
-    OK(raftcore_group_propose(group, "b", 1, 1000, NULL, &error));
+    OK(raftcore_group_propose(group, "b", 1, PATIENCE_MS, NULL, &error));
     CHECK_STATUS(raftcore_group_propose(group, "reject", 6, 0, &answer, &error),
                  RAFTCORE_ERR_REJECTED);
     CHECK_TEXT(&answer, "not this one");

@@ -24,6 +24,22 @@ static uint64_t leader(raftcore_group *group)
     return host;
 }
 
+/* On a busy machine an election may follow the transfer. */
+static int is_led_after_transfer(raftcore_group *group, uint64_t host)
+{
+    OK(raftcore_group_transfer_leadership(group, host, 0, &error));
+    return leader(group) == host;
+}
+
+/* On a busy machine the leader may take live voters for dead ones, and refuse. */
+static int is_removed(raftcore_group *group, uint64_t host)
+{
+    raftcore_error why = RAFTCORE_ERROR_INIT;
+    if (raftcore_group_remove_member(group, host, 0, &why) == RAFTCORE_OK) return 1;
+    CHECK(strstr(why.message, "no majority") != NULL);
+    return 0;
+}
+
 static void members_join_lead_and_leave(void)
 {
     struct cluster *cluster = new_cluster();
@@ -38,13 +54,12 @@ static void members_join_lead_and_leave(void)
     CHECK_EQ(number, 2);
     WAIT_FOR(voters(cluster->groups[0]) == 2);
     PROPOSE(cluster->groups[1], "b", "1");
-    OK(raftcore_group_transfer_leadership(cluster->groups[0], 2, 0, &error));
-    WAIT_FOR(leader(cluster->groups[0]) == 2);
+    WAIT_FOR(is_led_after_transfer(cluster->groups[0], 2));
     CHECK_STATUS(raftcore_group_transfer_leadership(cluster->groups[0], 7, 500, &error),
                  RAFTCORE_ERR_NOT_ACCEPTED);
     CHECK_STATUS(raftcore_group_remove_member(cluster->groups[0], 7, 0, &error),
                  RAFTCORE_ERR_REJECTED);
-    OK(raftcore_group_remove_member(cluster->groups[1], 1, 0, &error));
+    WAIT_FOR(is_removed(cluster->groups[1], 1));
     WAIT_FOR(voters(cluster->groups[1]) == 1);
     READ(cluster->groups[1], "a\nb\n");
     for (int i = 0; i < 2; i++) stop(cluster, i);

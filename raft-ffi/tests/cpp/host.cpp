@@ -59,6 +59,12 @@ static raftcore::host_options alone()
     return options;
 }
 
+template <class Condition> static void wait_until(Condition is_so)
+{
+    const auto end = std::chrono::steady_clock::now() + PATIENCE;
+    for (; !is_so(); std::this_thread::sleep_for(10ms)) CHECK(std::chrono::steady_clock::now() < end);
+}
+
 static void answers_come_in_three_ways(const temporary &root)
 {
     host all = host::open(root / "ways", alone()).value();
@@ -98,15 +104,22 @@ static void a_snapshot_brings_the_state_back(const temporary &root)
 {
     raftcore::host_options options = alone();
     options.snapshot_entries = 10;
+    std::atomic<bool> is_stored = false;
+    options.on_event = [&](const raftcore::event &event) {
+        if (event.kind == RAFTCORE_EVENT_SNAPSHOT) is_stored = true;
+    };
     const std::string long_command(10'000, 'x');
     for (const bool takes_pictures : {false, true}) {
         const std::string path = root / (takes_pictures ? "frozen" : "saved");
         auto first = std::make_shared<list>(), second = std::make_shared<list>();
         first->takes_pictures = takes_pictures;
+        is_stored = false;
         {
             host all = host::open(path, options).value();
             group jobs = all.open_group(1, first).value();
             for (int i = 0; i < 30; ++i) OK(jobs.propose(long_command));
+            // Closing does not wait for a picture that is being written.
+            wait_until([&] { return is_stored.load(); });
         }
         CHECK(first.use_count() == 1 && (first->pictures > 0) == takes_pictures);
         host all = host::open(path, options).value();
@@ -236,12 +249,6 @@ static void members_and_sessions_have_futures(const temporary &root)
     FAILS(group(nullptr).transfer_leadership_async(1).get(), RAFTCORE_ERR_NULL);
     OK(all.close());
     FAILS(jobs.open_session_async().get(), RAFTCORE_ERR_CANNOT_CONTINUE);
-}
-
-template <class Condition> static void wait_until(Condition is_so)
-{
-    const auto end = std::chrono::steady_clock::now() + PATIENCE;
-    for (; !is_so(); std::this_thread::sleep_for(10ms)) CHECK(std::chrono::steady_clock::now() < end);
 }
 
 static void an_empty_receiver_drops_the_answer(const temporary &root)
