@@ -19,7 +19,7 @@ pub trait Subject: Send {
     /// The same, to change it.
     fn machine_mut(&mut self) -> &mut dyn StateMachine;
 
-    /// Bytes that are equal for equal states. `None`: those that `save` writes.
+    /// Bytes that are equal for equal states. `None`: its own digest, or what `save` writes.
     fn digest(&self) -> Option<io::Result<Vec<u8>>>;
 
     /// Comes before each command, and with `None` before each deadline.
@@ -51,6 +51,8 @@ pub(super) struct Observed {
     /// The index of the last command in the state.
     pub(super) index: u64,
     pub(super) restored: Option<u64>,
+    /// The version of the state machine that is in force.
+    pub(super) version: u32,
 }
 
 impl Observed {
@@ -61,7 +63,8 @@ impl Observed {
             let mut bytes = Vec::new();
             machine.save(&mut bytes).map(|()| bytes)
         };
-        let digest = guarded(|| self.subject.digest().unwrap_or_else(saved));
+        let own = || machine.state_digest().transpose();
+        let digest = guarded(|| self.subject.digest().or_else(own).unwrap_or_else(saved));
         match digest.unwrap_or_else(|panic| Err(io::Error::other(panic.to_string()))) {
             Ok(digest) => {
                 let deadline = format!("{:?}", machine.next_deadline());
@@ -104,7 +107,7 @@ impl Observed {
         if let Some((state, deadline)) = self.look() {
             let (member, restored, result) = (self.member, self.restored, Value::new(&result));
             let seen = Observation { member, restored, command: shown, result, state, deadline };
-            lock(&self.referee).on_applied(at.index, seen);
+            lock(&self.referee).on_applied(at.index, self.version, seen);
         }
         outcome
     }
@@ -161,7 +164,10 @@ impl StateMachine for Observed {
         self.subject.machine_mut().restore(from)?;
         self.index = u64::from_le_bytes(index);
         self.restored = Some(self.index);
-        if let Some((state, deadline)) = self.look() {
+        // With a later version, the state is complete only after the next `on_version`.
+        if self.version == 1
+            && let Some((state, deadline)) = self.look()
+        {
             lock(&self.referee).on_restored(self.index, self.member, state, deadline);
         }
         Ok(())
@@ -194,7 +200,16 @@ impl StateMachine for Observed {
     }
 
     fn on_version(&mut self, version: u32) -> io::Result<()> {
-        self.subject.machine_mut().on_version(version)
+        self.subject.machine_mut().on_version(version)?;
+        // Only `restore` is followed by a version that is known.
+        let restored = self.restored.filter(|_| version == self.version);
+        self.version = version;
+        if let Some((state, deadline)) = self.look() {
+            let (member, command, result) = (self.member, Value::default(), Value::default());
+            let seen = Observation { member, restored, command, result, state, deadline };
+            lock(&self.referee).on_version(self.index, version, seen);
+        }
+        Ok(())
     }
 
     fn state_digest(&self) -> io::Result<Option<Vec<u8>>> {

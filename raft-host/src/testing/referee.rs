@@ -91,8 +91,10 @@ pub(super) struct Observation {
 
 pub(super) struct Referee {
     seed: u64,
-    /// The first observation of each command, by its index.
-    history: BTreeMap<u64, Observation>,
+    /// The first observation of each command, by its index and the version in force.
+    history: BTreeMap<(u64, u32), Observation>,
+    /// The same for states that `on_version` has converted after that command.
+    converted: BTreeMap<(u64, u32), Observation>,
     /// The command that each member has begun and not finished, with its index.
     unfinished: BTreeMap<u64, (u64, Value)>,
     failure: Option<Failure>,
@@ -100,7 +102,13 @@ pub(super) struct Referee {
 
 impl Referee {
     pub(super) const fn new(seed: u64) -> Self {
-        Self { seed, history: BTreeMap::new(), unfinished: BTreeMap::new(), failure: None }
+        Self {
+            seed,
+            history: BTreeMap::new(),
+            converted: BTreeMap::new(),
+            unfinished: BTreeMap::new(),
+            failure: None,
+        }
     }
 
     pub(super) fn has_commands(&self) -> bool {
@@ -128,9 +136,9 @@ impl Referee {
         self.unfinished.insert(member, (index, command));
     }
 
-    pub(super) fn on_applied(&mut self, index: u64, seen: Observation) {
+    pub(super) fn on_applied(&mut self, index: u64, version: u32, seen: Observation) {
         self.unfinished.remove(&seen.member);
-        let first = self.history.entry(index).or_insert_with(|| seen.clone());
+        let first = self.history.entry((index, version)).or_insert_with(|| seen.clone());
         let Some(differences) = differences(first, &seen) else { return };
         let mut text = format!("the members differ after command {index}{differences}");
         text += "\n  `apply` must not depend on a clock, random numbers, or the order of a set or \
@@ -150,13 +158,37 @@ impl Referee {
 
     /// A member has restored the snapshot that was made after the command with this index.
     pub(super) fn on_restored(&mut self, index: u64, member: u64, state: Value, deadline: Value) {
-        let Some(first) = self.history.get(&index) else { return };
+        let Some(first) = self.history.get(&(index, 1)) else { return };
         let seen = Observation { member, state, deadline, ..first.clone() };
         let Some(differences) = differences(first, &seen) else { return };
         let text = format!(
             "member {member} differs after it has restored the snapshot of command \
              {index}{differences}\n  `save` and `restore` must cover every field."
         );
+        self.fail(Some(index), text);
+    }
+
+    /// A member was told a version after the command with this index.
+    pub(super) fn on_version(&mut self, index: u64, version: u32, seen: Observation) {
+        let command = Value::new(format!("on_version({version})").as_bytes());
+        let first = match self.history.get(&(index, version)) {
+            Some(first) => first,
+            None => self.converted.entry((index, version)).or_insert_with(|| seen.clone()),
+        };
+        let first = Observation { command, result: Value::default(), ..first.clone() };
+        let Some(differences) = differences(&first, &seen) else { return };
+        let mut text = format!(
+            "the members differ in version {version} after command {index}{differences}\n  \
+             `on_version` must depend on nothing but the state, and convert it only once."
+        );
+        if seen.restored.is_some() {
+            let _ = write!(
+                text,
+                "\n  Member {} has just restored a snapshot: `save` and `restore` must cover every \
+                 field.",
+                seen.member
+            );
+        }
         self.fail(Some(index), text);
     }
 }

@@ -31,7 +31,8 @@ pub struct Setup<M> {
     /// The number of members, 1 to 9. Their ids count from one. Default 3.
     pub members: u64,
     /// Returns bytes that are equal for equal states, best a text. Default none: the members are
-    /// compared by what `save` writes, which must then not depend on the order of a `HashMap`.
+    /// compared by their `state_digest`, or else by what `save` writes, which must then not depend
+    /// on the order of a `HashMap`.
     pub digest: Option<fn(&M) -> Vec<u8>>,
     /// Whether the bytes of results and rejections are compared. Default on.
     pub compare_results: bool,
@@ -284,8 +285,15 @@ impl<G> Simulation<G> {
             Error::stopped(format!("the state machine of member {member} was not made: {reason}"))
         })?;
         let (referee, compare_results) = (Arc::clone(&self.referee), self.compare_results);
-        let machine =
-            Observed { subject, member, referee, compare_results, index: 0, restored: None };
+        let machine = Observed {
+            subject,
+            member,
+            referee,
+            compare_results,
+            index: 0,
+            restored: None,
+            version: 1,
+        };
         let port = self.driver.port(member);
         let link = self.driver.run(move |world| world.start(member, port))??;
         let group = Group::new(GROUP, Arc::clone(&link), link.timeout);

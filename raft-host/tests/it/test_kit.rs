@@ -331,3 +331,64 @@ mod typed {
         assert!((25..=50).contains(&balance), "{balance}");
     }
 }
+
+/// Counts commands: in version 2 by tens. `save` adds the member's id, and the digest does not.
+struct Tens {
+    member: u8,
+    count: u8,
+    is_converted: bool,
+    converts_again: bool,
+}
+
+impl StateMachine for Tens {
+    fn apply(&mut self, _: &[u8], _: At) -> Result<Vec<u8>, ApplyError> {
+        self.count = self.count.wrapping_add(if self.is_converted { 10 } else { 1 });
+        Ok(vec![self.count])
+    }
+
+    fn machine_version(&self) -> u32 {
+        2
+    }
+
+    fn on_version(&mut self, _: u32) -> io::Result<()> {
+        if !std::mem::replace(&mut self.is_converted, true) || self.converts_again {
+            self.count = self.count.wrapping_mul(10);
+        }
+        Ok(())
+    }
+
+    fn state_digest(&self) -> io::Result<Option<Vec<u8>>> {
+        Ok(Some(self.count.to_string().into()))
+    }
+
+    fn save(&self, out: &mut dyn Write) -> io::Result<()> {
+        out.write_all(&[self.count, self.member])
+    }
+
+    fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
+        from.read_exact(std::slice::from_mut(&mut self.count))
+    }
+}
+
+fn upgraded(converts_again: bool) -> Simulation {
+    let make =
+        move |member| Tens { member: member as u8, count: 0, is_converted: false, converts_again };
+    let simulation = Simulation::new(&Setup::new(1), make).unwrap();
+    assert_eq!(simulation.group(1).unwrap().propose([]).unwrap(), [1]);
+    assert_eq!(simulation.group(1).unwrap().upgrade().unwrap(), 2);
+    simulation
+}
+
+#[test]
+fn a_state_that_an_upgrade_converts_is_accepted() -> Result<(), Failure> {
+    let mut simulation = upgraded(false);
+    simulation.check()?;
+    assert_eq!(simulation.group(2).unwrap().propose([]).unwrap(), [20]);
+    simulation.run(30, |group, _| drop(group.propose([])))
+}
+
+#[test]
+fn a_state_that_is_converted_again_after_a_restore_is_found() {
+    let failure = upgraded(true).check().unwrap_err();
+    assert!(failure.reason.contains("differ in version 2 after command 1"), "{failure}");
+}
