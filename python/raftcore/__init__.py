@@ -61,9 +61,13 @@ from ._host_native import (
     MemberStatus,
     MetricValues,
     Recovered,
+    Restored,
     Session,
     Tls,
+    Verification,
+    inspect_survivor,
     recover_lost_quorum,
+    recover_survivor,
 )
 from ._raftcore import (
     AppliedConfChange,
@@ -101,6 +105,7 @@ from ._state_machine import StateMachine
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
+    from ._backups import restore_backup
     from ._lead import LeaderWork
     from ._protocols import Storage
 
@@ -161,6 +166,7 @@ __all__ = [
     "RefusalReason",
     "Rejected",
     "ReplicatedObject",
+    "Restored",
     "Role",
     "Session",
     "Snapshot",
@@ -183,9 +189,13 @@ __all__ = [
     "TransferFailed",
     "Unavailable",
     "UsageError",
+    "Verification",
     "__version__",
+    "inspect_survivor",
     "recover_lost_quorum",
+    "recover_survivor",
     "replicated",
+    "restore_backup",
 ]
 
 
@@ -213,4 +223,8 @@ def __getattr__(name: str) -> object:
         from ._lead import LeaderWork  # noqa: PLC0415
 
         return LeaderWork
+    if name == "restore_backup":
+        from ._backups import restore_backup  # noqa: PLC0415
+
+        return restore_backup
     raise AttributeError(f"module 'raftcore' has no attribute {name!r}")

@@ -7,6 +7,7 @@ import contextlib
 from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
 from os import PathLike
+from threading import Event
 from typing import (
     TYPE_CHECKING,
     Any,
@@ -21,7 +22,7 @@ from typing import (
 )
 from uuid import UUID
 
-from . import _host
+from . import _backups, _host
 from ._errors import NotAccepted, OutcomeUnknown, RaftError, UsageError
 from ._host_native import HostEvent, Tls, _Mailbox
 from ._lead import FAILED, PAUSE_SECONDS, WATCH_SECONDS
@@ -35,9 +36,9 @@ if TYPE_CHECKING:
 
     from typing_extensions import TypeVar
 
-    from . import GroupStatus, MetricValues
+    from . import GroupStatus, MetricValues, Restored, Verification
     from ._host_native import Group as _Group
-    from ._host_native import _Applies
+    from ._host_native import _Applies, _Readable, _Writable
 
     _Machine_co = TypeVar("_Machine_co", covariant=True, default=Any)
 else:
@@ -64,6 +65,7 @@ class _Options(TypedDict, total=False):
     election_timeout: float | None
     tls: Tls | None
     allow_unencrypted_network: bool
+    control: bool
     snapshot_bytes: int | None
     snapshot_entries: int | None
     snapshot_bytes_per_second: int | None
@@ -81,7 +83,9 @@ class _Options(TypedDict, total=False):
     members: Required[Mapping[int, str]]
 
 
-async def _to_the_end(call: Callable[[], _Result]) -> tuple[_Result, bool]:
+async def _to_the_end(
+    call: Callable[[], _Result], on_cancel: Callable[[], None] = lambda: None
+) -> tuple[_Result, bool]:
     """Run a call in a thread. If this task is cancelled, wait for it nevertheless, and say so."""
     work = asyncio.get_running_loop().run_in_executor(None, call)
     is_cancelled = False
@@ -90,7 +94,33 @@ async def _to_the_end(call: Callable[[], _Result]) -> tuple[_Result, bool]:
             await asyncio.wait([work])
         except asyncio.CancelledError:
             is_cancelled = True
+            on_cancel()
     return work.result(), is_cancelled
+
+
+async def _until_cancelled(call: Callable[[Event], _Result]) -> _Result:
+    """Run a call in a thread. If this task is cancelled, set the call's event, and wait for it."""
+    stop = Event()
+    try:
+        result, _ = await _to_the_end(partial(call, stop), stop.set)
+    except Exception:
+        if not stop.is_set():
+            raise
+    else:
+        if not stop.is_set():
+            return result
+    raise asyncio.CancelledError
+
+
+async def restore_backup(
+    file: str | PathLike[str] | _Readable,
+    folder: str | PathLike[str],
+    *,
+    id: int,
+    members: Mapping[int, str],
+) -> Restored:
+    """Do the same as `raftcore.restore_backup`. A file object is read as in `Group.backup`."""
+    return await _until_cancelled(partial(_backups.restore, file, folder, id, members))
 
 
 def replicated(
@@ -272,6 +302,34 @@ class Group(Generic[_Machine_co]):
         """Make a snapshot, and return the index that the stored snapshot contains."""
         answer: int = await self._native.snapshot(timeout=timeout)
         return answer
+
+    async def backup(
+        self, file: str | PathLike[str] | _Writable, *, timeout: float | None = None
+    ) -> int:
+        """Write a backup to a path or a binary file object, and return the index that it contains.
+
+        A file object is an ordinary, blocking one: another thread uses it. A cancelled call ends
+        when that thread has let go of it.
+        """
+        return await _until_cancelled(partial(_backups.backup, self._waiting, file, timeout))
+
+    async def upgrade(self, *, timeout: float | None = None) -> int:
+        """Raise the group's version to `machine_version`, and return the version in force."""
+        version: int = await self._native.upgrade(timeout=timeout)
+        return version
+
+    async def verify(self, *, timeout: float | None = None) -> Verification:
+        """Compare the members' states at one place in the log."""
+        found: Verification = await self._native.verify(timeout=timeout)
+        return found
+
+    async def failed_command(self, *, timeout: float | None = None) -> Any:
+        """Return the command at which this member has stopped, as `propose` was given it."""
+        return await self._native.failed_command(timeout=timeout)
+
+    async def skip_command(self, index: int, *, timeout: float | None = None) -> None:
+        """Skip the command at which this member has stopped, for good and on all members."""
+        await self._native.skip_command(index, timeout=timeout)
 
     async def wait_until_safe_to_stop(self, *, timeout: float | None = None) -> None:
         """Wait until the other voters are a live, current majority."""

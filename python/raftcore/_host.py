@@ -105,7 +105,7 @@ class Host:
     call takes at most, 10 by default; after `election_timeout` seconds without a leader, 1 by
     default, another one is elected. Without `tls` a host talks to its own machine only, unless
     `allow_unencrypted_network` is set. `on_event` gets a HostEvent in a thread of the host; the
-    logger "raftcore" gets the same.
+    logger "raftcore" gets the same. With `control=False` the tool `raftcore` cannot reach the host.
 
     `first_start` matters only for a group that the folder has never been a member of. "found"
     founds it at once: pass that for the cluster's very first start only. "join" waits to be added,
@@ -139,6 +139,7 @@ class Host:
         election_timeout: float | None = None,
         tls: Tls | None = None,
         allow_unencrypted_network: bool = False,
+        control: bool = True,
         snapshot_bytes: int | None = None,
         snapshot_entries: int | None = None,
         snapshot_bytes_per_second: int | None = None,

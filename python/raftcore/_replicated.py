@@ -82,21 +82,28 @@ class ReplicatedObject(StateMachine):
     equal on all members.
     """
 
-    __slots__ = ("_applier", "_at", "_group")
+    __slots__ = ("_applier", "_at", "_group", "_raftcore_version")
 
     _applier: int | None
     _group: Group[Any] | AioGroup[Any] | None
     _at: At
+    _raftcore_version: int
 
     def __new__(cls, *arguments: object, **named: object) -> Self:
         self = super().__new__(cls)
         self._applier = self._group = None
+        self._raftcore_version = 1
         return self
 
     @property
     def at(self) -> At:
         """The place of the present call in the history, equal on all members."""
         return self._at
+
+    @property
+    def version_in_force(self) -> int:
+        """The group's version of the state machine. It is no part of the saved attributes."""
+        return self._raftcore_version
 
     def apply(self, command: Any, at: At) -> Any:
         """Run the call of a method."""
@@ -114,6 +121,13 @@ class ReplicatedObject(StateMachine):
         self._applier, self._at = get_ident(), at
         try:
             self.on_deadline(at)
+        finally:
+            self._applier = None
+
+    def _raftcore_on_version(self, version: int) -> None:
+        self._applier, self._raftcore_version = get_ident(), version
+        try:
+            self.on_version(version)
         finally:
             self._applier = None
 

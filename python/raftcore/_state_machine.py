@@ -109,8 +109,46 @@ class StateMachine:
         this member.
         """
 
+    def machine_version(self) -> int:
+        """Return the latest version that this program supports. It is asked once, at opening."""
+        return 1
+
+    def on_version(self, version: int) -> None:
+        """Learn the version that is in force for all later calls, and convert the state to it.
+
+        A group has version 1 until `Group.upgrade` raises it to `machine_version`. This is called
+        at that place in the log, and before and after `restore` of a later version than 1. So it
+        can come several times with one version. An exception stops this member.
+        """
+
+    def state_digest(self) -> Any:
+        """Return a value that is equal for equal states, for `Group.verify`; or None.
+
+        With None, what `save` returns is compared, or the bytes that your own `save_to` writes.
+        The order of sets and dicts does not count.
+        """
+        return None
+
     def _raftcore_on_deadline(self, at: At) -> None:
         self.on_deadline(at)
+
+    def _raftcore_on_version(self, version: int) -> None:
+        self.on_version(version)
+
+
+def supported_version(machine: StateMachine) -> int:
+    """Ask `machine_version`. An older program may use that name for something else."""
+    method: Any = machine.machine_version
+    version = method() if callable(method) else None
+    if not isinstance(version, int) or not 0 <= version < 2**32:
+        log_warning(
+            f"{type(machine).__qualname__} supports only version 1, because its machine_version "
+            "is not a method that returns an int from 0 to 2**32 - 1"
+        )
+        return 1
+    if version > 1:
+        check_not_async(f"{type(machine).__qualname__}.on_version", machine.on_version)
+    return version
 
 
 def has_timers(machine: StateMachine) -> bool:

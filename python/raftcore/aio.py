@@ -53,7 +53,7 @@ from . import (
     TransferFailed,
     UsageError,
 )
-from ._aio_host import Group, Host, Session, replicated
+from ._aio_host import Group, Host, Session, replicated, restore_backup
 from ._node_log import NodeLog
 from ._reads import Reads
 
@@ -77,6 +77,7 @@ __all__ = [
     "Storage",
     "Transport",
     "replicated",
+    "restore_backup",
 ]
 
 _log = logging.getLogger("raftcore")

@@ -63,8 +63,9 @@ mod _raftcore {
     #[pymodule_export]
     use crate::host::{
         _Host, _Mailbox, _Opening, _Simulation, _SnapshotInput, _SnapshotOutput, _before_exit,
-        _decode, _encode, _encode_state, At, Group, GroupStatus, HostEvent, MemberStatus,
-        MetricValues, Recovered, Session, Tls, recover_lost_quorum,
+        _decode, _encode, _encode_state, _restore_backup, At, Group, GroupStatus, HostEvent,
+        MemberStatus, MetricValues, Recovered, Restored, Session, Tls, Verification,
+        inspect_survivor, recover_lost_quorum, recover_survivor,
     };
     #[pymodule_export]
     use crate::message::Message;

@@ -68,6 +68,17 @@ def test_hosts_with_certificates_of_one_authority_form_a_group(tmp_path):
             assert second.read(lambda jobs: jobs.jobs) == ["a"]
 
 
+def test_the_metrics_say_when_the_certificates_expire(tmp_path):
+    write_certificate(tmp_path / "host", write_certificate(tmp_path / "authority"))
+    alone = {"id": 1, "members": {1: "127.0.0.1:0"}}
+    with raft.Host(tmp_path / "1", tls=files(tmp_path, "host"), **alone) as host:
+        values = host.metric_values()
+    assert 0.5 < values.certificate_days < 1.5
+    assert 0.5 < values.authority_days < 1.5
+    with raft.Host(tmp_path / "1", **alone) as host:
+        assert host.metric_values().certificate_days is None
+
+
 def test_files_that_are_missing_are_named(tmp_path):
     with pytest.raises(raft.UsageError, match=r"authority\.pem"):
         raft.Host(tmp_path / "1", id=1, members={1: "127.0.0.1:0"}, tls=files(tmp_path, "missing"))

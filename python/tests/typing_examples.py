@@ -1,6 +1,6 @@
 """What a type checker must accept, and what it must refuse: each ignore is needed."""
 
-from io import TextIOWrapper
+from io import BytesIO, StringIO, TextIOWrapper
 from pathlib import Path
 from typing import assert_type
 
@@ -90,6 +90,11 @@ def hosted(path: Path) -> None:
         group.read(lambda it: it.totl)  # type: ignore[attr-defined]
         of_any_machine(group)
         assert_type(group.status().members, tuple[raft.MemberStatus, ...])
+        assert_type(group.verify().differing, tuple[int, ...])
+        assert_type(group.backup(BytesIO()), int)
+        group.backup(StringIO())  # type: ignore[arg-type]
+        with path.open("rb") as file:
+            assert_type(raft.restore_backup(file, path, id=1, members={}), raft.Restored)
         assert_type(Counter().add(2), int)
         Counter().add("2")  # type: ignore[arg-type]
         host.group(print)  # type: ignore[type-var]
@@ -111,6 +116,7 @@ async def hosted_with_asyncio(path: Path) -> None:
         await group.read(lambda it: it.totl)  # type: ignore[attr-defined]
         aio.Host(path, id=1, members={}, election_timout=1)  # type: ignore[call-arg]
         aio.Host(path, id=1, members={}, timeout="1")  # type: ignore[arg-type]
+        assert_type(await group.backup(path), int)
         assert_type(await Counter().subtract(2), int)
 
 

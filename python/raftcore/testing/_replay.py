@@ -23,8 +23,8 @@ from .._host_native import At, _decode
 from .._state_machine import StateMachine
 from ._states import describe, describe_state
 
-History = list[tuple[int, float, bytes | None]]
-"""The index, the time and the bytes of each command. A deadline has no bytes."""
+History = list[tuple[int, float, bytes | None, int]]
+"""The index, the time, the bytes and the version of each command. A deadline has no bytes."""
 
 _IN_REPLAY = "RAFTCORE_IN_REPLAY"
 _CLOCK_SHIFT_SECONDS = 1_000_000_007
@@ -112,7 +112,10 @@ def main() -> None:
     with contextlib.redirect_stdout(sys.stderr):
         machine = _load(name)()
         digest: Callable[[Any], object] | None = digest_name and _load(digest_name)
-        for index, when, data in history:
+        in_force = 1
+        for index, when, data, version in history:
+            if version > in_force:
+                machine._raftcore_on_version(in_force := version)
             command, result = _apply(machine, data, At(index, when))
             state = describe_state(machine, digest) if digest or is_saved_compared else ""
             rows.append((index, command, result, state))

@@ -56,8 +56,8 @@ class _Observer:
         self._digest = simulation._digest
         self._history = simulation._history
 
-    def prepare(self, command: bytes | None, index: int, time: float) -> None:
-        self._history.setdefault(index, (index, time, command))
+    def prepare(self, command: bytes | None, index: int, time: float, version: int) -> None:
+        self._history.setdefault(index, (index, time, command, version))
         if self._member > 1:
             reorder_sets(self.machine, self._member)
 
@@ -102,7 +102,7 @@ class Simulation(Generic[_Machine]):
         self._pass_member = pass_member
         self._replay = replay and not pass_member
         self._machines: dict[int, _Machine] = {}
-        self._history: dict[int, tuple[int, float, bytes | None]] = {}
+        self._history: dict[int, tuple[int, float, bytes | None, int]] = {}
         self._start_error: BaseException | None = None
         self._needs_check = True
         try:

@@ -47,6 +47,8 @@ def describe_state(machine: StateMachine, digest: Callable[[Any], object] | None
         return describe(digest(machine))
     if type(machine).save_to is StateMachine.save_to:
         return describe(machine.save())
+    if (own := machine.state_digest()) is not None:
+        return describe(own)
     file = io.BytesIO()
     machine.save_to(file)
     data = file.getvalue()

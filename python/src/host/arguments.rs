@@ -1,6 +1,7 @@
 //! Arguments of the host's calls. An error names the argument and what it must be.
 
 use std::fmt::{self, Display};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use pyo3::exceptions::{PyOverflowError, PyTypeError, PyValueError};
@@ -78,6 +79,10 @@ pub(super) fn address<'a>(
     value: &Bound<'_, PyAny>,
 ) -> PyResult<String> {
     argument(name, "a str such as \"127.0.0.1:7001\"", value)
+}
+
+pub(super) fn path(name: &str, value: &Bound<'_, PyAny>) -> PyResult<PathBuf> {
+    argument(name, "a str or an os.PathLike", value)
 }
 
 pub(super) fn seconds(name: &str, value: &Bound<'_, PyAny>) -> PyResult<Duration> {

@@ -16,7 +16,7 @@ use crate::errors::{exception, plain as plain_error};
 use crate::node::forks;
 
 /// How often a call that waits looks for Ctrl-C.
-const SIGNAL_INTERVAL: Duration = Duration::from_millis(50);
+pub(super) const SIGNAL_INTERVAL: Duration = Duration::from_millis(50);
 
 thread_local! {
     /// Whether this thread runs a state machine or an event's receiver.

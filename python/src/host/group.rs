@@ -4,12 +4,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use pyo3::IntoPyObjectExt;
+use pyo3::exceptions::PyException;
 use pyo3::prelude::*;
+use pyo3::types::PyBytes;
 
-use super::arguments;
 use super::calls::{Caller, Returned};
 use super::mailbox::_Mailbox;
-use super::status::GroupStatus;
+use super::status::{GroupStatus, Verification};
+use super::{arguments, backups};
 
 /// The `timeout` of a call, as the program gave it.
 type Timeout<'a, 'py> = Option<&'a Bound<'py, PyAny>>;
@@ -259,6 +261,74 @@ impl Group {
     fn snapshot(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
         let group = self.handle(timeout)?;
         self.caller.call(py, |callback| group.snapshot_with(callback), integer)
+    }
+
+    /// Writes a backup to a path or a binary file object, and returns the index that it contains:
+    /// all that was acknowledged before this call. On a `local` handle it needs no quorum.
+    /// `timeout` limits only the wait for that.
+    ///
+    /// A path gets the complete backup or stays as it was. Only this thread uses a file object, and
+    /// does not close it; after an exception, discard what was written.
+    #[pyo3(signature = (file, *, timeout=None))]
+    fn backup(
+        this: &Bound<'_, Self>,
+        file: &Bound<'_, PyAny>,
+        timeout: Timeout<'_, '_>,
+    ) -> Returned {
+        let module = this.py().import("raftcore._backups")?;
+        Ok(module.call_method1("backup", (this, file, timeout))?.unbind())
+    }
+
+    /// The native part of `backup`.
+    fn _backup(&self, file: &Bound<'_, PyAny>, timeout: Timeout<'_, '_>) -> PyResult<u64> {
+        self.caller.check_process()?;
+        backups::backup(self.handle(timeout)?, file, &self.caller.shared)
+    }
+
+    /// Raises the group's version to this program's `machine_version`, and returns the version in
+    /// force. Raises NotAccepted if a member supports only an older one, or does not answer. No
+    /// member can go back to an older program afterwards.
+    #[pyo3(signature = (*, timeout=None))]
+    fn upgrade(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
+        let group = self.handle(timeout)?;
+        self.caller.call(py, |callback| group.upgrade_with(callback), |py, it| it?.into_py_any(py))
+    }
+
+    /// Compares the members' states at one place in the log. Commands wait while a member makes its
+    /// digest: see `StateMachine.state_digest`.
+    #[pyo3(signature = (*, timeout=None))]
+    fn verify(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
+        let group = self.handle(timeout)?;
+        let start = |callback| group.verify_with(callback);
+        self.caller.call(py, start, |py, found| Verification::from(found?).into_py_any(py))
+    }
+
+    /// Returns the command at which this member has stopped, as `propose` was given it; its bytes
+    /// if the codec cannot decode it, and b"" if `on_deadline` has failed. `status` has its index.
+    /// Raises NotAccepted if there is none.
+    #[pyo3(signature = (*, timeout=None))]
+    fn failed_command(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
+        let (group, shared) = (self.handle(timeout)?, Arc::clone(&self.caller.shared));
+        let finish = move |py: Python<'_>, data: PyResult<Vec<u8>>| {
+            let data = data?;
+            match shared.values.decode_command(py, &data, shared.format_version()) {
+                Err(error) if error.is_instance_of::<PyException>(py) => {
+                    PyBytes::new(py, &data).into_py_any(py)
+                }
+                command => Ok(command?.unbind()),
+            }
+        };
+        self.caller.call(py, |callback| group.failed_command_with(callback), finish)
+    }
+
+    /// Skips the command at which this member has stopped, for good and on all members. It keeps
+    /// its index, and counts as rejected. Then restart the members that have stopped, or close and
+    /// open their groups. Raises Rejected if another member has applied it, and NotAccepted if this
+    /// one has not stopped at it.
+    #[pyo3(signature = (index, *, timeout=None))]
+    fn skip_command(&self, index: &Bound<'_, PyAny>, timeout: Timeout<'_, '_>) -> Returned {
+        let (group, command) = (self.handle(timeout)?, arguments::number("index", index)?);
+        self.caller.call(index.py(), |callback| group.skip_command_with(command, callback), none)
     }
 
     /// Waits until the other voters are a live, current majority.

@@ -4,6 +4,7 @@
 //! streams: Python writes and reads them in a thread of its own, a few chunks ahead of the disk.
 
 use std::io::{self, Read, Write};
+use std::panic::resume_unwind;
 use std::sync::atomic::Ordering;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex};
@@ -51,6 +52,9 @@ pub(super) struct Machine {
     /// The id of the group, for the log. A simulation has none.
     pub(super) group: Option<u64>,
     has_timers: bool,
+    /// The latest version that the program supports, and the one in force.
+    supported: u32,
+    pub(super) version: u32,
     /// What `next_deadline` returned after the last change of the state. It is asked while the
     /// interpreter's lock is held anyway, and where its exception can stop the member.
     deadline: Option<Duration>,
@@ -66,11 +70,21 @@ impl Machine {
     pub(super) fn new(object: &Bound<'_, PyAny>, shared: Arc<Shared>) -> PyResult<Self> {
         let apply = object.getattr("apply")?.unbind();
         let has_timers = in_python(object.py(), "has_timers", object)?.is_truthy()?;
+        let supported = in_python(object.py(), "supported_version", object)?.extract()?;
         shared.values.use_codec_of(object)?;
         shared.set_object(Some(object.clone().unbind()));
         shared.set_format_version(1);
         let object = object.clone().unbind();
-        Ok(Self { object, apply, shared, group: None, has_timers, deadline: None })
+        Ok(Self {
+            object,
+            apply,
+            shared,
+            group: None,
+            has_timers,
+            supported,
+            version: 1,
+            deadline: None,
+        })
     }
 
     fn ask_deadline(&self, py: Python<'_>) -> PyResult<Option<Duration>> {
@@ -176,18 +190,19 @@ impl StateMachine for Machine {
                     return Ok(None);
                 }
             }
-            self.ask_deadline(py).map_err(|error| {
-                // The last command takes the blame.
-                results.pop();
-                io::Error::other(self.failed(py, error))
-            })
+            self.ask_deadline(py).map_err(|error| io::Error::other(self.failed(py, error)))
         });
         match applied {
             Ok(deadline) => {
                 self.deadline = deadline;
                 thread::keep();
             }
-            Err(error) => results.push(Err(error.into())),
+            // `next_deadline` has failed, and any of the commands can be the cause. An operator
+            // must not be told to skip the wrong one: unwinding stops the member and names none.
+            Err(error) if results.len() > 1 => {
+                resume_unwind(Box::new(format!("in next_deadline: {error}")))
+            }
+            Err(error) => *results = vec![Err(error.into())],
         }
     }
 
@@ -265,6 +280,31 @@ impl StateMachine for Machine {
         })?;
         self.deadline = deadline;
         Ok(mark)
+    }
+
+    fn machine_version(&self) -> u32 {
+        self.supported
+    }
+
+    fn on_version(&mut self, version: u32) -> io::Result<()> {
+        self.version = version;
+        self.deadline = self.call(|py, object| {
+            object.call_method1("_raftcore_on_version", (version,))?;
+            self.ask_deadline(py)
+        })?;
+        Ok(())
+    }
+
+    fn state_digest(&self) -> io::Result<Option<Vec<u8>>> {
+        attached(self.shared.format_version(), |py| {
+            let module = py.import("raftcore._digest");
+            let digest = module.and_then(|it| it.call_method1("digest_of", (&self.object,)));
+            // The member goes on, so this is not the cause of a later stop.
+            digest.and_then(|digest| digest.extract()).map_err(|error| {
+                log_failure(py, self.group, &error);
+                io::Error::other(error.to_string())
+            })
+        })
     }
 
     fn set_format_version(&mut self, version: u32) {

@@ -2,6 +2,7 @@
 //! class that programs use.
 
 mod arguments;
+mod backups;
 mod calls;
 mod group;
 mod machine;
@@ -15,7 +16,6 @@ mod simulation;
 mod status;
 mod thread;
 
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -23,6 +23,7 @@ use pyo3::prelude::*;
 use pyo3::types::PyDict;
 use raftcore_host::{Event, Host, Options};
 
+pub(crate) use self::backups::{_restore_backup, Restored};
 use self::calls::{check_may_wait, enter, raise, wait_for};
 pub(crate) use self::group::{Group, Session};
 pub(crate) use self::machine::{_SnapshotInput, _SnapshotOutput, At};
@@ -32,9 +33,11 @@ use self::opening::Wanted;
 pub(crate) use self::options::Tls;
 use self::options::{members as first_members, set_options};
 pub(crate) use self::plain::{_decode, _encode, _encode_state};
-pub(crate) use self::recover::{Recovered, recover_lost_quorum};
+pub(crate) use self::recover::{
+    Recovered, inspect_survivor, recover_lost_quorum, recover_survivor,
+};
 pub(crate) use self::simulation::_Simulation;
-pub(crate) use self::status::{GroupStatus, HostEvent, MemberStatus, MetricValues};
+pub(crate) use self::status::{GroupStatus, HostEvent, MemberStatus, MetricValues, Verification};
 pub(crate) use self::thread::_before_exit;
 use crate::errors::plain as plain_error;
 use crate::node::forks;
@@ -90,7 +93,7 @@ impl _Host {
         options: &Bound<'_, PyDict>,
     ) -> PyResult<Self> {
         let py = path.py();
-        let path: PathBuf = arguments::argument("path", "a str or an os.PathLike", path)?;
+        let path = arguments::path("path", path)?;
         let mut all = Options::new(arguments::number("id", id)?, first_members(members)?);
         set_options(&mut all, options)?;
         all.on_event = Some(Arc::new(move |event: &Event| tell(&on_event, event)));

@@ -70,7 +70,7 @@ impl Subject for Tested {
         let _inside = enter();
         Python::try_attach(|py| {
             let command = command.map(|command| PyBytes::new(py, command));
-            let arguments = (command, at.index, at.time.as_secs_f64());
+            let arguments = (command, at.index, at.time.as_secs_f64(), self.machine.version);
             if let Err(error) = self.observer.call_method1(py, "prepare", arguments) {
                 error.write_unraisable(py, None);
             }

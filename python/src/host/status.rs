@@ -1,5 +1,6 @@
 //! What an operator sees: the state of a group, metrics, and events.
 
+use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
 use pyo3::IntoPyObjectExt;
@@ -39,7 +40,8 @@ value! {
     /// The state of a group as one host sees it, a tick old at most.
     GroupStatus (
         group, host, member, leader, term, commit, applied, last, commands, members,
-        waits_for=Many::default(), stopped=None, is_ready=false, is_resting=false
+        waits_for=Many::default(), stopped=None, is_ready=false, is_resting=false,
+        machine_version=0, failed_command=None, skipped_commands=Many::default()
     ) {
         /// The group.
         group: u64,
@@ -69,6 +71,12 @@ value! {
         is_ready: bool,
         /// Whether the group rests here: it sends and writes nothing until there is work.
         is_resting: bool,
+        /// The version of the state machine that is in force; zero before this host is a member.
+        machine_version: u32,
+        /// The `at.index` of the command at which this member has stopped.
+        failed_command: Option<u64>,
+        /// The indexes of the commands that an operator has skipped.
+        skipped_commands: Many<u64>,
     }
     #[getter]
     /// Whether this host leads.
@@ -78,6 +86,17 @@ value! {
     /// The status as a JSON object, the same in all languages.
     fn to_json(&self) -> String {
         raftcore_host::Status::from(self.clone()).to_json()
+    }
+}
+value! {
+    /// What `Group.verify` has found. All states are equal if `differing` and `silent` are empty.
+    Verification (index, differing, silent) {
+        /// The `at.index` of the last command in the states that were compared.
+        index: u64,
+        /// The hosts whose digest is not the most common one; in a tie, all that gave one.
+        differing: Many<u64>,
+        /// The hosts that gave no digest: they are down, stopped or behind, or failed to make one.
+        silent: Many<u64>,
     }
 }
 value! {
@@ -110,7 +129,8 @@ value! {
     /// What a host has counted since it was opened, and its present sizes, a tick old at most.
     MetricValues (
         answered, not_accepted, unknown, rejected, connections, log_syncs, log_bytes_written,
-        log_unfinished_writes, log_segments, log_bytes_in_memory, is_space_short
+        log_unfinished_writes, log_segments, log_bytes_in_memory, is_space_short,
+        certificate_days=None, authority_days=None
     ) {
         /// Calls that were answered with a result.
         answered: u64,
@@ -134,6 +154,28 @@ value! {
         log_bytes_in_memory: u64,
         /// Whether only the reserve is left of the disk, so that writes are refused.
         is_space_short: bool,
+        /// Days until the certificate in use expires; below zero afterwards. None without TLS.
+        certificate_days: Option<Days>,
+        /// The same for the first certificate of the authority that expires.
+        authority_days: Option<Days>,
+    }
+}
+
+/// A float that a frozen value can compare and hash.
+#[derive(Clone, Copy, Debug, FromPyObject, IntoPyObject, IntoPyObjectRef)]
+pub(crate) struct Days(f64);
+
+impl PartialEq for Days {
+    fn eq(&self, other: &Self) -> bool {
+        self.0.to_bits() == other.0.to_bits()
+    }
+}
+
+impl Eq for Days {}
+
+impl Hash for Days {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        self.0.to_bits().hash(hasher);
     }
 }
 
@@ -151,7 +193,15 @@ impl From<raftcore_host::Metrics> for MetricValues {
             log_segments: metrics.log.segments,
             log_bytes_in_memory: metrics.log.bytes_in_memory,
             is_space_short: metrics.is_space_short,
+            certificate_days: metrics.certificate_days.map(Days),
+            authority_days: metrics.authority_days.map(Days),
         }
+    }
+}
+
+impl From<raftcore_host::Verification> for Verification {
+    fn from(found: raftcore_host::Verification) -> Self {
+        Self { index: found.index, differing: Many(found.differing), silent: Many(found.silent) }
     }
 }
 
@@ -183,6 +233,9 @@ impl From<raftcore_host::Status> for GroupStatus {
             stopped: status.stopped,
             is_ready: status.is_ready,
             is_resting: status.is_resting,
+            machine_version: status.machine_version,
+            failed_command: status.failed_command,
+            skipped_commands: Many(status.skipped_commands),
         }
     }
 }
@@ -206,9 +259,10 @@ impl From<MemberStatus> for raftcore_host::MemberStatus {
 impl From<GroupStatus> for raftcore_host::Status {
     fn from(ours: GroupStatus) -> Self {
         let mut status = copied!(ours: group, host, member, leader, term, commit, applied, last,
-            commands, stopped, is_ready, is_resting);
+            commands, stopped, is_ready, is_resting, machine_version, failed_command);
         status.members = ours.members.0.into_iter().map(Into::into).collect();
         status.waits_for = ours.waits_for.0;
+        status.skipped_commands = ours.skipped_commands.0;
         status
     }
 }

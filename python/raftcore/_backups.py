@@ -1,0 +1,136 @@
+"""Backups on paths and file objects.
+
+Only the calling thread uses a file, so it is not used after the call, however that ends.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import errno
+import io
+import os
+
+from ._host_native import _restore_backup
+
+# typing takes longer to import than everything else here.
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from collections.abc import Generator, Mapping
+    from threading import Event
+    from typing import Any
+
+    from ._host_native import Group, Restored, _Readable, _Writable
+
+    _Path = str | os.PathLike[str]
+
+
+class _Stream:
+    """A file object as the native part uses it. `stop` cancels the call from another thread."""
+
+    def __init__(self, file: Any, stop: Event | None) -> None:
+        self._file, self._stop = file, stop
+
+    def check(self) -> None:
+        if self._stop is not None and self._stop.is_set():
+            raise InterruptedError("the call was cancelled")
+
+    def write(self, data: bytes) -> None:
+        while data:
+            self.check()
+            count = self._file.write(data)
+            # Many file objects take everything, and return nothing.
+            if count is None and not isinstance(self._file, io.RawIOBase):
+                return
+            if count is None or count == 0:
+                raise BlockingIOError(errno.EAGAIN, "the file takes no bytes: it must be blocking")
+            if not isinstance(count, int) or not 0 < count <= len(data):
+                raise TypeError(f"`write` must return how many bytes it wrote, not {count!r}")
+            data = data[count:]
+
+    def read(self, size: int) -> bytes:
+        data = self._file.read(size)
+        if data is None:
+            raise BlockingIOError(errno.EAGAIN, "the file has no bytes yet: it must be blocking")
+        if not isinstance(data, bytes | bytearray):
+            raise TypeError(f"`read` must return bytes, not {type(data).__name__}")
+        if len(data) > size:
+            raise ValueError(f"`read({size})` has returned {len(data)} bytes")
+        return bytes(data)
+
+
+def _check_file(file: object, method: str) -> None:
+    if isinstance(file, io.TextIOBase) or not callable(getattr(file, method, None)):
+        raise TypeError(
+            f"argument 'file' must be a path, or a file object in binary mode with `{method}`, "
+            f"not {type(file).__name__}"
+        )
+
+
+@contextlib.contextmanager
+def _replacing(path: _Path) -> Generator[io.BufferedWriter]:
+    """Write a file under another name, and give it this one when it is complete and durable."""
+    if os.path.exists(path) and not os.path.isfile(path):
+        # A pipe or a device must not be replaced.
+        with open(path, "wb") as file:
+            yield file
+        return
+    target = os.path.realpath(path)
+    folder = os.path.dirname(target)
+    partial = os.path.join(folder, f"raftcore-{os.urandom(8).hex()}.partial")
+    try:
+        with open(partial, "xb", opener=lambda name, flags: os.open(name, flags, 0o600)) as file:
+            yield file
+            file.flush()
+            os.fsync(file.fileno())
+        os.replace(partial, target)
+    except BaseException:
+        with contextlib.suppress(OSError):
+            os.unlink(partial)
+        raise
+    if os.name == "posix":
+        descriptor = os.open(folder, os.O_RDONLY)
+        try:
+            os.fsync(descriptor)
+        finally:
+            os.close(descriptor)
+
+
+def backup(
+    group: Group[Any], file: _Path | _Writable, timeout: float | None, stop: Event | None = None
+) -> int:
+    """Do the work of `Group.backup`."""
+    if isinstance(file, str | os.PathLike):
+        with _replacing(file) as opened:
+            return backup(group, opened, timeout, stop)
+    _check_file(file, "write")
+    index = group._backup(_Stream(file, stop), timeout)
+    if flush := getattr(file, "flush", None):
+        flush()
+    return index
+
+
+def restore(
+    file: _Path | _Readable, folder: _Path, id: int, members: Mapping[int, str], stop: Event | None
+) -> Restored:
+    """Do the work of `restore_backup`."""
+    if isinstance(file, str | os.PathLike):
+        with open(file, "rb") as opened:
+            return restore(opened, folder, id, members, stop)
+    _check_file(file, "read")
+    return _restore_backup(_Stream(file, stop), folder, id, members)
+
+
+def restore_backup(
+    file: _Path | _Readable, folder: _Path, *, id: int, members: Mapping[int, str]
+) -> Restored:
+    """Make the first member of a new cluster from a backup: a path or a binary file object.
+
+    Call it on the host with the lowest id in `members`, before that host opens `folder`; for more
+    groups, repeat it. The other hosts start with empty folders, and join by themselves. The group
+    has a new identity, so it never mixes with the old one.
+
+    Raises UsageError when the backup is damaged or cut, when `id` or `members` are wrong, and when
+    the folder has the group; StoppedError when the folder is in use or its disk fails. A refusal,
+    an exception of the file, and Ctrl-C before the end of the file leave the folder as it was.
+    """
+    return restore(file, folder, id, members, None)

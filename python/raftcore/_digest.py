@@ -1,0 +1,144 @@
+"""The digest of a state: bytes that are equal for equal values, in any process.
+
+A value is written as a text in which sets and dicts are sorted. Long parts are replaced by their
+hashes. Members with different releases compare these digests, so the form must not change.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Iterator
+from enum import Enum
+from pathlib import PurePath
+from typing import Any
+
+from ._codec import Codec
+from ._parts import _CONTAINERS, _IMMUTABLE, _attributes
+from ._state_machine import StateMachine
+
+_LONGEST_TEXT = 100
+
+
+def digest_of(machine: StateMachine) -> bytes | None:
+    """Return the digest for `Group.verify`. None lets the host hash what `save_to` writes."""
+    value = machine.state_digest()
+    if value is None:
+        if type(machine).save_to is not StateMachine.save_to:
+            return None
+        value = machine.save()
+    if type(value) is bytes:
+        # A member in another language has the same ones.
+        return value
+    try:
+        text = _Tree(machine._raftcore_codec).text(value)
+    except _Cycle:
+        text = _Graph(machine._raftcore_codec).whole(value)
+    return text.encode()
+
+
+class _Cycle(ValueError):
+    """A value contains itself."""
+
+
+def _shortened(text: str) -> str:
+    return text if len(text) <= _LONGEST_TEXT else "#" + hashlib.sha256(text.encode()).hexdigest()
+
+
+class _Tree:
+    """Writes values. A container that occurs twice has the same text as a copy of it."""
+
+    def __init__(self, codec: Codec | None) -> None:
+        self._codec = codec
+        # By `id`. The value is kept, so that no other gets its id. None: it is being written.
+        self._known: dict[int, tuple[object, str | None]] = {}
+
+    def text(self, value: Any) -> str:
+        kind = value.__class__
+        # `repr` depends on Python's version of Unicode, and refuses very large numbers.
+        if kind is str or kind is bytes or kind is bool or value is None:
+            return ascii(value)
+        if kind is int:
+            return hex(value)
+        if kind is float:
+            # A codec may restore 1 as 1.0.
+            return hex(int(value)) if value.is_integer() else repr(value)
+        return self._compound(value)
+
+    def _compound(self, value: Any) -> str:
+        if (known := self._known.get(id(value))) is not None:
+            if known[1] is None:
+                raise _Cycle(f"a {type(value).__qualname__} contains itself")
+            return known[1]
+        self._known[id(value)] = (value, None)
+        text = self._contents(value)
+        self._known[id(value)] = (value, text)
+        return text
+
+    def _contents(self, value: Any) -> str:
+        kind = value.__class__
+        if self._codec is not None and kind not in _CONTAINERS:
+            return _typed(value, self._codec)
+        if issubclass(kind, dict):
+            pairs = (f"{self.text(key)}:{self.text(item)}" for key, item in value.items())
+            label, items = "dict", sorted(pairs)
+        elif issubclass(kind, set | frozenset):
+            label, items = "set", sorted(map(self.text, value))
+        elif issubclass(kind, list | tuple):
+            label, items = kind.__qualname__, list(map(self.text, value))
+        else:
+            label, items = kind.__qualname__, [self.text(_state_of(value))]
+        return _shortened(f"{label}({','.join(items)})")
+
+
+class _Graph(_Tree):
+    """Writes a value that contains itself: lists and dicts are numbered as they are found."""
+
+    def __init__(self, codec: Codec | None) -> None:
+        super().__init__(codec)
+        self._found: list[object] = []
+        self._numbers: dict[int, int] = {}
+
+    def whole(self, value: object) -> str:
+        texts = [self.text(value)]
+        # The list grows meanwhile.
+        texts += (self._contents(self._in_order(container)) for container in self._found)
+        return _shortened(";".join(texts))
+
+    def _in_order(self, container: Any) -> object:
+        """Sort a dict, so that the numbers of its values do not depend on its order."""
+        if container.__class__ is not dict:
+            return container
+        return {key: container[key] for key in sorted(container, key=self.text)}
+
+    def _compound(self, value: Any) -> str:
+        if value.__class__ not in (list, dict):
+            return self._contents(value)
+        number = self._numbers.setdefault(id(value), len(self._found))
+        if number == len(self._found):
+            self._found.append(value)
+        return f"@{number}"
+
+
+def _typed(value: object, codec: Codec) -> str:
+    """Write a value as `restore` would get it. The codec's own form may list a set in any order."""
+    plain = codec.encode(value)
+    try:
+        return _Tree(None).text(codec.decode(plain))
+    except (TypeError, _Cycle):
+        # Only the codec can look into this value.
+        return _Tree(None).text(plain)
+
+
+def _state_of(value: Any) -> object:
+    """Return what tells an object from others of its class."""
+    if isinstance(value, Enum):
+        return value.value
+    if isinstance(value, (*_IMMUTABLE, PurePath)):
+        return str(value)
+    if callable(value) and hasattr(value, "__qualname__"):
+        return value.__qualname__
+    if (fields := _attributes(value)) is not None:
+        return fields
+    # This is the state that `copy.copy` would copy.
+    parts: list[Any] = list(value.__reduce_ex__(4))
+    return [[*part] if isinstance(part, Iterator) else part for part in parts]

@@ -1,0 +1,134 @@
+//! Backups as streams. The host's blocking call runs in a thread of its own, and the caller's
+//! thread does its reading and writing: see `raftcore/_backups.py`.
+
+use std::io::{self, BufReader, BufWriter, Read, Write};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
+use std::thread::JoinHandle;
+
+use pyo3::IntoPyObjectExt;
+use pyo3::prelude::*;
+use pyo3::types::{PyBytes, PyTuple, PyType};
+use raftcore_host::Error;
+
+use super::calls::{SIGNAL_INTERVAL, check_may_wait, raise};
+use super::shared::Shared;
+use super::{arguments, options};
+use crate::errors::plain as plain_error;
+
+const CHUNK_BYTES: usize = 1 << 18;
+
+value! {
+    /// A group that was restored from a backup.
+    Restored (group, index) {
+        /// The group.
+        group: u64,
+        /// The `at.index` of the last command that it has.
+        index: u64,
+    }
+}
+
+/// What the call asks of the caller's thread.
+enum Request {
+    Write(Vec<u8>),
+    /// So many bytes at most, and where to send them.
+    Read(usize, SyncSender<Vec<u8>>),
+}
+
+/// The file as the call sees it. It fails once the caller has left.
+struct Stream(SyncSender<Request>);
+
+fn abandoned<E>(_: E) -> io::Error {
+    io::Error::other("the caller has left")
+}
+
+impl Write for Stream {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0.send(Request::Write(bytes.to_vec())).map_err(abandoned)?;
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+impl Read for Stream {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let (reply, bytes) = sync_channel(1);
+        self.0.send(Request::Read(buffer.len(), reply)).map_err(abandoned)?;
+        bytes.recv().map_err(abandoned)?.as_slice().read(buffer)
+    }
+}
+
+type Call<T> = JoinHandle<Result<T, Error>>;
+
+fn start<T: Send + 'static>(
+    act: impl FnOnce(Stream) -> Result<T, Error> + Send + 'static,
+) -> PyResult<(Call<T>, Receiver<Request>)> {
+    check_may_wait()?;
+    let (sender, requests) = sync_channel(0);
+    let thread = std::thread::Builder::new().name("raftcore-call".to_owned());
+    Ok((thread.spawn(move || act(Stream(sender)))?, requests))
+}
+
+/// Answers the requests until the call has dropped its stream. Raises what the file or a signal
+/// handler raises.
+fn serve(mut requests: Receiver<Request>, file: &Bound<'_, PyAny>) -> PyResult<()> {
+    let py = file.py();
+    loop {
+        // A receiver can be sent, but not shared.
+        let requests = &mut requests;
+        let request = py.detach(move || requests.recv_timeout(SIGNAL_INTERVAL));
+        py.check_signals()?;
+        file.call_method0("check")?;
+        match request {
+            Ok(Request::Write(bytes)) => {
+                file.call_method1("write", (PyBytes::new(py, &bytes),))?;
+            }
+            Ok(Request::Read(len, reply)) => {
+                let bytes = file.call_method1("read", (len,))?;
+                // The call waits for it, unless it has panicked.
+                let _ = reply.send(bytes.cast::<PyBytes>()?.as_bytes().to_vec());
+            }
+            Err(RecvTimeoutError::Timeout) => {}
+            Err(RecvTimeoutError::Disconnected) => return Ok(()),
+        }
+    }
+}
+
+fn finish<T: Send>(py: Python<'_>, call: Call<T>, shared: Option<&Shared>) -> PyResult<T> {
+    let panicked = |_| plain_error("FaultedError", "a bug in raftcore, please report it: a panic");
+    py.detach(|| call.join()).map_err(panicked)?.map_err(|error| raise(py, &error, shared))
+}
+
+/// Writes a backup. A caller that leaves does not wait for the quorum or the snapshot.
+pub(super) fn backup(
+    group: raftcore_host::Group,
+    file: &Bound<'_, PyAny>,
+    shared: &Shared,
+) -> PyResult<u64> {
+    let (call, requests) =
+        start(move |stream| group.backup(&mut BufWriter::with_capacity(CHUNK_BYTES, stream)))?;
+    serve(requests, file)?;
+    finish(file.py(), call, Some(shared))
+}
+
+/// The native part of `restore_backup`.
+#[pyfunction]
+pub(crate) fn _restore_backup(
+    file: &Bound<'_, PyAny>,
+    folder: &Bound<'_, PyAny>,
+    id: &Bound<'_, PyAny>,
+    members: &Bound<'_, PyAny>,
+) -> PyResult<Restored> {
+    let folder = arguments::path("folder", folder)?;
+    let (id, members) = (arguments::number("id", id)?, options::members(members)?);
+    let (call, requests) = start(move |stream| {
+        let mut from = BufReader::with_capacity(CHUNK_BYTES, stream);
+        raftcore_host::restore_backup(&mut from, &folder, id, members)
+    })?;
+    let served = serve(requests, file);
+    // A caller that leaves waits too, until the folder is as it was, and free.
+    let restored = finish(file.py(), call, None);
+    served.and(restored).map(|it| Restored { group: it.group, index: it.index })
+}
