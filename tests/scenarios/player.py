@@ -73,13 +73,22 @@ def ask(driver: Process, line: str) -> str:
         return ""
 
 
+def answer_of(step: Step, driver: Process, log: Path, names: dict[str, str]) -> str:
+    match step.call:
+        case ["stderr"]:
+            return f"ok {log.read_text()}"
+        case ["exists", path]:
+            return f"ok {int(Path(Template(path).substitute(names)).exists())}"
+        case _:
+            return ask(driver, request(step, names))
+
+
 def play_step(step: Step, driver: Process, log: Path, names: dict[str, str]) -> None:
     literal = {name: re.escape(value) for name, value in names.items()}
     expected = [Template(word).substitute(literal) for word in step.expected]
     deadline = time.monotonic() + PATIENCE_SECONDS
     while True:
-        is_stderr = step.call == ["stderr"]
-        got = f"ok {log.read_text()}" if is_stderr else ask(driver, request(step, names))
+        got = answer_of(step, driver, log, names)
         if matches(expected, got):
             return
         if not got or not step.is_repeated or time.monotonic() > deadline:

@@ -16,6 +16,8 @@ STRUCTS = {
     "member": ("MemberStatus", "raftcore_member"),
     "metric_values": ("Metrics", "raftcore_metric_values"),
     "recover_lost_quorum": ("Recovered", "raftcore_recovered"),
+    "verify": ("Verification", "raftcore_verification"),
+    "restore_backup": ("Restored", "raftcore_restored"),
 }
 """For a call: the structs in Rust and C that it takes or returns."""
 
@@ -53,7 +55,8 @@ ONLY_IN_C = re.compile(r"struct_size|reserved\d*|unused|member_count|event_\w+|\
 
 def in_rust() -> Iterator[tuple[str, str | None, str]]:
     """Each name of the API: where it is, the call if it is a field, and its name in scenarios."""
-    source = "".join(path.read_text() for path in (ROOT / "raft-host/src").glob("*.rs"))
+    files = [*(ROOT / "raft-host/src").glob("*.rs"), ROOT / "raft-host/src/recover/mod.rs"]
+    source = "".join(path.read_text() for path in files)
 
     def names(head: str, owner: str, pattern: str) -> Iterator[tuple[str, str]]:
         bodies = re.findall(rf"(?ms)^{head} {owner} {{\n(.*?)^}}", source)

@@ -5,6 +5,7 @@ import inspect
 import sys
 import threading
 from datetime import timedelta
+from pathlib import Path
 from typing import Any
 
 import raftcore
@@ -21,12 +22,18 @@ KINDS: dict[type[Exception], str] = {
 
 class Register(raftcore.StateMachine):
     value = ""
+    version = 1
+
+    def __init__(self, machine_version: int = 1, machine_digest: str | None = None) -> None:
+        self.supported, self.digest = machine_version, machine_digest
 
     def apply(self, command: str, at: raftcore.At) -> int:
         if command == "reject":
             raise raftcore.Rejected("refused")
         if command == "fail":
             raise OSError("on purpose")
+        if command == "version":
+            command = f"version:{self.version}"
         self.value = f"due:{int(at.time * 1000) + 50}" if command == "timer" else command
         return at.index
 
@@ -35,6 +42,15 @@ class Register(raftcore.StateMachine):
 
     def on_deadline(self, at: raftcore.At) -> None:
         self.value = "early" if at.time < (self.next_deadline() or 0) else f"fired:{at.index}"
+
+    def machine_version(self) -> int:
+        return self.supported
+
+    def on_version(self, version: int) -> None:
+        self.version = version
+
+    def state_digest(self) -> bytes | None:
+        return None if self.digest is None else self.digest.encode()
 
     def save(self) -> str:
         return self.value
@@ -58,7 +74,7 @@ def options_of(words: list[str]) -> dict[str, Any]:
             options[name] = lambda event: sys.stderr.write(f"event: {event}\n")
         elif name.startswith("tls_"):
             tls[name.removeprefix("tls_")] = value
-        elif name.startswith(("allow_", "balance_")):
+        elif name.startswith(("allow_", "balance_", "control")):
             options[name] = value == "1"
         elif name.endswith("_ms"):
             options[name.removesuffix("_ms")] = int(value) / 1000
@@ -73,7 +89,7 @@ def fields(value: Any) -> str:
     for name in value.__match_args__:
         field = getattr(value, name)
         if field is None:
-            field = {"leader": 0, "stopped": ""}.get(name, -1)
+            field = {"leader": 0, "failed_command": 0, "stopped": ""}.get(name, -1)
         elif isinstance(field, tuple):
             field = ",".join(str(getattr(item, "host", item)) for item in field)
         elif isinstance(field, bytes):
@@ -90,6 +106,21 @@ async def done(result: Any) -> Any:
     return await result if inspect.isawaitable(result) else result
 
 
+def restore_backup(file: str, folder: str, id: str, members: str) -> object:
+    restore = raftcore.aio.restore_backup if sys.argv[1] == "asyncio" else raftcore.restore_backup
+    return restore(file, folder, id=int(id), members=members_of(members))
+
+
+def inspect_survivor(folder: str, file: str) -> str:
+    report = raftcore.inspect_survivor(folder)
+    Path(file).write_text(report)
+    return report
+
+
+def recover_survivor(folder: str, *files: str) -> list[raftcore.Recovered]:
+    return raftcore.recover_survivor(folder, [Path(file).read_text() for file in files])
+
+
 class Slot:
     host: Any
     group: Any
@@ -100,11 +131,12 @@ class Slot:
     commands = 0
 
     async def open(self, path: str, options: dict[str, Any]) -> None:
+        own = {name: options.pop(name) for name in [*options] if name.startswith("machine_")}
         if sys.argv[1] == "asyncio":
             self.host = await raftcore.aio.Host(path, **options).__aenter__()
         else:
             self.host = raftcore.Host(path, **options)
-        self.group = await done(self.host.group(Register()))
+        self.group = await done(self.host.group(Register(**own)))
         self.groups = {1: self.group}
 
     async def open_many(self, words: list[str]) -> None:
@@ -163,6 +195,17 @@ class Slot:
                 result = fields(self.host.metric_values())
             case "recover_lost_quorum":
                 result = " ".join(map(fields, raftcore.recover_lost_quorum(words)))
+            case "restore_backup":
+                result = fields(await done(restore_backup(*words)))
+            case "inspect_survivor":
+                result = inspect_survivor(*words)
+            case "recover_survivor":
+                result = " ".join(map(fields, recover_survivor(*words)))
+            case "verify":
+                result = fields(await done(self.group.verify(timeout=timeout)))
+            case "local" if words[1] == "backup":
+                local = self.group.local(arguments[0])
+                result = await done(local.backup(words[2], timeout=timeout))
             case "status":
                 result = fields(self.group.status())
             case "member":

@@ -1,6 +1,7 @@
 //! The driver of the scenarios in Rust: see ../README.md. Its forms are blocking and future.
 
 use std::collections::BTreeMap;
+use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
@@ -8,19 +9,25 @@ use std::time::Duration;
 
 use raftcore_host::{
     Answer, ApplyError, At, ErrorKind, FirstStart, Group, Host, MemberStatus, Metrics, NewGroup,
-    Options, Session, StateMachine, Status, Tls, recover_lost_quorum,
+    Options, Recovered, Session, StateMachine, Status, Tls, Verification, inspect_survivor,
+    recover_lost_quorum, recover_survivor, restore_backup,
 };
 
 /// The state machine. A read by function has a clone.
 #[derive(Clone, Default)]
-struct Register(Arc<Mutex<String>>);
+struct Register {
+    value: Arc<Mutex<String>>,
+    supported: Option<u32>,
+    version: Option<u32>,
+    digest: Option<Vec<u8>>,
+}
 
 impl Register {
     fn get(&self) -> String {
-        self.0.lock().expect("no panic").clone()
+        self.value.lock().expect("no panic").clone()
     }
     fn set(&self, value: String) {
-        *self.0.lock().expect("no panic") = value;
+        *self.value.lock().expect("no panic") = value;
     }
 }
 
@@ -30,6 +37,7 @@ impl StateMachine for Register {
             b"reject" => return Err(ApplyError::rejected("refused")),
             b"fail" => return Err(ApplyError::Failed("on purpose".to_owned())),
             b"timer" => self.set(format!("due:{}", at.time.as_millis() + 50)),
+            b"version" => self.set(format!("version:{}", self.version.unwrap_or(1))),
             _ => self.set(String::from_utf8_lossy(command).into_owned()),
         }
         Ok(at.index.to_string().into())
@@ -41,6 +49,16 @@ impl StateMachine for Register {
         let is_early = Some(at.time) < self.next_deadline();
         self.set(if is_early { "early".to_owned() } else { format!("fired:{}", at.index) });
         Ok(())
+    }
+    fn machine_version(&self) -> u32 {
+        self.supported.unwrap_or(1)
+    }
+    fn on_version(&mut self, version: u32) -> io::Result<()> {
+        self.version = Some(version);
+        Ok(())
+    }
+    fn state_digest(&self) -> io::Result<Option<Vec<u8>>> {
+        Ok(self.digest.clone())
     }
     fn read(&self, _query: &[u8]) -> Vec<u8> {
         self.get().into()
@@ -98,6 +116,7 @@ fn set_option(options: &mut Options, name: &str, value: &str) {
             options.persist_interval = Some(Duration::from_millis(number(value)));
         }
         ("balance_leaders", "1") => options.balance_leaders = true,
+        ("control", "0") => options.control = false,
         ("on_event", "1") => options.on_event = Some(Arc::new(|event| eprintln!("event: {event}"))),
         _ => panic!("no option {name}={value}"),
     }
@@ -110,18 +129,22 @@ macro_rules! fields {
     };
 }
 
-fn list(hosts: impl Iterator<Item = u64>) -> String {
-    hosts.map(|host| host.to_string()).collect::<Vec<_>>().join(",")
+fn list(numbers: impl IntoIterator<Item = u64>) -> String {
+    numbers.into_iter().map(|number| number.to_string()).collect::<Vec<_>>().join(",")
 }
 
 fn show_status(status: Status) -> String {
     format!(
-        "{} number={} leader={} members={} waits_for={} stopped={}",
+        "{} number={} leader={} members={} waits_for={} machine_version={} failed_command={} \
+         skipped_commands={} stopped={}",
         fields!(status, "": group host term commit applied last commands is_ready is_resting),
         status.member,
         status.leader.unwrap_or_default(),
         list(status.members.iter().map(|member| member.host)),
-        list(status.waits_for.into_iter()),
+        list(status.waits_for),
+        status.machine_version,
+        status.failed_command.unwrap_or_default(),
+        list(status.skipped_commands),
         status.stopped.unwrap_or_default(),
     )
 }
@@ -145,12 +168,44 @@ fn show_metrics(metrics: &Metrics) -> String {
     [host, log, memory, fields!(metrics, "": is_space_short)].join(" ")
 }
 
-fn recover(folders: &[&str]) -> Answer<String> {
-    let recovered = recover_lost_quorum(&folders.iter().map(Path::new).collect::<Vec<_>>())?;
+fn show_verification(found: Verification) -> String {
+    let (differing, silent) = (list(found.differing), list(found.silent));
+    format!("index={} differing={differing} silent={silent}", found.index)
+}
+
+fn show_recovered(recovered: &[Recovered]) -> String {
     let lines = recovered
         .iter()
         .map(|it| format!("{} folder={}", fields!(it, "": group last), it.folder.display()));
-    Ok(lines.collect::<Vec<_>>().join(" "))
+    lines.collect::<Vec<_>>().join(" ")
+}
+
+/// Makes a call that needs no host.
+fn run_on_folder(call: &str, words: &[&str]) -> Answer<String> {
+    let paths: Vec<&Path> = words.iter().map(Path::new).collect();
+    match call {
+        "restore_backup" => {
+            let mut file = File::open(paths[0]).expect("a file");
+            let members = words[3].split(',').map(address);
+            let restored = restore_backup(&mut file, paths[1], number(words[2]), members)?;
+            Ok(fields!(restored, "": group index))
+        }
+        "inspect_survivor" => {
+            inspect_survivor(paths[0]).inspect(|it| fs::write(paths[1], it).expect("a file"))
+        }
+        "recover_survivor" => {
+            let read = |path| fs::read_to_string(path).expect("a file");
+            let reports: Vec<String> = paths[1..].iter().map(read).collect();
+            let reports: Vec<&str> = reports.iter().map(String::as_str).collect();
+            Ok(show_recovered(&recover_survivor(paths[0], &reports)?))
+        }
+        _ => Ok(show_recovered(&recover_lost_quorum(&paths)?)),
+    }
+}
+
+fn backup(group: &Group, waits: bool, path: &str) -> Answer<u64> {
+    let mut file = File::create(path).expect("a file");
+    if waits { group.backup(&mut file) } else { group.backup_async(Box::new(file)).wait() }
 }
 
 fn lead(group: &Group) {
@@ -172,11 +227,15 @@ struct Slot {
 impl Slot {
     fn open(words: &[&str]) -> Answer<Self> {
         let mut options = Options::new::<String>(0, []);
+        let mut register = Register::default();
         for (name, value) in words[1..].iter().filter_map(|word| word.split_once('=')) {
-            set_option(&mut options, name, value);
+            match name {
+                "machine_version" => register.supported = Some(number(value) as u32),
+                "machine_digest" => register.digest = Some(value.into()),
+                _ => set_option(&mut options, name, value),
+            }
         }
         let host = Host::open(words[0], &options)?;
-        let register = Register::default();
         let group = host.group(1, Box::new(register.clone()))?;
         Ok(Self { host, groups: [(1, (group, register))].into(), used: 1, session: None })
     }
@@ -259,6 +318,11 @@ impl Slot {
             ("wait_until_safe_to_stop", _) => {
                 call!(group.wait_until_safe_to_stop / wait_until_safe_to_stop_async()).map(none)
             }
+            ("backup", _) => backup(&group, waits, words[words.len() - 1]).map(decimal),
+            ("upgrade", _) => call!(group.upgrade / upgrade_async()).map(|it| it.to_string()),
+            ("verify", _) => call!(group.verify / verify_async()).map(show_verification),
+            ("failed_command", _) => call!(group.failed_command / failed_command_async()).map(text),
+            ("skip_command", _) => call!(group.skip_command / skip_command_async(at(0))).map(none),
             ("status_json", _) => Ok(group.status().to_json()),
             ("remove_member", _) => {
                 call!(group.remove_member / remove_member_async(at(0))).map(none)
@@ -304,7 +368,9 @@ fn main() {
                 *slot = Some(opened);
                 String::new()
             }),
-            "recover_lost_quorum" => recover(arguments),
+            "recover_lost_quorum" | "recover_survivor" | "inspect_survivor" | "restore_backup" => {
+                run_on_folder(words[0], arguments)
+            }
             call => slot.as_mut().expect("a host").run(waits, call, number(words[2]), arguments),
         };
         let (kind, text) = match answer {
