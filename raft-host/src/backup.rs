@@ -2,16 +2,17 @@
 
 use std::io::{self, Read, Write};
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
+
+use raftcore_log::Folder;
 
 use crate::calls::{Answer, Callback, check_may_wait, lock};
 use crate::engine::{BackupSlot, Opened, OperationKind, Reader, Source, panic_text};
 use crate::error::{Error, ErrorKind};
 use crate::group::Group;
 use crate::pending::Pending;
-use crate::recover::{open_existing, unix_micros};
+use crate::recover::unix_micros;
 use crate::runtime::Link;
 
 /// A backup waits for `save`, however large the state is.
@@ -189,14 +190,13 @@ pub fn check_backup(from: &mut dyn Read) -> Result<BackupInfo, Error> {
 /// returns its index. The commands after that snapshot are not in it.
 ///
 /// # Errors
-/// [`ErrorKind::CannotContinue`] when the folder cannot be opened or lacks the group;
+/// [`ErrorKind::CannotContinue`] when the folder lacks the group;
 /// [`ErrorKind::NotAccepted`] when the group has no snapshot, or the disk or `out` fails.
 #[doc(hidden)]
 pub fn backup_stored_snapshot(
-    folder: &Path,
+    folder: &Folder,
     group: u64,
     out: &mut dyn Write,
 ) -> Result<u64, Error> {
-    let folder = open_existing(folder)?;
     Source::open(&folder.group(group)?, unix_micros())?.write(out)
 }

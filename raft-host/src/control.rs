@@ -1,7 +1,7 @@
 //! The protocol between a running host and the tool `raftcore` on the same machine. It is no API
 //! for programs. The host's side is in `runtime::control`.
 //!
-//! 1. The tool reads the [`Contact`] in the host's folder, and connects to the socket that it names.
+//! 1. The tool reads the [`Contact`] in the host's folder, and connects to the socket named there.
 //! 2. The tool sends its secret, and the host answers with its own.
 //! 3. The tool sends one [`Request`]. The host sends [`Reply`]s, and closes the connection.
 //!
@@ -115,7 +115,7 @@ pub enum Call {
 pub struct Request {
     /// The call.
     pub call: Call,
-    /// At most [`MAX_GROUPS`].
+    /// At most [`MAX_GROUPS`], and one for a backup.
     pub groups: Vec<u64>,
     /// The timeout of the call.
     pub timeout: Duration,
@@ -175,7 +175,8 @@ impl Request {
             14 => Call::Backup { is_local: first != 0 },
             _ => return None,
         };
-        let groups: Vec<u64> = std::iter::from_fn(|| from.u64()).take(MAX_GROUPS).collect();
+        let limit = if matches!(call, Call::Backup { .. }) { 1 } else { MAX_GROUPS };
+        let groups: Vec<u64> = std::iter::from_fn(|| from.u64()).take(limit).collect();
         from.is_empty().then(|| Self { call, groups, timeout: Duration::from_millis(timeout) })
     }
 }

@@ -1,10 +1,28 @@
-//! Failed and skipped commands in the folder of a host that does not run. The tool `raftcore` uses
-//! it; programs use the calls of [`Group`](crate::Group).
+//! The folder of a host that does not run: whose it is, and its failed and skipped commands. The
+//! tool `raftcore` uses it; programs use the calls of [`Group`](crate::Group).
 
 use raftcore_log::Folder;
 
-use crate::engine::Repairs;
+use crate::engine::{GroupRecords, HOST_GROUP, HostRecords, Repairs};
 use crate::error::{Error, ErrorKind};
+
+/// Returns the host that the folder belongs to, and why it was refused as an old copy, if it was.
+///
+/// # Errors
+/// Those of the log.
+pub fn owner(folder: &Folder) -> Result<(Option<u64>, Option<String>), Error> {
+    let Ok(storage) = folder.group(HOST_GROUP.0) else { return Ok((None, None)) };
+    let HostRecords { owner, refusal, .. } = HostRecords::read(&storage)?;
+    Ok((owner.map(|owner| owner.0), refusal))
+}
+
+/// Returns the folder's member number in a group, if it is a member.
+///
+/// # Errors
+/// Those of the log.
+pub fn member(folder: &Folder, group: u64) -> Result<Option<u64>, Error> {
+    Ok(GroupRecords::read(&folder.group(group)?)?.seat.map(|seat| seat.member.0))
+}
 
 /// The command at which a member has stopped.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -166,7 +166,11 @@ fn a_stopped_host_gives_its_last_snapshot() {
     let mut cluster = Cluster::founded(&[1]);
     let stored = |cluster: &Cluster, group| {
         let mut backup = Vec::new();
-        let index = backup_stored_snapshot(&cluster.path(1), group, &mut backup)?;
+        let index = backup_stored_snapshot(
+            &raftcore_log::Folder::open(cluster.path(1), &Default::default())?,
+            group,
+            &mut backup,
+        )?;
         check_backup(&mut &backup[..]).map(|info| (index, info.state_bytes))
     };
     assert_eq!(stored(&cluster, 1).unwrap_err().kind, ErrorKind::CannotContinue, "it is in use");

@@ -1,6 +1,7 @@
 //! One request of the tool: it becomes calls of the groups, as a program would make them.
 
-use std::io;
+use std::io::{self, Write};
+use std::net::Shutdown;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,6 +16,7 @@ use crate::json;
 use crate::pending::Pending;
 use crate::runtime::Link;
 use crate::status::Status;
+use crate::verification::Verification;
 
 /// A client that neither sends nor reads for so long is closed.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(60);
@@ -35,7 +37,8 @@ pub(super) fn run(socket: &Arc<Socket>, link: &Arc<Link>) -> io::Result<()> {
     let mut answers = Vec::new();
     for id in groups {
         let (pending, callback) = Pending::new();
-        for_pending(|| start(&call, &Group::new(id, Arc::clone(link), timeout), callback));
+        let group = Group::new(id, Arc::clone(link), timeout);
+        for_pending(|| start(&call, &group, socket, callback));
         answers.push(pending);
     }
     for pending in answers {
@@ -66,7 +69,7 @@ fn status(link: &Link, wanted: &[u64]) -> String {
     json::object(&[("host", &link.host), ("address", &address), ("groups", &json::array(&groups))])
 }
 
-fn start(call: &Call, group: &Group, done: Callback) {
+fn start(call: &Call, group: &Group, socket: &Arc<Socket>, done: Callback) {
     match call {
         Call::AddMember(host, address) => group.add_member_with(*host, address, number(done)),
         Call::AddLearner(host, address) => group.add_learner_with(*host, address, number(done)),
@@ -79,7 +82,35 @@ fn start(call: &Call, group: &Group, done: Callback) {
         Call::HandOver => group.hand_over_with(nothing(done)),
         Call::Snapshot => group.snapshot_with(number(done)),
         Call::WaitUntilSafeToStop => group.wait_until_safe_to_stop_with(nothing(done)),
-        _ => done(Err(unknown_call())),
+        Call::Upgrade => group.upgrade_with(Box::new(|it| number(done)(it.map(u64::from)))),
+        Call::Verify => group.verify_with(Box::new(|answer| done(answer.map(verification)))),
+        Call::FailedCommand => group.failed_command_with(done),
+        Call::SkipCommand(index) => group.skip_command_with(*index, nothing(done)),
+        Call::Backup { is_local } => {
+            let group = if *is_local { group.local(0) } else { group.clone() };
+            group.backup_with(Box::new(DataWriter(Arc::clone(socket))), number(done));
+        }
+        Call::Status => done(Err(unknown_call())),
+    }
+}
+
+fn verification(found: Verification) -> Vec<u8> {
+    let (differing, silent) = (json::array(&found.differing), json::array(&found.silent));
+    json::object(&[("index", &found.index), ("differing", &differing), ("silent", &silent)]).into()
+}
+
+/// Sends a backup. The session writes nothing until that has ended.
+struct DataWriter(Arc<Socket>);
+
+impl Write for DataWriter {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        // A part of the frame may have been sent, so nothing can follow it.
+        let sent = Reply::Data(bytes.to_vec()).write(&mut &**self.0);
+        sent.map(|()| bytes.len()).inspect_err(|_| drop(self.0.shutdown(Shutdown::Both)))
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
     }
 }
 

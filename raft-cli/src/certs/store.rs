@@ -1,0 +1,137 @@
+//! The folder with an authority and the certificates that it has signed.
+//!
+//! The files alone say how far a renewal of the authority is. Each change replaces one file, so an
+//! interrupted step can be repeated.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use rcgen::KeyPair;
+
+use super::x509::{self, Certificate};
+use crate::failure::{Failure, Result};
+use crate::files::{self, PRIVATE, PUBLIC};
+
+pub(super) const TRUSTED: &str = "authority.pem";
+pub(super) const SIGNING_KEY: &str = "authority.key";
+pub(super) const NEXT_KEY: &str = "authority-next.key";
+
+/// How far the renewal of the authority is.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Stage {
+    /// One authority is trusted.
+    Settled,
+    /// A second one is trusted, and signs nothing yet.
+    Begun,
+    /// The second one signs.
+    Switched,
+}
+
+pub(super) struct Store {
+    pub(super) path: PathBuf,
+    pub(super) trusted: Vec<Certificate>,
+    /// The one of them that signs, and its key.
+    pub(super) signer: Certificate,
+    key: KeyPair,
+    pub(super) hosts: BTreeMap<u64, Certificate>,
+}
+
+impl Store {
+    pub(super) fn open(path: &Path) -> Result<Self> {
+        if !path.join(TRUSTED).exists() {
+            return Err(Failure::at(path, "no authority is here: `raftcore certs init` makes one"));
+        }
+        let trusted = read_certificates(&path.join(TRUSTED))?;
+        let key = read_key(&path.join(SIGNING_KEY))?;
+        let signer = trusted.iter().find(|it| it.has_key(&key)).cloned().ok_or_else(|| {
+            Failure::at(path, format!("{SIGNING_KEY} does not belong to {TRUSTED}: put it back"))
+        })?;
+        let mut hosts = BTreeMap::new();
+        for entry in fs::read_dir(path).map_err(|error| Failure::at(path, error))? {
+            let file = entry.map_err(|error| Failure::at(path, error))?.path();
+            let name = file.file_name().and_then(|name| name.to_str()).unwrap_or_default();
+            let id =
+                name.strip_prefix("host-").and_then(|it| it.strip_suffix(".pem")?.parse().ok());
+            if let Some(id) = id.filter(|id| name == format!("host-{id}.pem")) {
+                hosts.insert(id, read_certificates(&file)?.swap_remove(0));
+            }
+        }
+        Ok(Self { path: path.to_owned(), trusted, signer, key, hosts })
+    }
+
+    pub(super) fn stage(&self) -> Stage {
+        match (self.trusted.len(), self.path.join(NEXT_KEY).exists()) {
+            (1, _) => Stage::Settled,
+            (_, true) => Stage::Begun,
+            (_, false) => Stage::Switched,
+        }
+    }
+
+    /// The hosts whose certificate another authority has signed than the one that signs now.
+    pub(super) fn outdated(&self) -> Vec<u64> {
+        let old = self.hosts.iter().filter(|(_, it)| it.issuer != self.signer.subject);
+        old.map(|(id, _)| *id).collect()
+    }
+
+    pub(super) fn host_file(&self, id: u64, extension: &str) -> PathBuf {
+        self.path.join(format!("host-{id}.{extension}"))
+    }
+
+    /// Signs a certificate for a host's key, and returns it.
+    pub(super) fn sign(&self, host: (u64, &[String]), key: &KeyPair, days: u16) -> Result<String> {
+        let text = x509::host(host, key, &self.key, days)?;
+        let signed = Certificate::parse_all(&text).unwrap_or_default();
+        if signed.iter().any(|it| it.issuer == self.signer.subject) {
+            return Ok(text);
+        }
+        let cause = "another program has made this authority: sign with that one, or renew it with \
+                     `raftcore certs authority begin`";
+        Err(Failure::at(&self.path, cause))
+    }
+
+    /// Replaces the certificates of these hosts. None is written unless all can be made.
+    pub(super) fn renew(&self, hosts: &BTreeMap<u64, Vec<String>>, days: u16) -> Result<()> {
+        let mut texts = Vec::new();
+        for (&id, names) in hosts {
+            let (path, old) = (self.host_file(id, "key"), self.hosts.get(&id));
+            let unknown =
+                || Failure::failed(format!("host {id} has no certificate: use `certs add`"));
+            let (old, key) = (old.ok_or_else(unknown)?, read_key(&path)?);
+            if !old.has_key(&key) {
+                return Err(Failure::at(&path, "it is not the key of the host's certificate"));
+            }
+            let names = if names.is_empty() { &old.names } else { names };
+            texts.push((self.host_file(id, "pem"), self.sign((id, names), &key, days)?));
+        }
+        texts.iter().try_for_each(|(path, text)| files::write(path, text, PUBLIC))
+    }
+}
+
+/// Reads the key that an interrupted command has left, or makes one.
+pub(super) fn read_or_make_key(path: &Path) -> Result<KeyPair> {
+    if path.symlink_metadata().is_ok() {
+        return read_key(path);
+    }
+    let key = KeyPair::generate()?;
+    files::write(path, &key.serialize_pem(), PRIVATE)?;
+    Ok(key)
+}
+
+pub(super) fn read_key(path: &Path) -> Result<KeyPair> {
+    let text = fs::read_to_string(path).map_err(|error| Failure::at(path, error))?;
+    let cause = "this is no private key in PKCS #8 form: put the right file back";
+    KeyPair::from_pem(&text).map_err(|_| Failure::at(path, cause))
+}
+
+fn read_certificates(path: &Path) -> Result<Vec<Certificate>> {
+    let text = fs::read_to_string(path).map_err(|error| Failure::at(path, error))?;
+    let cause = "this is no certificate in PEM form: put the right file back";
+    Certificate::parse_all(&text).ok_or_else(|| Failure::at(path, cause))
+}
+
+impl From<rcgen::Error> for Failure {
+    fn from(error: rcgen::Error) -> Self {
+        Self::failed(format!("the certificate cannot be made: {error}"))
+    }
+}

@@ -1,0 +1,169 @@
+//! Making certificates, and reading those fields of them that a renewal needs (RFC 5280).
+
+use std::net::IpAddr;
+
+use rcgen::{
+    BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa,
+    Issuer, KeyPair, KeyUsagePurpose, PublicKeyData,
+};
+use time::{Duration, OffsetDateTime};
+use yasna::models::{GeneralizedTime, TaggedDerValue, UTCTime};
+use yasna::{ASN1Result, Tag};
+
+/// The object identifier of the extension `subjectAltName`, encoded.
+const ALTERNATIVE_NAMES: &[u8] = &[0x55, 0x1d, 0x11];
+const DNS_NAME: u64 = 2;
+const IP_ADDRESS: u64 = 7;
+
+#[derive(Clone)]
+pub(super) struct Certificate {
+    pub(super) pem: String,
+    /// The encoded names of who has signed it, and of itself.
+    pub(super) issuer: Vec<u8>,
+    pub(super) subject: Vec<u8>,
+    /// In seconds since 1970.
+    pub(super) expires: i64,
+    /// Its DNS names and IP addresses.
+    pub(super) names: Vec<String>,
+    public_key: Vec<u8>,
+}
+
+impl Certificate {
+    /// The certificates in a text, at least one.
+    pub(super) fn parse_all(text: &str) -> Option<Vec<Self>> {
+        let all = pem::parse_many(text).ok()?;
+        all.iter().map(Self::parse).collect::<Option<Vec<_>>>().filter(|all| !all.is_empty())
+    }
+
+    fn parse(pem: &pem::Pem) -> Option<Self> {
+        let fields = parts(parts(&parts_of(pem.contents())?.pop()?)?.first()?)?;
+        let [_version, _serial, _algorithm, issuer, validity, subject, key, rest @ ..] =
+            &fields[..]
+        else {
+            return None;
+        };
+        let end = parts(validity)?.pop()?;
+        let expires = match UTCTime::parse(end.value()) {
+            Some(time) if end.tag() == yasna::tags::TAG_UTCTIME => *time.datetime(),
+            _ => *GeneralizedTime::parse(end.value())?.datetime(),
+        };
+        let extensions = rest.iter().find(|field| field.tag() == Tag::context(3));
+        let config = pem::EncodeConfig::new().set_line_ending(pem::LineEnding::LF);
+        Some(Self {
+            pem: pem::encode_config(pem, config),
+            issuer: issuer.value().to_vec(),
+            subject: subject.value().to_vec(),
+            expires: expires.unix_timestamp(),
+            names: extensions.and_then(alternative_names).unwrap_or_default(),
+            public_key: key.value().to_vec(),
+        })
+    }
+
+    pub(super) fn has_key(&self, key: &KeyPair) -> bool {
+        let info = parts_of(&key.subject_public_key_info()).and_then(|mut all| all.pop());
+        info.is_some_and(|info| info.value() == self.public_key)
+    }
+}
+
+fn parts(value: &TaggedDerValue) -> Option<Vec<TaggedDerValue>> {
+    parts_of(value.value())
+}
+
+/// The values that follow each other in these bytes.
+fn parts_of(bytes: &[u8]) -> Option<Vec<TaggedDerValue>> {
+    let sequence = TaggedDerValue::from_tag_and_bytes(yasna::tags::TAG_SEQUENCE, bytes.to_vec());
+    let encoded = yasna::construct_der(|writer| writer.write_tagged_der(&sequence));
+    let all: ASN1Result<_> =
+        yasna::parse_der(&encoded, |reader| reader.collect_sequence_of(|it| it.read_tagged_der()));
+    all.ok()
+}
+
+fn alternative_names(extensions: &TaggedDerValue) -> Option<Vec<String>> {
+    let mut extensions = parts(&parts(extensions)?.pop()?)?.into_iter().filter_map(|it| parts(&it));
+    let is_wanted = |id: &TaggedDerValue| id.value() == ALTERNATIVE_NAMES;
+    let contents = extensions.find(|fields| fields.first().is_some_and(is_wanted))?.pop()?;
+    let name = |name: &TaggedDerValue| match (name.tag().tag_number, name.value()) {
+        (DNS_NAME, text) => String::from_utf8(text.to_vec()).ok(),
+        (IP_ADDRESS, bytes) => {
+            let short = <[u8; 4]>::try_from(bytes).map(IpAddr::from);
+            let address = short.or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from));
+            address.ok().map(|address| address.to_string())
+        }
+        _ => None,
+    };
+    Some(parts(&parts(&contents)?.pop()?)?.iter().filter_map(name).collect())
+}
+
+pub(super) fn authority(key: &KeyPair, days: u16) -> Result<String, rcgen::Error> {
+    Ok(authority_fields(key, days).self_signed(key)?.pem())
+}
+
+pub(super) fn host(
+    (id, names): (u64, &[String]),
+    key: &KeyPair,
+    authority: &KeyPair,
+    days: u16,
+) -> Result<String, rcgen::Error> {
+    let mut fields = CertificateParams::new(names)?;
+    set_name_and_dates(&mut fields, &format!("raftcore host {id}"), days);
+    fields.is_ca = IsCa::ExplicitNoCa;
+    fields.key_usages = vec![KeyUsagePurpose::DigitalSignature];
+    fields.extended_key_usages =
+        vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
+    fields.use_authority_key_identifier_extension = true;
+    // The default follows from the key, which a renewal keeps.
+    let now = OffsetDateTime::now_utc().unix_timestamp_nanos() as u64;
+    fields.serial_number = Some([now.to_be_bytes(), id.to_be_bytes()].concat().into());
+    Ok(fields.signed_by(key, &Issuer::new(authority_fields(authority, days), authority))?.pem())
+}
+
+/// The name follows from the key, so that two authorities differ and the key is enough to sign.
+fn authority_fields(key: &KeyPair, days: u16) -> CertificateParams {
+    let mut fields = CertificateParams::default();
+    let id = fields.key_identifier(key);
+    let id: String = id.iter().take(8).map(|byte| format!("{byte:02x}")).collect();
+    set_name_and_dates(&mut fields, &format!("raftcore authority {id}"), days);
+    fields.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
+    fields.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
+    fields
+}
+
+fn set_name_and_dates(fields: &mut CertificateParams, name: &str, days: u16) {
+    fields.distinguished_name = DistinguishedName::new();
+    fields.distinguished_name.push(DnType::CommonName, name);
+    let now = OffsetDateTime::now_utc();
+    // The clocks of the hosts may be behind.
+    (fields.not_before, fields.not_after) =
+        (now - Duration::DAY, now + Duration::days(days.into()));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_certificate_is_read_back_also_with_a_date_after_2049() {
+        let (signer, key) = (KeyPair::generate().unwrap(), KeyPair::generate().unwrap());
+        let names = ["db1.example", "10.0.0.1", "::1"].map(str::to_owned);
+        let text =
+            authority(&signer, 36_500).unwrap() + &host((1, &names), &key, &signer, 2).unwrap();
+        let [root, own] = &Certificate::parse_all(&text).unwrap()[..] else { panic!("{text}") };
+        assert_eq!((&own.names[..], &own.issuer), (&names[..], &root.subject));
+        assert!(root.has_key(&signer) && own.has_key(&key) && !own.has_key(&signer));
+        assert!(root.expires - own.expires > 36_400 * 86_400);
+    }
+
+    #[test]
+    fn a_damaged_certificate_causes_no_panic() {
+        let key = KeyPair::generate().unwrap();
+        let text = host((1, &["db1".to_owned()]), &key, &key, 1).unwrap();
+        let whole = pem::parse(text).unwrap().into_contents();
+        let parse = |bytes: &[u8]| Certificate::parse(&pem::Pem::new("CERTIFICATE", bytes));
+        for place in 0..whole.len() {
+            assert!(parse(&whole[..place]).is_none());
+            let mut changed = whole.clone();
+            changed[place] ^= 0x81;
+            parse(&changed);
+        }
+    }
+}

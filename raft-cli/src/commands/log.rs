@@ -1,0 +1,178 @@
+//! `log`: what the log holds, and the command at which a member has stopped.
+
+use raftcore_host::control::Call;
+use raftcore_host::repair;
+use raftcore_log::{Folder, Options, Report};
+use serde_json::{Value, json};
+
+use crate::arguments::Arguments;
+use crate::failure::{Failure, Result};
+use crate::output::{Output, cell, items, named};
+use crate::running::id_of;
+use crate::target::Target;
+use crate::terminal::confirm;
+
+/// How much of a command is shown as text.
+const SHOWN_BYTES: usize = 2000;
+
+pub(crate) fn list(arguments: &Arguments<'_>) -> Result<Output> {
+    let running = match Target::find(arguments)? {
+        Target::Stopped(stopped) => return Ok(of_report(&stopped.report(false)?)),
+        Target::Running(running) => running,
+    };
+    let header = ["group", "term", "commit", "last"];
+    let entry = |group: &Value| header.iter().map(|it| (*it, group[it].clone())).collect();
+    let groups: Vec<Value> = running.groups().iter().map(entry).collect();
+    Ok(Output::new(json!({ "is_running": true, "groups": groups }))
+        .table(header, groups.iter().map(|group| header.map(|field| cell(&group[field]))))
+        .line("The host runs. Sizes and snapshots are listed only for a stopped one."))
+}
+
+pub(crate) fn check(arguments: &Arguments<'_>) -> Result<Output> {
+    let report = Target::stopped(&arguments.folder())?.report(true)?;
+    Ok(of_report(&report).line("The log and the snapshots are intact."))
+}
+
+fn of_report(report: &Report) -> Output {
+    let groups = report.groups.iter().map(|group| {
+        json!({
+            "group": group.id,
+            "term": group.hard_state.term.0,
+            "commit": group.hard_state.commit.0,
+            "first": group.base.index.next().0,
+            "last": group.last.index.0,
+            "bytes": group.entry_bytes,
+            "snapshot": group.snapshot.map(|(position, _)| position.index.0),
+            "snapshot_bytes": group.snapshot.map(|(_, bytes)| bytes),
+        })
+    });
+    // In a host's folder, group 0 has only the host's own records.
+    let groups: Vec<Value> = groups.filter(|it| it["group"] != 0 || it["last"] != 0).collect();
+    let header =
+        ["group", "term", "commit", "first", "last", "bytes", "snapshot", "snapshot_bytes"];
+    let unfinished = report.unfinished.as_ref().map(|(file, offset)| {
+        format!("A write never finished, and the next start cuts it off: {file}, offset {offset}.")
+    });
+    Output::new(json!({ "is_running": false, "groups": groups, "unfinished": unfinished }))
+        .table(header, groups.iter().map(|group| header.map(|field| cell(&group[field]))))
+        .lines(unfinished)
+}
+
+/// The command at which a member has stopped.
+struct Failed {
+    group: u64,
+    index: u64,
+    reason: String,
+    command: Vec<u8>,
+}
+
+impl Failed {
+    /// Finds the only one among the chosen groups, or the only one with this index.
+    fn find(target: &Target, index: Option<u64>) -> Result<Option<Self>> {
+        let mut all = Vec::new();
+        match target {
+            Target::Running(running) => {
+                for status in running.groups() {
+                    let Some(index) = status["failed_command"].as_u64() else { continue };
+                    let (group, reason) = (id_of(status), cell(&status["stopped"]));
+                    all.push(Self { group, index, reason, command: Vec::new() });
+                }
+            }
+            Target::Stopped(stopped) => {
+                let folder = stopped.read()?;
+                for group in stopped.groups(&folder) {
+                    let Some(found) = repair::failed_command(&folder, group)? else { continue };
+                    let repair::FailedCommand { index, reason, command, .. } = found;
+                    all.push(Self { group, index, reason, command });
+                }
+            }
+        }
+        all.retain(|failed| index.is_none_or(|index| index == failed.index));
+        if all.len() > 1 {
+            let groups = named("group", &all.iter().map(|it| it.group).collect::<Vec<_>>());
+            return Err(Failure::usage(format!("{groups} have stopped: choose one with --group")));
+        }
+        if let (Some(failed), Target::Running(running)) = (all.first_mut(), target) {
+            failed.command = running.failed_command(failed.group)?;
+        }
+        Ok(all.pop())
+    }
+
+    fn lines(&self) -> Vec<String> {
+        let Self { group, index, reason, command } = self;
+        let shown = command[..command.len().min(SHOWN_BYTES)].escape_ascii();
+        let rest = if command.len() > SHOWN_BYTES { "... (`log show --raw` has all)" } else { "" };
+        vec![
+            format!("Group {group} has stopped at command {index}."),
+            format!("Reason: {reason}"),
+            format!("Command of {} bytes: {shown}{rest}", command.len()),
+        ]
+    }
+}
+
+pub(crate) fn show(arguments: &Arguments<'_>) -> Result<Output> {
+    let failed = Failed::find(&Target::find(arguments)?, None)?.ok_or_else(|| {
+        Failure::failed("this member has not stopped at a command: look on one that has")
+    })?;
+    if arguments.flag("raw") {
+        return Ok(Output::raw(failed.command));
+    }
+    let hex: String = failed.command.iter().map(|byte| format!("{byte:02x}")).collect();
+    let json = json!({
+        "group": failed.group, "index": failed.index, "reason": failed.reason,
+        "command": String::from_utf8_lossy(&failed.command), "command_hex": hex,
+    });
+    Ok(Output::new(json).lines(failed.lines()))
+}
+
+pub(crate) fn skip(arguments: &Arguments<'_>) -> Result<Output> {
+    let (index, target): (u64, _) = (arguments.value("INDEX"), Target::find(arguments)?);
+    let Some(failed) = Failed::find(&target, Some(index))? else {
+        return skipped_before(&target, index);
+    };
+    let (group, mut lines) = (failed.group, failed.lines());
+    lines.push(format!("Command {index} will be lost: no member will ever apply it."));
+    match &target {
+        Target::Running(running) => {
+            confirm(arguments, &lines)?;
+            let results = running.call("asking the members", &Call::SkipCommand(index), &[group]);
+            results.failure().map_or(Ok(()), Err)?;
+        }
+        Target::Stopped(stopped) => {
+            let risk = "The host does not run, so the other members cannot be asked. One that has \
+                        applied the command will refuse to run with this one.";
+            lines.push(risk.to_owned());
+            confirm(arguments, &lines)?;
+            let folder = Folder::open(stopped.for_writing()?, &Options::default())?;
+            repair::skip_command(&folder, group, index)?;
+            folder.sync()?;
+        }
+    }
+    Ok(skipped(group, index))
+}
+
+/// A skip can be repeated.
+fn skipped_before(target: &Target, index: u64) -> Result<Output> {
+    let mut groups = Vec::new();
+    match target {
+        Target::Running(running) => {
+            groups = running.ids_where(|it| items(&it["skipped_commands"]).contains(&index.into()));
+        }
+        Target::Stopped(stopped) => {
+            let folder = stopped.read()?;
+            for group in stopped.groups(&folder) {
+                let has_it = repair::skipped_commands(&folder, group)?.contains(&index);
+                groups.extend(has_it.then_some(group));
+            }
+        }
+    }
+    groups.first().map(|group| skipped(*group, index)).ok_or_else(|| {
+        let cure = "`raftcore log show` names the command, on a member that has stopped";
+        Failure::failed(format!("this member has not stopped at command {index}: {cure}"))
+    })
+}
+
+fn skipped(group: u64, index: u64) -> Output {
+    Output::new(json!({ "group": group, "index": index }))
+        .line(format!("Group {group} skips command {index}. Restart the hosts that have stopped."))
+}

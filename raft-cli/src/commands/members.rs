@@ -1,0 +1,134 @@
+//! `members` and `leader`.
+
+use raftcore_host::control::Call;
+use serde_json::{Value, json};
+
+use crate::arguments::Arguments;
+use crate::failure::Result;
+use crate::output::{Output, cell, items, named, table};
+use crate::running::Running;
+use crate::target::Target;
+use crate::terminal::confirm;
+
+pub(crate) fn list(arguments: &Arguments<'_>) -> Result<Output> {
+    let running = Target::running(arguments)?;
+    let entry = |group: &Value| json!({ "group": group["group"], "members": group["members"] });
+    let groups: Value = running.groups().iter().map(entry).collect();
+    Ok(Output::new(json!({ "groups": groups })).lines(member_table(running.groups())))
+}
+
+pub(super) fn member_table(groups: &[Value]) -> Vec<String> {
+    let mut rows = Vec::new();
+    for group in groups {
+        for member in items(&group["members"]) {
+            let [host, address, lag, metadata] =
+                ["host", "address", "lag", "metadata"].map(|field| cell(&member[field]));
+            let heard = match member["last_contact"].as_f64() {
+                Some(seconds) => format!("{seconds:.1} s ago"),
+                None if member["host"] == group["host"] => "this host".to_owned(),
+                None => "never".to_owned(),
+            };
+            let role = role(group, member).to_owned();
+            rows.push([cell(&group["group"]), host, address, role, lag, heard, metadata]);
+        }
+    }
+    table(["group", "host", "address", "role", "lag", "heard", "metadata"], rows)
+}
+
+fn role(group: &Value, member: &Value) -> &'static str {
+    match ["is_lost", "is_voter", "never_votes"].map(|field| member[field] == true) {
+        [true, _, _] => "lost",
+        [_, true, _] if member["host"] == group["leader"] => "leader",
+        [_, true, _] => "voter",
+        [_, _, true] => "learner",
+        _ => "joining",
+    }
+}
+
+fn has_member(group: &Value, host: u64) -> bool {
+    items(&group["members"]).iter().any(|member| member["host"] == host)
+}
+
+/// The groups that the user has named, or else those that have one of these hosts. If none seems
+/// to, all are asked: the status may be a moment old.
+fn groups_with(running: &Running, arguments: &Arguments<'_>, hosts: &[u64]) -> Result<Vec<u64>> {
+    let found = running.ids_where(|group| hosts.iter().any(|host| has_member(group, *host)));
+    if found.is_empty() || !arguments.groups().is_empty() { running.ids() } else { Ok(found) }
+}
+
+pub(crate) fn add(arguments: &Arguments<'_>) -> Result<Output> {
+    let (host, address): (u64, String) = (arguments.value("HOST"), arguments.value("ADDRESS"));
+    let running = Target::running(arguments)?;
+    let (groups, new) = (running.ids()?, running.ids_where(|group| !has_member(group, host)));
+    // Groups may be spread over the hosts on purpose.
+    if arguments.groups().is_empty() && !new.is_empty() && new.len() < groups.len() {
+        let new = named("group", &new);
+        let line = format!("Host {host} is in only some groups. This also adds it to {new}.");
+        confirm(
+            arguments,
+            &[line, "To keep it out of those, name its groups with --group.".into()],
+        )?;
+    }
+    let call = if arguments.flag("learner") { Call::AddLearner } else { Call::AddMember };
+    let mut added = running.call("adding the host", &call(host, address), &groups);
+    if !arguments.flag("wait") || !added.failed.is_empty() {
+        return Ok(added.report(None, &format!("Host {host} was added to")));
+    }
+    added = running.call("waiting until it votes", &Call::WaitUntilVoter(host), &groups);
+    Ok(added.report(None, &format!("Host {host} votes in")))
+}
+
+pub(crate) fn remove(arguments: &Arguments<'_>) -> Result<Output> {
+    let (host, running) = (arguments.value("HOST"), Target::running(arguments)?);
+    let groups = groups_with(&running, arguments, &[host])?;
+    confirm(arguments, &[leaves(host, &groups)])?;
+    let results = running.call("removing the host", &Call::RemoveMember(host), &groups);
+    Ok(results.report(None, &format!("Host {host} was removed from")))
+}
+
+pub(crate) fn replace(arguments: &Arguments<'_>) -> Result<Output> {
+    let (old, new) = (arguments.value("OLD"), arguments.value("NEW"));
+    let running = Target::running(arguments)?;
+    // A replacement that was interrupted may have removed the old host already.
+    let groups = groups_with(&running, arguments, &[old, new])?;
+    if old != new {
+        confirm(arguments, &[leaves(old, &groups), format!("Host {new} takes its place.")])?;
+    }
+    let call = Call::ReplaceMember(old, new, arguments.value("ADDRESS"));
+    let results = running.call("replacing the host", &call, &groups);
+    Ok(results.report(None, &format!("Host {new} has replaced host {old} in")))
+}
+
+fn leaves(host: u64, groups: &[u64]) -> String {
+    let groups = named("group", groups);
+    format!("Host {host} leaves {groups}. Its copy of the data is lost; the others keep theirs.")
+}
+
+pub(crate) fn show_leader(arguments: &Arguments<'_>) -> Result<Output> {
+    let entry = |group: &Value| {
+        let mut members = items(&group["members"]).iter();
+        let leader = members.rfind(|member| member["host"] == group["leader"]);
+        let leader = leader.unwrap_or(&Value::Null);
+        json!({
+            "group": group["group"], "leader": group["leader"], "term": group["term"],
+            "address": leader["address"], "metadata": leader["metadata"],
+        })
+    };
+    let groups: Vec<Value> = Target::running(arguments)?.groups().iter().map(entry).collect();
+    let header = ["group", "leader", "term", "address", "metadata"];
+    let rows = groups.iter().map(|group| header.map(|field| cell(&group[field])));
+    Ok(Output::new(json!({ "groups": groups })).table(header, rows))
+}
+
+pub(crate) fn transfer(arguments: &Arguments<'_>) -> Result<Output> {
+    let (host, running) = (arguments.value("HOST"), Target::running(arguments)?);
+    let groups = groups_with(&running, arguments, &[host])?;
+    let results = running.call("moving the leadership", &Call::TransferLeadership(host), &groups);
+    Ok(results.report(None, &format!("Host {host} leads")))
+}
+
+pub(crate) fn hand_over(arguments: &Arguments<'_>) -> Result<Output> {
+    let running = Target::running(arguments)?;
+    let results = running.call("handing over", &Call::HandOver, &running.ids()?);
+    Ok(results.report(None, "Another host leads"))
+}

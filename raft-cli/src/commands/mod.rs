@@ -1,0 +1,10 @@
+//! The commands that take a host's folder.
+
+pub(crate) mod backup;
+pub(crate) mod log;
+pub(crate) mod maintenance;
+pub(crate) mod members;
+pub(crate) mod probes;
+pub(crate) mod recover;
+pub(crate) mod restore;
+pub(crate) mod status;

@@ -1,0 +1,59 @@
+//! `ready`, `alive` and `wait-safe-to-stop`: questions whose answer is the exit code.
+
+use std::time::{Duration, Instant};
+
+use raftcore_host::control::Call;
+use serde_json::json;
+
+use super::status::state;
+use crate::arguments::Arguments;
+use crate::failure::{Failure, Result};
+use crate::output::{Output, named};
+use crate::running::Running;
+use crate::target::Target;
+use crate::terminal::Progress;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+pub(crate) fn ready(arguments: &Arguments<'_>) -> Result<Output> {
+    let (began, progress) = (Instant::now(), Progress::start("waiting for the host", 0));
+    let check = || check_ready(&Target::running(arguments)?);
+    let mut checked = check();
+    while checked.is_err() && arguments.flag("wait") && began.elapsed() < arguments.timeout() {
+        std::thread::sleep(POLL_INTERVAL);
+        checked = check();
+    }
+    drop(progress);
+    let output = Output::new(json!({ "is_ready": checked.is_ok() }));
+    Ok(output.lines(checked.is_ok().then(|| "Ready.".to_owned())).failing(checked.err()))
+}
+
+fn check_ready(running: &Running) -> Result<()> {
+    running.ids()?;
+    let Some(first) = running.groups().iter().find(|group| group["is_ready"] != true) else {
+        return Ok(());
+    };
+    let all = named("group", &running.ids_where(|group| group["is_ready"] != true));
+    let reason = first["stopped"].as_str().map(|reason| format!(": {reason}")).unwrap_or_default();
+    Err(Failure::failed(format!("not ready: {all}: {}{reason}", state(first))))
+}
+
+pub(crate) fn alive(arguments: &Arguments<'_>) -> Result<Output> {
+    let checked = Target::running(arguments).and_then(|running| {
+        let Some(reason) = running.groups().iter().find_map(|it| it["stopped"].as_str()) else {
+            return Ok(());
+        };
+        let all = named("group", &running.ids_where(|group| group["stopped"].is_string()));
+        Err(Failure::failed(format!("stopped: {all}: {reason}")))
+    });
+    let output = Output::new(json!({ "is_alive": checked.is_ok() }));
+    Ok(output.lines(checked.is_ok().then(|| "Alive.".to_owned())).failing(checked.err()))
+}
+
+pub(crate) fn wait_safe_to_stop(arguments: &Arguments<'_>) -> Result<Output> {
+    let running = Target::running(arguments)?;
+    let results =
+        running.call("waiting for the others", &Call::WaitUntilSafeToStop, &running.ids()?);
+    let line = results.failed.is_empty().then(|| "The host can be stopped.".to_owned());
+    Ok(results.output(None).lines(line))
+}

@@ -1,0 +1,148 @@
+//! `status`: the groups of a host, from the host itself or from its folder.
+
+use std::io::{self, IsTerminal, Write};
+use std::time::Duration;
+
+use raftcore_host::repair;
+use serde_json::{Value, json};
+
+use super::members::member_table;
+use crate::arguments::Arguments;
+use crate::failure::{Failure, Result};
+use crate::output::{Output, cell, items, named};
+use crate::running::Running;
+use crate::stopped::Stopped;
+use crate::target::Target;
+
+const WATCH_INTERVAL: Duration = Duration::from_secs(1);
+const CLEAR_SCREEN: &[u8] = b"\x1b[H\x1b[2J";
+
+pub(crate) fn status(arguments: &Arguments<'_>) -> Result<Output> {
+    if arguments.flag("watch") {
+        return watch(arguments);
+    }
+    show(&Target::find(arguments)?)
+}
+
+fn show(target: &Target) -> Result<Output> {
+    match target {
+        Target::Running(running) => Ok(of_running(running)),
+        Target::Stopped(stopped) => of_stopped(stopped),
+    }
+}
+
+/// It goes on through restarts of the host, until the output is closed.
+fn watch(arguments: &Arguments<'_>) -> Result<Output> {
+    let is_json = arguments.flag("json");
+    let (mut output, mut was_stopped) = (Output::default(), false);
+    loop {
+        let target = Target::find(arguments);
+        let is_stopped = matches!(target, Ok(Target::Stopped(_)));
+        // Reading a folder is slow, and it does not change while its host is stopped.
+        if !(is_stopped && was_stopped) {
+            output = target.and_then(|target| show(&target)).unwrap_or_else(Output::from);
+        }
+        was_stopped = is_stopped;
+        let separator = if io::stdout().is_terminal() { CLEAR_SCREEN } else { b"\n" };
+        let mut out = io::stdout();
+        let begun = if is_json { Ok(()) } else { out.write_all(separator) };
+        match begun.and_then(|()| output.write(is_json)) {
+            Ok(()) => std::thread::sleep(WATCH_INTERVAL),
+            Err(error) if error.kind() == io::ErrorKind::BrokenPipe => {
+                return Ok(Output::raw(Vec::new()));
+            }
+            Err(error) => {
+                return Err(Failure::failed(format!("the output cannot be written: {error}")));
+            }
+        }
+    }
+}
+
+fn of_running(running: &Running) -> Output {
+    let (status, groups) = (&running.status, running.groups());
+    let (host, address) = (&status["host"], cell(&status["address"]));
+    let ready = running.ids_where(|group| group["is_ready"] == true).len();
+    let count = groups.len();
+    let row = |group: &Value| {
+        let fields = ["group", "leader", "term", "commit", "applied", "commands"];
+        let [id, leader, term, commit, applied, commands] = fields.map(|it| cell(&group[it]));
+        [id, state(group), leader, term, commit, applied, commands, cell(&group["machine_version"])]
+    };
+    let header = ["group", "state", "leader", "term", "commit", "applied", "commands", "version"];
+    let mut output = Output::new(status.clone())
+        .line(format!("Host {host} runs at {address}. Groups that are ready: {ready} of {count}."))
+        .line("")
+        .table(header, groups.iter().map(row));
+    if count == 1 && !items(&groups[0]["members"]).is_empty() {
+        output = output.line("").lines(member_table(groups));
+    }
+    with_remarks(output, groups)
+}
+
+/// A few words on what keeps a group from being ready.
+pub(super) fn state(group: &Value) -> String {
+    let waits_for = items(&group["waits_for"]);
+    if !group["stopped"].is_null() {
+        "stopped".to_owned()
+    } else if group["is_ready"] == true {
+        "ready".to_owned()
+    } else if !waits_for.is_empty() {
+        format!("waits for {}", named("host", waits_for))
+    } else if group["member"] == 0 {
+        "no member".to_owned()
+    } else if group["leader"].is_null() {
+        "no leader".to_owned()
+    } else {
+        "behind".to_owned()
+    }
+}
+
+fn with_remarks(output: Output, groups: &[Value]) -> Output {
+    let remarks: Vec<String> = groups.iter().flat_map(remarks).collect();
+    if remarks.is_empty() { output } else { output.line("").lines(remarks) }
+}
+
+fn remarks(group: &Value) -> Vec<String> {
+    let (id, mut remarks) = (&group["group"], Vec::new());
+    if let Some(reason) = group["stopped"].as_str() {
+        remarks.push(format!("Group {id} has stopped: {reason}"));
+    }
+    if let Some(index) = group["failed_command"].as_u64() {
+        remarks.push(format!("Group {id} fails at command {index}: see `raftcore log show`."));
+    }
+    if let skipped @ [_, ..] = items(&group["skipped_commands"]) {
+        remarks.push(format!("Group {id} skips {}.", named("command", skipped)));
+    }
+    for member in items(&group["members"]).iter().filter(|member| member["is_lost"] == true) {
+        let host = &member["host"];
+        remarks.push(format!("Group {id}: host {host} has lost its disk: `raftcore members add`."));
+    }
+    remarks
+}
+
+fn of_stopped(stopped: &Stopped) -> Result<Output> {
+    let (report, folder) = (stopped.report(false)?, stopped.read()?);
+    let (host, refusal) = repair::owner(&folder)?;
+    let mut groups = Vec::new();
+    for group in report.groups.iter().filter(|group| group.id != 0) {
+        let failed = repair::failed_command(&folder, group.id)?;
+        groups.push(json!({
+            "group": group.id,
+            "member": repair::member(&folder, group.id)?.unwrap_or(0),
+            "term": group.hard_state.term.0,
+            "commit": group.hard_state.commit.0,
+            "last": group.last.index.0,
+            "failed_command": failed.map(|failed| failed.index),
+            "skipped_commands": repair::skipped_commands(&folder, group.id)?,
+        }));
+    }
+    let header = ["group", "member", "term", "commit", "last"];
+    let name = host.map_or_else(|| "The host".to_owned(), |host| format!("Host {host}"));
+    let json = json!({ "host": host, "is_running": false, "refused": refusal, "groups": groups });
+    let output = Output::new(json)
+        .line(format!("{name} does not run. This is what its folder has."))
+        .lines(refusal.map(|reason| format!("The folder was refused as an old copy: {reason}")))
+        .line("")
+        .table(header, groups.iter().map(|group| header.map(|field| cell(&group[field]))));
+    Ok(with_remarks(output, &groups))
+}

@@ -1,0 +1,91 @@
+//! The tool `raftcore`, which operates the hosts of a replicated service. It is a library only so
+//! that the Python package can contain it.
+//!
+//! `arguments` defines the command line, and `commands` and `certs` carry it out. They reach a
+//! running host through `running`, and the folder of a stopped one through `stopped`. Each returns
+//! an `Output`, which has a form for people and one for programs.
+#![deny(unsafe_code)]
+
+mod arguments;
+mod certs;
+mod channel;
+mod commands;
+mod failure;
+mod files;
+mod manual;
+mod output;
+mod running;
+mod stopped;
+mod system;
+mod target;
+mod terminal;
+
+use std::ffi::OsString;
+
+use clap::ArgMatches;
+
+use arguments::Arguments;
+use commands::{backup, log, maintenance, members, probes, recover, restore, status};
+use failure::{Code, Failure, Result};
+use output::Output;
+
+/// Runs a command line, whose first word is the program's name. Returns the exit code.
+///
+/// The process must end afterwards: a command may have changed its user.
+#[must_use]
+pub fn run(words: Vec<OsString>) -> u8 {
+    let is_json = words.iter().take_while(|word| *word != "--").any(|word| word == "--json");
+    let output = match arguments::command().try_get_matches_from(words) {
+        Ok(matches) => dispatch(&matches),
+        Err(error) if !error.use_stderr() => Ok(Output::raw(error.to_string().into())),
+        Err(error) if is_json => Err(Failure::usage(error.to_string().trim_end())),
+        Err(error) => {
+            error.to_string().lines().for_each(terminal::tell);
+            return Code::Usage as u8;
+        }
+    };
+    output.unwrap_or_else(Output::from).finish(is_json)
+}
+
+fn dispatch(mut matches: &ArgMatches) -> Result<Output> {
+    let mut words = Vec::new();
+    while let Some((word, inner)) = matches.subcommand() {
+        words.push(word);
+        matches = inner;
+    }
+    let arguments = &Arguments(matches);
+    match words[..] {
+        ["status"] => status::status(arguments),
+        ["ready"] => probes::ready(arguments),
+        ["alive"] => probes::alive(arguments),
+        ["wait-safe-to-stop"] => probes::wait_safe_to_stop(arguments),
+        ["members", "list"] => members::list(arguments),
+        ["members", "add"] => members::add(arguments),
+        ["members", "remove"] => members::remove(arguments),
+        ["members", "replace"] => members::replace(arguments),
+        ["leader", "show"] => members::show_leader(arguments),
+        ["leader", "transfer"] => members::transfer(arguments),
+        ["leader", "hand-over"] => members::hand_over(arguments),
+        ["snapshot"] => maintenance::snapshot(arguments),
+        ["upgrade"] => maintenance::upgrade(arguments),
+        ["verify"] => maintenance::verify(arguments),
+        ["backup"] => backup::backup(arguments),
+        ["restore"] => restore::restore(arguments),
+        ["recover", "inspect"] => recover::inspect(arguments),
+        ["recover", "continue"] => recover::carry_out(arguments),
+        ["log", "list"] => log::list(arguments),
+        ["log", "check"] => log::check(arguments),
+        ["log", "show"] => log::show(arguments),
+        ["log", "skip"] => log::skip(arguments),
+        ["certs", "init"] => certs::init(arguments),
+        ["certs", "add"] => certs::add(arguments),
+        ["certs", "renew"] => certs::renew(arguments),
+        ["certs", "show"] => certs::show(arguments),
+        ["certs", "authority", "begin"] => certs::begin(arguments),
+        ["certs", "authority", "switch"] => certs::switch(arguments),
+        ["certs", "authority", "finish"] => certs::finish(arguments),
+        ["completion"] => Ok(manual::completion(arguments.value("SHELL"))),
+        ["manual"] => Ok(manual::page()),
+        _ => Err(Failure::usage("name a command: `raftcore help` lists them")),
+    }
+}

@@ -1,0 +1,207 @@
+//! A host that runs: its status, and calls of its groups.
+
+use std::io::{self, Write};
+use std::path::PathBuf;
+use std::time::Duration;
+
+use raftcore_host::control::{Call, MAX_GROUPS, Reply, Request};
+use serde_json::{Value, json};
+
+use crate::arguments::Arguments;
+use crate::channel::{self, Stream};
+use crate::failure::{Code, Failure, Result};
+use crate::output::{Output, items, named};
+use crate::target::unreachable;
+use crate::terminal::Progress;
+
+/// How long after the timeout of a call the host's answer may come.
+const GRACE: Duration = Duration::from_secs(30);
+/// How many groups read or send their whole state at a time.
+const HEAVY_BATCH: usize = 16;
+
+pub(crate) struct Running {
+    folder: PathBuf,
+    timeout: Duration,
+    /// The host's id and address, and the status of each chosen group.
+    pub(crate) status: Value,
+}
+
+impl Running {
+    /// Asks for the status. The outer error is one of the connection.
+    pub(crate) fn new(mut stream: Stream, arguments: &Arguments<'_>) -> io::Result<Result<Self>> {
+        let (wanted, timeout) = (arguments.groups(), arguments.timeout());
+        let groups = if wanted.len() <= MAX_GROUPS { wanted.clone() } else { Vec::new() };
+        let mut status = match send(&mut stream, &Request { call: Call::Status, groups, timeout })?
+        {
+            Reply::Failed(error) => return Ok(Err(Failure::of_call(&error))),
+            Reply::Done(bytes) | Reply::Data(bytes) => serde_json::from_slice::<Value>(&bytes)?,
+        };
+        let groups = status.get_mut("groups").and_then(Value::as_array_mut);
+        let groups = groups.ok_or(io::ErrorKind::InvalidData)?;
+        groups.retain(|group| wanted.is_empty() || wanted.binary_search(&id_of(group)).is_ok());
+        let open: Vec<u64> = groups.iter().map(id_of).collect();
+        let missing: Vec<_> = wanted.iter().filter(|group| !open.contains(group)).collect();
+        if !missing.is_empty() {
+            let message = format!("the host has not opened {}", named("group", &missing));
+            return Ok(Err(Failure::failed(message)));
+        }
+        status["is_running"] = true.into();
+        Ok(Ok(Self { folder: arguments.folder(), timeout, status }))
+    }
+
+    pub(crate) fn groups(&self) -> &[Value] {
+        items(&self.status["groups"])
+    }
+
+    /// The chosen groups, at least one.
+    pub(crate) fn ids(&self) -> Result<Vec<u64>> {
+        if self.groups().is_empty() {
+            return Err(Failure::failed("the host has opened no group yet"));
+        }
+        Ok(self.ids_where(|_| true))
+    }
+
+    pub(crate) fn ids_where(&self, fits: impl Fn(&Value) -> bool) -> Vec<u64> {
+        self.groups().iter().filter(|group| fits(group)).map(id_of).collect()
+    }
+
+    /// Makes a call in each of these groups, a batch at a time, until one has failed.
+    pub(crate) fn call(&self, work: &'static str, call: &Call, groups: &[u64]) -> Results {
+        let is_heavy = matches!(call, Call::Snapshot | Call::Verify | Call::ReplaceMember(..));
+        let (progress, mut results) = (Progress::start(work, groups.len()), Results::default());
+        for batch in groups.chunks(if is_heavy { HEAVY_BATCH } else { MAX_GROUPS }) {
+            if !results.failed.is_empty() {
+                results.untried += batch.len();
+                continue;
+            }
+            let mut answers = self.begin(call, batch, Some(self.timeout + GRACE));
+            for &group in batch {
+                let answer = answers.as_mut().map_err(|it| it.clone());
+                match answer.and_then(|it| it.next(&mut io::sink())).and_then(|it| parse(&it)) {
+                    Ok(result) => results.done.push((group, result)),
+                    Err(failure) => results.failed.push((group, failure)),
+                }
+                progress.add_group();
+            }
+        }
+        results
+    }
+
+    pub(crate) fn failed_command(&self, group: u64) -> Result<Vec<u8>> {
+        self.begin(&Call::FailedCommand, &[group], Some(self.timeout + GRACE))?
+            .next(&mut io::sink())
+    }
+
+    /// Returns the index that the backup contains. It waits for `save`, however long that takes.
+    pub(crate) fn backup(&self, group: u64, is_local: bool, out: &mut dyn Write) -> Result<u64> {
+        let index = self.begin(&Call::Backup { is_local }, &[group], None)?.next(out)?;
+        Ok(parse(&index)?.as_u64().unwrap_or(0))
+    }
+
+    fn begin(&self, call: &Call, groups: &[u64], patience: Option<Duration>) -> Result<Answers> {
+        let lost = |error| unreachable(&self.folder, &format!("the host is gone: {error}"));
+        let mut stream = channel::connect(&self.folder, self.timeout + GRACE).map_err(lost)?;
+        stream.set_read_timeout(patience).map_err(lost)?;
+        let request =
+            Request { call: call.clone(), groups: groups.to_vec(), timeout: self.timeout };
+        // A host that is busy has answered and closed already. Reading tells.
+        let _ = request.write(&mut stream);
+        Ok(Answers { stream, broken: None })
+    }
+}
+
+fn send(stream: &mut Stream, request: &Request) -> io::Result<Reply> {
+    let _ = request.write(stream);
+    Reply::read(stream)
+}
+
+fn parse(bytes: &[u8]) -> Result<Value> {
+    let failed = |error| format!("the host's answer is not understood: {error}");
+    serde_json::from_slice(bytes).map_err(|error| Failure::new(Code::Unknown, failed(error)))
+}
+
+pub(crate) fn id_of(group: &Value) -> u64 {
+    group["group"].as_u64().unwrap_or(0)
+}
+
+/// The answers to one request.
+struct Answers {
+    stream: Stream,
+    /// It also stands for the later answers.
+    broken: Option<Failure>,
+}
+
+impl Answers {
+    /// The next result. The data before it goes to `out`.
+    fn next(&mut self, out: &mut dyn Write) -> Result<Vec<u8>> {
+        loop {
+            if let Some(failure) = &self.broken {
+                return Err(failure.clone());
+            }
+            match Reply::read(&mut self.stream) {
+                Ok(Reply::Done(bytes)) => return Ok(bytes),
+                Ok(Reply::Failed(error)) => return Err(Failure::of_call(&error)),
+                Ok(Reply::Data(bytes)) => out.write_all(&bytes).map_err(|error| {
+                    Failure::failed(format!("the backup cannot be written: {error}"))
+                })?,
+                Err(error) => {
+                    let cause = match channel::is_timeout(&error) {
+                        true => "the host has not answered in time",
+                        false => "the host has closed the connection",
+                    };
+                    let message = format!("the outcome is unknown: {cause}: look at its status");
+                    self.broken = Some(Failure::new(Code::Unknown, message));
+                }
+            }
+        }
+    }
+}
+
+/// What a call has done in many groups.
+#[derive(Default)]
+pub(crate) struct Results {
+    pub(crate) done: Vec<(u64, Value)>,
+    pub(crate) failed: Vec<(u64, Failure)>,
+    untried: usize,
+}
+
+impl Results {
+    /// The first failure, with the highest code of all.
+    pub(crate) fn failure(&self) -> Option<Failure> {
+        let (group, first) = self.failed.first()?;
+        let mut message = format!("group {group}: {}", first.message);
+        let others: Vec<u64> = self.failed[1..].iter().map(|(group, _)| *group).collect();
+        if !others.is_empty() {
+            message += &format!("; it has also failed in {}", named("group", &others));
+        }
+        if self.untried > 0 {
+            message += &format!("; {} groups were not tried", self.untried);
+        }
+        let code = self.failed.iter().map(|(_, failure)| failure.code).max()?;
+        Some(Failure::new(code, message))
+    }
+
+    /// The JSON form, in which a group's result has this name, and the failure.
+    pub(crate) fn output(&self, field: Option<&str>) -> Output {
+        let done = self.done.iter().map(|(group, result)| {
+            let mut entry = field.map_or_else(|| result.clone(), |it| json!({ it: result }));
+            if !entry.is_object() {
+                entry = json!({});
+            }
+            entry["group"] = (*group).into();
+            entry
+        });
+        let failed = self.failed.iter().map(|(group, Failure { code, message })| {
+            json!({ "group": group, "code": *code as u8, "message": message })
+        });
+        let (done, failed): (Value, Value) = (done.collect(), failed.collect());
+        Output::new(json!({ "groups": done, "failed": failed })).failing(self.failure())
+    }
+
+    /// The same, with a sentence about the groups in which the call has succeeded.
+    pub(crate) fn report(&self, field: Option<&str>, what: &str) -> Output {
+        let groups: Vec<u64> = self.done.iter().map(|(group, _)| *group).collect();
+        let line = (!groups.is_empty()).then(|| format!("{what} {}.", named("group", &groups)));
+        self.output(field).lines(line)
+    }
+}

@@ -1,0 +1,150 @@
+//! The folder of a host that does not run.
+//!
+//! Reading it takes no lock, so that its host can start meanwhile, and writes nothing.
+
+use std::fs::{self, File};
+use std::io::{self, Read, Seek, SeekFrom};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use raftcore_log::{Disk, DiskFile, Folder, Options, Report};
+
+use crate::failure::{Failure, Result};
+use crate::output::named;
+use crate::system;
+use crate::target::check_unused;
+use crate::terminal::Progress;
+
+pub(crate) struct Stopped {
+    pub(crate) path: PathBuf,
+    /// The groups that the user has named, sorted.
+    wanted: Vec<u64>,
+}
+
+impl Stopped {
+    pub(crate) const fn new(path: PathBuf, wanted: Vec<u64>) -> Self {
+        Self { path, wanted }
+    }
+
+    /// Verifies the log, and lists the chosen groups. Group 0 has the records of the host.
+    pub(crate) fn report(&self, reads_snapshots: bool) -> Result<Report> {
+        let _progress = Progress::start("reading the log", 0);
+        let report = raftcore_log::inspect_disk(&ReadOnly(self.path.clone()), reads_snapshots);
+        let mut report = report.map_err(|error| self.explain(Failure::at(&self.path, error)))?;
+        self.check_wanted(&report.groups.iter().map(|group| group.id).collect::<Vec<_>>())?;
+        report.groups.retain(|group| self.is_wanted(group.id));
+        Ok(report)
+    }
+
+    /// Opens the folder for reading. What the log repairs when it opens is not stored.
+    pub(crate) fn read(&self) -> Result<Folder> {
+        let _progress = Progress::start("reading the log", 0);
+        let opened = Folder::open_on(Arc::new(ReadOnly(self.path.clone())), &Options::default());
+        let folder = opened.map_err(|error| self.explain(Failure::at(&self.path, error)))?;
+        self.check_wanted(&folder.groups())?;
+        Ok(folder)
+    }
+
+    /// The chosen groups of a folder that [`read`](Self::read) has opened.
+    pub(crate) fn groups(&self, folder: &Folder) -> Vec<u64> {
+        folder.groups().into_iter().filter(|group| *group != 0 && self.is_wanted(*group)).collect()
+    }
+
+    /// Prepares the process for changing the folder, and returns its path.
+    pub(crate) fn for_writing(&self) -> Result<&Path> {
+        check_unused(&self.path)?;
+        system::become_owner(&self.path)?;
+        Ok(&self.path)
+    }
+
+    /// A host that has started meanwhile makes the files look damaged.
+    pub(crate) fn explain(&self, failure: Failure) -> Failure {
+        check_unused(&self.path).err().unwrap_or(failure)
+    }
+
+    fn is_wanted(&self, group: u64) -> bool {
+        self.wanted.is_empty() || self.wanted.binary_search(&group).is_ok()
+    }
+
+    fn check_wanted(&self, stored: &[u64]) -> Result<()> {
+        let missing: Vec<_> = self.wanted.iter().filter(|it| !stored.contains(it)).collect();
+        if missing.is_empty() {
+            return Ok(());
+        }
+        Err(Failure::at(&self.path, format!("the folder lacks {}", named("group", &missing))))
+    }
+}
+
+/// A disk that discards changes to files, and has no room for new ones.
+struct ReadOnly(PathBuf);
+
+impl Disk for ReadOnly {
+    fn list(&self) -> io::Result<Vec<String>> {
+        let mut names = Vec::new();
+        for entry in fs::read_dir(&self.0)? {
+            names.push(entry?.file_name().to_string_lossy().into_owned());
+        }
+        names.retain(|name| name != "lock" && name != raftcore_log::CONTROL_FILE);
+        Ok(names)
+    }
+
+    fn open(&self, name: &str) -> io::Result<Arc<dyn DiskFile>> {
+        // The log would report a refused permission as a folder that cannot be written.
+        let file = File::open(self.0.join(name)).map_err(|error| match error.kind() {
+            io::ErrorKind::PermissionDenied => io::Error::other(error),
+            _ => error,
+        })?;
+        Ok(Arc::new(ReadOnlyFile(Mutex::new(file))))
+    }
+
+    fn create(&self, _: &str) -> io::Result<Arc<dyn DiskFile>> {
+        Err(io::ErrorKind::ReadOnlyFilesystem.into())
+    }
+
+    fn rename(&self, _: &str, _: &str) -> io::Result<()> {
+        Err(io::ErrorKind::ReadOnlyFilesystem.into())
+    }
+
+    fn remove(&self, _: &str) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn sync(&self) -> io::Result<()> {
+        Ok(())
+    }
+
+    /// Only a new log needs one.
+    fn random(&self) -> u64 {
+        0
+    }
+}
+
+struct ReadOnlyFile(Mutex<File>);
+
+impl DiskFile for ReadOnlyFile {
+    fn bytes(&self) -> io::Result<u64> {
+        Ok(self.0.lock().unwrap_or_else(PoisonError::into_inner).metadata()?.len())
+    }
+
+    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+        let mut file = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        file.seek(SeekFrom::Start(offset))?;
+        file.read_exact(out)
+    }
+
+    fn write(&self, _: u64, _: &[u8]) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn write_synced(&self, _: u64, _: &[u8]) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn allocate(&self, _: u64) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn sync(&self) -> io::Result<()> {
+        Ok(())
+    }
+}

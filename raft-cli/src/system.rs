@@ -1,0 +1,59 @@
+//! The user and the limits of this process.
+#![cfg_attr(unix, allow(unsafe_code, reason = "the standard library lacks these calls of libc"))]
+
+use std::path::Path;
+
+use crate::failure::Result;
+
+/// Makes root the user that the host runs as, for the rest of the process. Files of root in its
+/// folder would keep the host from starting, and links in it could lead root anywhere.
+#[cfg(unix)]
+pub(crate) fn become_owner(folder: &Path) -> Result<()> {
+    use std::os::unix::fs::MetadataExt;
+
+    use crate::failure::Failure;
+
+    // SAFETY: it has no arguments and cannot fail.
+    if unsafe { libc::geteuid() } != 0 {
+        return Ok(());
+    }
+    let failed = |error| Failure::at(folder, error);
+    let path = std::path::absolute(folder).map_err(failed)?;
+    let Some(nearest) = path.ancestors().find(|it| it.exists()) else { return Ok(()) };
+    // The folder itself may be root's and open to the host's group, as in a container.
+    let log = path.join(crate::target::IDENTITY_FILE).symlink_metadata();
+    let owner = log.or_else(|_| nearest.metadata()).map_err(failed)?;
+    let is_shared = owner.is_dir() && owner.mode() & 0o1000 != 0;
+    if owner.uid() == 0 || is_shared {
+        return Ok(());
+    }
+    // SAFETY: an empty list needs no address, and the other calls take numbers.
+    let has_changed = unsafe {
+        libc::setgroups(0, std::ptr::null());
+        libc::setgid(owner.gid()) == 0 && libc::setuid(owner.uid()) == 0
+    };
+    let changed = if has_changed { Ok(()) } else { Err(std::io::Error::last_os_error()) };
+    changed.and_then(|()| nearest.metadata()).map(drop).map_err(|error| {
+        let (user, cure) =
+            (owner.uid(), "run the tool as that user, where the host sees the folder");
+        Failure::at(folder, format!("the tool cannot use it as its owner, {user}: {error}: {cure}"))
+    })
+}
+
+#[cfg(not(unix))]
+pub(crate) const fn become_owner(_: &Path) -> Result<()> {
+    Ok(())
+}
+
+/// Allows as many open files as the system does. If this fails, opening one too many says so.
+pub(crate) fn allow_many_files() {
+    // SAFETY: both calls get a valid `rlimit`.
+    #[cfg(unix)]
+    unsafe {
+        let mut limit = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
+        if libc::getrlimit(libc::RLIMIT_NOFILE, &raw mut limit) == 0 {
+            limit.rlim_cur = limit.rlim_max;
+            libc::setrlimit(libc::RLIMIT_NOFILE, &raw const limit);
+        }
+    }
+}

@@ -1,0 +1,95 @@
+//! Finding out whether a host runs on a folder.
+
+use std::io;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use crate::arguments::Arguments;
+use crate::channel;
+use crate::failure::{Code, Failure, Result};
+use crate::running::Running;
+use crate::stopped::Stopped;
+
+/// The file that marks a folder as a log.
+pub(crate) const IDENTITY_FILE: &str = "raftcore-log";
+/// How long a host that has the folder gets to open its channel, or to release the folder.
+const SETTLE_TIME: Duration = Duration::from_secs(2);
+/// Limit for the wait for a status, which takes a host no time.
+const STATUS_TIMEOUT: Duration = Duration::from_secs(60);
+
+pub(crate) enum Target {
+    Running(Running),
+    Stopped(Stopped),
+}
+
+impl Target {
+    /// The host of a command that has `--group` and `--timeout`.
+    pub(crate) fn find(arguments: &Arguments<'_>) -> Result<Self> {
+        let (folder, timeout) = (arguments.folder(), arguments.timeout());
+        let began = Instant::now();
+        check_folder(&folder)?;
+        loop {
+            let stream = channel::connect(&folder, timeout.min(STATUS_TIMEOUT));
+            let error = match stream.and_then(|stream| Running::new(stream, arguments)) {
+                Ok(running) => return running.map(Self::Running),
+                Err(error) => error,
+            };
+            if !is_in_use(&folder)? {
+                return Ok(Self::Stopped(Stopped::new(folder, arguments.groups())));
+            }
+            let is_final = error.kind() == io::ErrorKind::PermissionDenied;
+            if is_final || began.elapsed() >= SETTLE_TIME.min(timeout) {
+                return Err(unreachable(&folder, &channel::explain(&error)));
+            }
+            std::thread::sleep(Duration::from_millis(50));
+        }
+    }
+
+    pub(crate) fn running(arguments: &Arguments<'_>) -> Result<Running> {
+        match Self::find(arguments)? {
+            Self::Running(running) => Ok(running),
+            Self::Stopped(stopped) => Err(unreachable(
+                &stopped.path,
+                "the host does not run, and this command needs it: start it, or use the folder \
+                 of a member that runs",
+            )),
+        }
+    }
+
+    /// With all its groups.
+    pub(crate) fn stopped(folder: &Path) -> Result<Stopped> {
+        check_folder(folder)?;
+        check_unused(folder)?;
+        Ok(Stopped::new(folder.to_owned(), Vec::new()))
+    }
+}
+
+pub(crate) fn check_unused(folder: &Path) -> Result<()> {
+    if is_in_use(folder)? {
+        return Err(unreachable(folder, "the host runs: stop it for this command"));
+    }
+    Ok(())
+}
+
+pub(crate) fn unreachable(folder: &Path, cause: &str) -> Failure {
+    Failure { code: Code::Unreachable, ..Failure::at(folder, cause) }
+}
+
+fn is_in_use(folder: &Path) -> Result<bool> {
+    raftcore_log::is_in_use(folder).map_err(|error| unreachable(folder, &error.to_string()))
+}
+
+/// A log that lacks its identity file passes, so that it is reported as damaged.
+fn check_folder(folder: &Path) -> Result<()> {
+    let entries = folder.read_dir().map_err(|error| unreachable(folder, &error.to_string()))?;
+    let is_of_log = |path: &Path| {
+        let is_numbered =
+            path.file_stem().and_then(|it| it.to_str()?.parse::<u64>().ok()).is_some();
+        path.ends_with(IDENTITY_FILE)
+            || is_numbered && path.extension().is_some_and(|it| it == "log")
+    };
+    if entries.flatten().any(|entry| is_of_log(&entry.path())) {
+        return Ok(());
+    }
+    Err(unreachable(folder, "no host has used this folder: give the one that the program opens"))
+}

@@ -1,0 +1,149 @@
+//! What goes to standard error: remarks, questions and progress.
+
+use std::io::{self, IsTerminal, Write};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
+use std::thread::{self, JoinHandle};
+use std::time::{Duration, Instant};
+
+use crate::arguments::Arguments;
+use crate::failure::{Code, Failure, Result};
+use crate::output::escaped;
+
+/// Writes a line. Nothing can be done if that fails.
+pub(crate) fn tell(line: &str) {
+    let _ = writeln!(io::stderr(), "{}", escaped(line));
+}
+
+/// Says what is about to happen and what would be lost, and fails unless the answer is yes.
+pub(crate) fn confirm(arguments: &Arguments<'_>, lines: &[String]) -> Result<()> {
+    lines.iter().for_each(|line| tell(line));
+    if arguments.flag("yes") {
+        return Ok(());
+    }
+    if !io::stdin().is_terminal() {
+        let message = "nothing was changed: there is no terminal to ask on, so confirm with --yes";
+        return Err(Failure::new(Code::Declined, message));
+    }
+    let _ = write!(io::stderr(), "Continue? [y/N] ");
+    let mut answer = String::new();
+    let is_read = io::stdin().read_line(&mut answer).is_ok();
+    if is_read && matches!(&*answer.trim().to_lowercase(), "y" | "yes") {
+        return Ok(());
+    }
+    Err(Failure::new(Code::Declined, "nothing was changed"))
+}
+
+/// Shows that work goes on, until it is dropped. Quick work shows nothing. A terminal gets one line
+/// that changes, and a log a new line now and then.
+pub(crate) struct Progress {
+    counts: Arc<Counts>,
+    /// The thread ends when the sender is dropped.
+    ticker: Option<(Sender<()>, JoinHandle<()>)>,
+}
+
+#[derive(Default)]
+struct Counts {
+    groups: AtomicU64,
+    bytes: AtomicU64,
+}
+
+impl Progress {
+    /// For work on this number of groups.
+    pub(crate) fn start(work: &'static str, groups: usize) -> Self {
+        let (counts, (sender, receiver)) = (Arc::<Counts>::default(), channel());
+        let (shared, began) = (Arc::clone(&counts), Instant::now());
+        let is_terminal = io::stderr().is_terminal();
+        let interval = Duration::from_secs(if is_terminal { 1 } else { 10 });
+        let thread = thread::Builder::new().spawn(move || {
+            let mut width = 0;
+            while receiver.recv_timeout(interval) == Err(RecvTimeoutError::Timeout) {
+                let line = shared.line(work, groups, began.elapsed());
+                if is_terminal {
+                    width = line.len().max(width);
+                    let _ = write!(io::stderr(), "\r{line:width$}");
+                } else {
+                    tell(&line);
+                }
+            }
+            if width > 0 {
+                let _ = write!(io::stderr(), "\r{:width$}\r", "");
+            }
+        });
+        Self { counts, ticker: thread.ok().map(|thread| (sender, thread)) }
+    }
+
+    pub(crate) fn add_group(&self) {
+        self.counts.groups.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// A reader or writer whose bytes count as progress.
+    pub(crate) const fn counting<T>(&self, inner: T) -> Counting<'_, T> {
+        Counting { inner, progress: self }
+    }
+}
+
+impl Drop for Progress {
+    fn drop(&mut self) {
+        if let Some((sender, thread)) = self.ticker.take() {
+            drop(sender);
+            let _ = thread.join();
+        }
+    }
+}
+
+impl Counts {
+    fn line(&self, work: &str, groups: usize, elapsed: Duration) -> String {
+        let mut line = format!("{work}: {} s", elapsed.as_secs());
+        if groups > 1 {
+            line += &format!(", {} of {groups} groups", self.groups.load(Ordering::Relaxed));
+        }
+        match self.bytes.load(Ordering::Relaxed) {
+            0 => line,
+            bytes => format!("{line}, {:.1} MB", bytes as f64 / 1e6),
+        }
+    }
+}
+
+pub(crate) struct Counting<'a, T> {
+    inner: T,
+    progress: &'a Progress,
+}
+
+impl<T> Counting<'_, T> {
+    fn count(&self, bytes: usize) -> usize {
+        self.progress.counts.bytes.fetch_add(bytes as u64, Ordering::Relaxed);
+        bytes
+    }
+}
+
+impl<T: io::Read> io::Read for Counting<'_, T> {
+    fn read(&mut self, out: &mut [u8]) -> io::Result<usize> {
+        self.inner.read(out).map(|bytes| self.count(bytes))
+    }
+}
+
+impl<T: Write> Write for Counting<'_, T> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.inner.write(bytes).map(|bytes| self.count(bytes))
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.inner.flush()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn progress_counts_groups_and_bytes() {
+        let progress = Progress::start("copying", 2);
+        progress.counting(io::sink()).write_all(&[0; 300_000]).unwrap();
+        progress.add_group();
+        let line = progress.counts.line("copying", 2, Duration::from_secs(7));
+        assert_eq!(line, "copying: 7 s, 1 of 2 groups, 0.3 MB");
+    }
+}

@@ -1,0 +1,91 @@
+//! `backup` and `restore`.
+
+use std::fs::{self, File};
+use std::io::Read;
+use std::os::unix::fs::{MetadataExt, chown};
+use std::process::Stdio;
+
+use crate::support::Site;
+
+const NEW: &str = "--id 1 --member 1=127.0.0.1:0";
+
+#[test]
+fn a_folder_of_backups_becomes_a_new_cluster_unless_one_is_damaged() {
+    let mut site = Site::started(3);
+    (1..=3).for_each(|group| site.write(1, group, &format!("in {group}")));
+    site.expect(2, "backup 1 --to one").says("--group");
+    assert_eq!(site.until("backup 1 --to-folder all --json").each("index"), [1, 1, 1]);
+    site.expect(1, "backup 1 --to-folder all").says("exists");
+    site.expect(3, &format!("restore 1 --from all {NEW} --yes")).says("stop it");
+    site.stop(1);
+
+    let last = site.folder.join("all/group-3.backup");
+    let whole = fs::read(&last).unwrap();
+    fs::write(&last, &whole[..whole.len() - 1]).unwrap();
+    site.expect(1, "restore --check --from all").says("group-3.backup");
+    site.expect(1, &format!("restore new --from all {NEW} --yes"));
+    fs::write(&last, whole).unwrap();
+    site.expect(5, &format!("restore new --from all {NEW}")).says("Later commands are lost");
+    assert!(!site.folder.join("new").exists());
+
+    site.expect(0, &format!("restore new --from all {NEW} --yes"));
+    site.start_with("new", &site.options(1));
+    assert_eq!([1, 2, 3].map(|group| site.read(1, group)), ["in 1", "in 2", "in 3"]);
+}
+
+#[test]
+fn a_backup_goes_through_pipes_into_a_folder_that_stays_its_owners() {
+    let mut site = Site::started(1);
+    site.write(1, 1, "a");
+    fs::write(site.folder.join("piped"), site.until("backup 1 --to -").bytes).unwrap();
+    site.stop(1);
+    let new = site.folder.join("new");
+    fs::create_dir(&new).unwrap();
+    // This succeeds only for root, which must then not leave files of its own.
+    let _ = chown(&new, Some(4321), Some(4321));
+    let mut restore = site.command(&format!("restore new --from - {NEW} --yes"));
+    let restored = restore.stdin(File::open(site.folder.join("piped")).unwrap()).output().unwrap();
+    assert!(restored.status.success(), "{restored:?}");
+    for file in fs::read_dir(&new).unwrap() {
+        assert_eq!(file.unwrap().metadata().unwrap().uid(), new.metadata().unwrap().uid());
+    }
+    site.start_with("new", &site.options(1));
+    assert_eq!(site.read(1, 1), "a");
+}
+
+#[test]
+fn a_backup_that_fails_leaves_the_earlier_file_and_nothing_else() {
+    let mut site = Site::started(1);
+    site.join(2);
+    site.write(1, 1, "a");
+    fs::create_dir(site.folder.join("out")).unwrap();
+    site.until("backup 1 --to out/b");
+    assert_eq!(site.folder.join("out/b").metadata().unwrap().mode() & 0o777, 0o600);
+    let before = site.files("out");
+    site.stop(2);
+    site.expect(5, "backup 1 --to out/b").says("will be replaced");
+    site.until_it("backup 1 --to out/b --yes --timeout 0.3", |ran| {
+        ran.errors.contains("no backup")
+    });
+    site.expect(1, "backup 1 --to out").says("no plain file");
+    assert!(site.files("out") == before);
+
+    assert_eq!(site.until("backup 1 --to out/c --local --json").each("index"), [1]);
+    site.stop(1);
+    site.expect(3, "backup 1 --to out/d").says("--last-snapshot");
+    assert_eq!(site.expect(0, "backup 1 --to out/d --last-snapshot --json").each("index"), [1]);
+}
+
+#[test]
+fn a_reader_that_stalls_keeps_neither_writes_nor_closing_waiting() {
+    let mut site = Site::started(1);
+    (0..4).for_each(|part| site.write(1, 1, &part.to_string().repeat(1 << 19)));
+    let mut backup = site.command("backup 1 --to - --timeout 120");
+    let mut backup = backup.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
+    let mut stream = backup.stdout.take().unwrap();
+    stream.read_exact(&mut [0]).unwrap();
+    site.write(1, 1, "meanwhile");
+    site.stop(1);
+    drop(stream);
+    assert_eq!(backup.wait().unwrap().code(), Some(1));
+}

@@ -1,0 +1,85 @@
+//! `certs`, with hosts that use what it makes.
+
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+
+use raftcore_host::Tls;
+
+use crate::support::Site;
+
+/// Copies a host's files from the authority's folder, as an operator would.
+fn deploy(site: &Site, host: u64) {
+    for name in ["authority.pem".to_owned(), format!("host-{host}.pem"), format!("host-{host}.key")]
+    {
+        fs::copy(site.folder.join("ca").join(&name), site.folder.join("new")).unwrap();
+        fs::rename(site.folder.join("new"), site.folder.join(format!("{host}-{name}"))).unwrap();
+    }
+}
+
+fn start(site: &mut Site, host: u64) {
+    let (mut options, file) =
+        (site.options(host), |it: &str| site.folder.join(format!("{host}-{it}")));
+    let [certificate, key] = ["pem", "key"].map(|end| file(&format!("host-{host}.{end}")));
+    options.tls = Some(Tls { authority: file("authority.pem"), certificate, key });
+    options
+        .members
+        .extend(site.hosts.keys().map(|other| (*other, site.address(*other).to_owned())));
+    site.start_with(&host.to_string(), &options);
+}
+
+#[test]
+fn hosts_connect_at_each_step_of_a_renewal_of_the_authority() {
+    let mut site = Site::new(1);
+    site.expect(0, "certs init ca 1=127.0.0.1 2=127.0.0.1:7100,db2");
+    for host in [1, 2] {
+        deploy(&site, host);
+        start(&mut site, host);
+    }
+    site.until(&format!("members add 1 2 {} --wait", site.address(2)));
+    let first = site.files("ca");
+    for step in ["renew", "authority begin", "authority switch", "authority finish --yes"] {
+        site.expect(0, &format!("certs {step} ca"));
+        for host in [1, 2] {
+            deploy(&site, host);
+            // Host 1 never restarts. A write needs both, over a new connection.
+            site.stop(2);
+            start(&mut site, 2);
+            site.write(1, 1, &format!("{step} {host}"));
+        }
+    }
+    let last = site.files("ca");
+    assert!(last.keys().eq(first.keys()));
+    assert!(last.iter().all(|(name, bytes)| (first[name] == *bytes) == name.ends_with(".key")
+        || name == "authority.key" && first[name] != *bytes));
+    let shown = site.expect(0, "certs show ca --json").json();
+    assert_eq!(shown["certificates"].as_array().unwrap().len(), 3);
+    assert_eq!(shown["certificates"][2]["names"], serde_json::json!(["127.0.0.1", "db2"]));
+}
+
+#[test]
+fn nothing_is_overwritten_and_steps_keep_their_order() {
+    let site = Site::new(0);
+    site.expect(2, "certs init ca 1=a,,b").says("DNS name");
+    assert!(!site.folder.join("ca").exists());
+    site.expect(0, "certs init ca 1=db1");
+    for key in ["authority.key", "host-1.key"] {
+        assert_eq!(site.folder.join("ca").join(key).metadata().unwrap().mode() & 0o777, 0o600);
+    }
+    let refuses = |lines: &[(i32, &str)]| {
+        let before = site.files("ca");
+        lines.iter().for_each(|(code, line)| drop(site.expect(*code, &format!("certs {line}"))));
+        assert!(site.files("ca") == before);
+    };
+    refuses(&[(1, "init ca"), (1, "add ca 2=db2 1=db1"), (1, "renew ca 1 2")]);
+    refuses(&[(1, "authority switch ca")]);
+    site.expect(0, "certs authority begin ca").says("authority switch");
+    refuses(&[(0, "authority begin ca"), (1, "authority finish ca --yes")]);
+    let old = fs::read(site.folder.join("ca/host-1.pem")).unwrap();
+    site.expect(0, "certs authority switch ca");
+    // As if the step had been interrupted.
+    fs::write(site.folder.join("ca/host-1.pem"), old).unwrap();
+    refuses(&[(1, "authority begin ca"), (1, "authority finish ca --yes")]);
+    site.expect(0, "certs authority switch ca").says("authority finish");
+    refuses(&[(0, "authority switch ca"), (5, "authority finish ca")]);
+    site.expect(0, "certs renew ca 1=moved --days 30").says("moved");
+}

@@ -1,0 +1,134 @@
+//! Who reaches a running host, and what a client cannot do to it.
+
+use std::fs::{self, Permissions};
+use std::io::{Read, Write};
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
+use std::os::unix::net::UnixStream;
+use std::sync::Arc;
+use std::sync::mpsc::channel;
+use std::time::Duration;
+
+use raftcore_host::control::{Call, Contact, FILE, Request, SECRET_BYTES};
+
+use crate::support::{Site, TIMEOUT};
+
+/// A client of host 1 that has sent nothing, and the secret that it should send.
+fn connect(site: &Site) -> (UnixStream, String) {
+    let contact = Contact::read(&site.folder.join("1")).unwrap().unwrap();
+    let stream = UnixStream::connect_addr(&contact.address().unwrap()).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
+    (stream, contact.tool_secret)
+}
+
+fn session(site: &Site) -> UnixStream {
+    let (mut stream, secret) = connect(site);
+    stream.write_all(secret.as_bytes()).unwrap();
+    stream.read_exact(&mut [0; SECRET_BYTES]).unwrap();
+    stream
+}
+
+#[test]
+fn a_copy_of_the_folder_does_not_lead_to_the_original() {
+    let site = Site::started(1);
+    fs::create_dir(site.folder.join("copy")).unwrap();
+    let files = site.files("1");
+    assert!(files.contains_key(FILE));
+    for (name, bytes) in files {
+        fs::write(site.folder.join("copy").join(name), bytes).unwrap();
+    }
+    site.expect(3, "snapshot copy").says("does not run");
+}
+
+#[test]
+fn only_those_who_may_write_the_folder_can_read_the_secret() {
+    let mut site = Site::new(1);
+    let folder = site.folder.join("1");
+    fs::create_dir(&folder).unwrap();
+    for (mode, expected) in [(0o755, 0o600), (0o775, 0o640), (0o777, 0o644), (0o1777, 0o600)] {
+        fs::set_permissions(&folder, Permissions::from_mode(mode)).unwrap();
+        site.start(1);
+        assert_eq!(folder.join(FILE).metadata().unwrap().mode() & 0o777, expected, "{mode:o}");
+        site.stop(1);
+        assert!(!folder.join(FILE).exists());
+    }
+}
+
+#[test]
+fn a_client_with_a_wrong_secret_gets_no_byte() {
+    let site = Site::started(1);
+    let (mut stream, _) = connect(&site);
+    stream.write_all(&[b'0'; SECRET_BYTES]).unwrap();
+    assert_eq!(stream.read(&mut [0]).unwrap(), 0);
+}
+
+#[test]
+fn clients_that_are_silent_or_gone_keep_neither_the_tool_out_nor_the_host_open() {
+    let mut site = Site::started(1);
+    let strangers: Vec<_> = (0..20).map(|_| connect(&site).0).collect();
+    assert_eq!((&strangers[0]).read(&mut [0]).unwrap(), 0);
+    site.until("members add 1 2 127.0.0.1:1");
+
+    // Host 2 never votes, so each of these that is served waits until its client is gone.
+    let (call, timeout) = (Call::WaitUntilVoter(2), Duration::from_secs(3600));
+    let request = Request { call, groups: vec![1], timeout };
+    let mut waiting = Vec::new();
+    crate::support::wait_for("the limit", || {
+        waiting.extend((0..16).map(|_| session(&site)));
+        waiting.iter_mut().rev().take(16).for_each(|stream| drop(request.write(stream)));
+        site.run("status 1").errors.contains("too many tools").then_some(())
+    });
+    drop(waiting);
+    site.until("status 1");
+
+    let mut silent = session(&site);
+    site.stop(1);
+    silent.read_to_end(&mut Vec::new()).unwrap();
+}
+
+#[test]
+fn a_folder_with_a_long_path_is_reached() {
+    let (mut site, path) = (Site::new(1), vec!["x".repeat(200); 4].join("/"));
+    site.start_with(&path, &site.options(1));
+    site.until(&format!("ready {path} --wait"));
+}
+
+#[test]
+fn a_host_without_the_channel_runs_and_is_not_taken_for_stopped() {
+    let mut site = Site::new(1);
+    let mut options = site.options(1);
+    options.control = false;
+    site.start_with("1", &options);
+    site.expect(3, "status 1 --timeout 0.1").says("`control` off");
+    site.stop(1);
+
+    fs::create_dir(site.folder.join("1").join(FILE)).unwrap();
+    let (sender, events) = channel();
+    options.control = true;
+    options.on_event = Some(Arc::new(move |event| drop(sender.send(event.to_string()))));
+    site.start_with("1", &options);
+    while !events.recv_timeout(TIMEOUT).unwrap().contains("`raftcore` cannot reach this host") {}
+    site.write(1, 1, "a");
+    site.expect(3, "status 1 --timeout 0.1").says("in use");
+}
+
+#[test]
+fn a_host_starts_while_its_folder_is_looked_at() {
+    let mut site = Site::started(1);
+    site.stop(1);
+    let (folder, (running, has_ended)) = (site.folder.join("1"), channel::<()>());
+    let looker = std::thread::spawn(move || {
+        while has_ended.recv_timeout(Duration::from_micros(10)).is_err_and(is_timeout) {
+            raftcore_log::is_in_use(&folder).unwrap();
+        }
+    });
+    for _ in 0..10 {
+        site.start(1);
+        site.stop(1);
+    }
+    drop(running);
+    looker.join().unwrap();
+}
+
+fn is_timeout(error: std::sync::mpsc::RecvTimeoutError) -> bool {
+    error == std::sync::mpsc::RecvTimeoutError::Timeout
+}

@@ -1,0 +1,10 @@
+//! The tool as a process, against hosts in the test's own process. Windows has no control channel.
+#![cfg(unix)]
+
+mod backups;
+mod certificates;
+mod channel;
+mod members;
+mod repairs;
+mod support;
+mod usage;

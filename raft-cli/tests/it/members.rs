@@ -1,0 +1,87 @@
+//! The commands for a cluster that runs.
+
+use serde_json::json;
+
+use crate::support::{Ran, Site};
+
+/// The hosts in the first group.
+fn hosts(ran: &Ran) -> Vec<u64> {
+    let members = ran.each("members").first().and_then(|it| it.as_array().cloned());
+    members.iter().flatten().filter_map(|member| member["host"].as_u64()).collect()
+}
+
+#[test]
+fn a_cluster_grows_moves_its_leader_and_shrinks() {
+    let mut site = Site::started(2);
+    site.until_it("wait-safe-to-stop 1", |ran| ran.code == 1).says("group 1: not accepted");
+    [2, 3].into_iter().for_each(|host| site.join(host));
+    site.until("wait-safe-to-stop 1").says("can be stopped");
+    site.until("leader transfer 1 2").says("Host 2 leads groups 1, 2.");
+    site.until("leader hand-over 2 --group 1").says("Another host leads group 1.");
+    site.until_it("leader show 3 --json", |ran| {
+        ran.each("address").iter().all(|it| it.is_string())
+    });
+
+    site.start(4);
+    let replace = format!("members replace 1 3 4 {}", site.address(4));
+    site.expect(5, &replace).says("Host 3 leaves groups 1, 2.");
+    site.until(&format!("{replace} --yes"));
+    site.until_it("members list 1 --json", |ran| hosts(ran) == [1, 2, 4]);
+    site.expect(5, "members remove 1 4").says("--yes");
+    site.until_it("members remove 1 4 --yes", |ran| {
+        ran.code == 0 || ran.errors.contains("no member")
+    });
+    site.until_it("members list 2 --json", |ran| hosts(ran) == [1, 2]);
+}
+
+#[test]
+fn a_host_that_is_in_some_groups_is_added_to_the_others_only_on_request() {
+    let site = Site::started(2);
+    let add = "members add 1 2 127.0.0.1:1 --learner";
+    site.until(&format!("{add} --group 1"));
+    site.until_it("members list 1", |ran| ran.text().contains("learner"));
+    site.expect(5, add).says("also adds it to group 2");
+    site.expect(2, "members add 1 3 nowhere").says("\"nowhere\"");
+}
+
+#[test]
+fn a_call_reaches_more_groups_than_one_request_holds() {
+    let site = Site::started(300);
+    assert_eq!(site.until("upgrade 1 --yes --json").each("version"), [1; 300]);
+    assert_eq!(site.until("status 1 --json -g 7,300").each("group"), [7, 300]);
+    site.expect(1, "status 1 -g 301").says("has not opened group 301");
+    let failed = site.until_it("wait-safe-to-stop 1 --json", |ran| ran.code == 1);
+    failed.says("44 groups were not tried");
+    assert_eq!(failed.json()["failed"].as_array().unwrap().len(), 256);
+}
+
+#[test]
+fn verify_names_the_hosts_whose_state_differs() {
+    let mut site = Site::started(1);
+    site.join(2);
+    site.until("verify 1").says("the same state");
+    site.write(1, 1, "host");
+    let found = site.until_it("verify 1 --json", |ran| ran.each("differing") == [json!([1, 2])]);
+    assert_eq!((found.code, &found.json()["error"]["code"]), (1, &json!(1)));
+}
+
+#[test]
+fn upgrade_asks_and_raises_the_version() {
+    let mut site = Site::new(1);
+    site.version = 2;
+    site.start(1);
+    site.until("ready 1 --wait");
+    site.expect(5, "upgrade 1").says("No member can go back");
+    assert_eq!(site.group(1, 1).status().machine_version, 1);
+    assert_eq!(site.until("upgrade 1 --yes --json").each("version"), [2]);
+}
+
+#[test]
+fn a_host_that_waits_to_be_added_is_alive_and_not_ready() {
+    let mut site = Site::new(1);
+    site.start(2);
+    site.until("alive 2");
+    site.until_it("ready 2 --wait --timeout 0.2", |ran| ran.errors.contains("group 1: no member"));
+    site.stop(2);
+    site.expect(3, "alive 2").says("does not run");
+}

@@ -1,0 +1,98 @@
+//! A failing command, a lost quorum, a damaged log.
+
+use std::fs;
+
+use crate::support::Site;
+
+/// A host that has stopped at its second command.
+fn failed_site() -> Site {
+    let site = Site::started(1);
+    site.write(1, 1, "a");
+    drop(site.group(1, 1).propose_async(&b"fail \x1b[2J\xff"[..]));
+    site.until_it("status 1 --json", |ran| ran.each("failed_command") == [2]);
+    site
+}
+
+fn show_and_skip(site: &Site) {
+    for line in ["status 1", "status 1 --json", "log show 1", "log show 1 --json"] {
+        assert!(!site.until(line).bytes.contains(&0x1b));
+    }
+    site.until("log show 1").says(r"fail \x1b[2J\xff");
+    assert_eq!(site.until("log show 1 --raw").bytes, b"fail \x1b[2J\xff");
+    site.expect(1, "log skip 1 1 --yes").says("has not stopped at command 1");
+    site.expect(5, "log skip 1 2").says("Command 2 will be lost");
+    site.until("log skip 1 2 --yes");
+    site.until("log skip 1 2 --yes");
+}
+
+fn assert_goes_on(mut site: Site) {
+    site.start(1);
+    site.write(1, 1, "b");
+    assert_eq!(site.read(1, 1), "ab");
+    site.until("status 1").says("Group 1 skips command 2.");
+}
+
+#[test]
+fn a_failing_command_is_shown_and_skipped_on_a_running_host() {
+    let mut site = failed_site();
+    site.until_it("alive 1", |ran| ran.code == 1).says("on purpose");
+    show_and_skip(&site);
+    site.stop(1);
+    assert_goes_on(site);
+}
+
+#[test]
+fn a_failing_command_is_shown_and_skipped_on_a_stopped_host() {
+    let mut site = failed_site();
+    site.stop(1);
+    show_and_skip(&site);
+    assert_goes_on(site);
+}
+
+#[test]
+fn a_survivor_continues_alone_after_the_question() {
+    let mut site = Site::started(1);
+    site.join(2);
+    site.write(1, 1, "a");
+    site.expect(3, "recover inspect 1").says("stop it");
+    [1, 2].into_iter().for_each(|host| site.stop(host));
+    let report = site.expect(0, "recover inspect 2");
+    fs::write(site.folder.join("report"), &report.bytes).unwrap();
+    fs::write(site.folder.join("cut"), &report.bytes[..50]).unwrap();
+    site.expect(0, "recover continue 1 report").says("No group of this folder has lost");
+    site.expect(1, "recover continue 1 cut --yes").says("cut short");
+
+    let before = site.files("1");
+    let asked = site.expect(5, "recover continue 1 --json");
+    asked.says("even if it was acknowledged");
+    assert_eq!(asked.each("action"), ["continue"]);
+    assert!(site.files("1") == before);
+    site.expect(0, "recover continue 1 --yes").says("continues group 1 alone");
+    site.start(1);
+    site.write(1, 1, "b");
+    assert_eq!(site.read(1, 1), "ab");
+}
+
+#[test]
+fn looking_at_a_stopped_host_changes_nothing_and_finds_damage() {
+    let mut site = Site::started(1);
+    site.write(1, 1, "a");
+    assert_eq!(site.until("snapshot 1 --json").each("index"), [1]);
+    assert_eq!(site.until("log list 1 --json").each("group"), [1]);
+    site.expect(3, "log check 1").says("stop it");
+    site.stop(1);
+    // A start would remove this file.
+    fs::write(site.folder.join("1/0000009999.snapshot"), "unfinished").unwrap();
+    let before = site.files("1");
+    site.expect(0, "status 1").says("Host 1 does not run");
+    assert_eq!(site.expect(0, "log check 1 --json").each("group"), [1]);
+    site.expect(0, "recover inspect 1");
+    site.expect(3, "members list 1").says("does not run");
+    assert!(site.files("1") == before);
+
+    for (name, mut bytes) in before.into_iter().filter(|(name, _)| name.ends_with(".snapshot")) {
+        *bytes.last_mut().unwrap() ^= 1;
+        fs::write(site.folder.join("1").join(name), bytes).unwrap();
+    }
+    site.expect(1, "log check 1").says("damaged");
+}

@@ -1,0 +1,56 @@
+//! Wrong arguments, closed pipes, and what describes the tool.
+
+use std::io::{self, BufRead, BufReader};
+use std::process::Stdio;
+
+use serde_json::Value;
+
+use crate::support::Site;
+
+#[test]
+fn wrong_arguments_and_folders_have_their_codes_also_in_json() {
+    let site = Site::new(0);
+    for line in ["", "members", "status", "status . -g 0", "status . --timeout nan", "backup ."] {
+        site.expect(2, line);
+    }
+    assert!(!site.expect(2, "\u{1b}[2J").errors.contains('\u{1b}'));
+    assert_eq!(site.expect(2, "status --json").json()["error"]["code"], 2);
+    assert_eq!(site.expect(3, "status missing --json").json()["error"]["code"], 3);
+    site.expect(3, "recover continue . --yes").says("no host has used this folder");
+    assert!(site.files("").is_empty());
+}
+
+#[test]
+fn a_closed_output_ends_the_tool_quietly() {
+    let site = Site::started(1);
+    for line in ["--help", "manual", "completion bash", "status 1 --watch"] {
+        let (reader, writer) = io::pipe().unwrap();
+        drop(reader);
+        let output = site.command(line).stdout(writer).output().unwrap();
+        assert_eq!(output.status.code(), Some(0), "{line}: {output:?}");
+    }
+}
+
+#[test]
+fn watch_follows_a_host_that_stops() {
+    let mut site = Site::started(1);
+    let mut watch = site.command("status 1 --watch --json").stdout(Stdio::piped()).spawn().unwrap();
+    let lines = BufReader::new(watch.stdout.take().unwrap()).lines().take(120);
+    let mut statuses = lines.map(|line| serde_json::from_str::<Value>(&line.unwrap()).unwrap());
+    assert!(statuses.any(|status| status["is_running"] == true));
+    site.stop(1);
+    assert!(statuses.any(|status| status["is_running"] == false));
+    drop(statuses);
+    assert!(watch.wait().unwrap().success());
+}
+
+#[test]
+fn manual_and_completion_have_the_commands_and_their_options() {
+    let site = Site::new(0);
+    let manual = site.expect(0, "manual");
+    manual.says(".SS raftcore certs authority switch [OPTIONS] <FOLDER>");
+    manual.says(r"\-\-to\-folder <NEW>");
+    for shell in ["bash", "zsh", "fish"] {
+        site.expect(0, &format!("completion {shell}")).says("wait-safe-to-stop");
+    }
+}
