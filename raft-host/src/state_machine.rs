@@ -19,7 +19,8 @@ pub trait StateMachine: Send {
 
     /// Applies commands that were committed together: one result for each, in order. Bindings
     /// override it to cross the language boundary once for each batch. After a failure or a panic,
-    /// the number of results tells which command has failed.
+    /// the number of results tells which command has failed. A failure that follows the results of
+    /// all commands is one of the whole batch: no result counts, and no command is named.
     fn apply_many(
         &mut self,
         commands: &[(&[u8], At)],

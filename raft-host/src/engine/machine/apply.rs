@@ -285,6 +285,9 @@ fn apply_plain(
     let mut outcomes = Vec::with_capacity(commands.len());
     let panic = guarded(|| machine.apply_many(commands, &mut outcomes)).err();
     let count = outcomes.len();
+    if let Some(Err(ApplyError::Failed(reason))) = outcomes.get(commands.len()) {
+        return Err(Failure::MachineFailed(reason.clone()));
+    }
     let has_failed = outcomes.iter().any(|outcome| matches!(outcome, Err(ApplyError::Failed(_))));
     // After a skipped or doubled result, callers would get the answers to other commands.
     if count > commands.len() || count < commands.len() && !has_failed && panic.is_none() {
