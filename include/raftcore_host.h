@@ -46,7 +46,8 @@
  *
  * CHAPTERS. Outputs and inputs; State machines; Failures of a state machine; Events; Options of a
  * host; Hosts; Answers; Groups; Reads by function, local reads and waits; Sessions; Members of a
- * group; Work that only the leader does; Snapshots on request, and stopping a member; Many groups;
+ * group; Work that only the leader does; Snapshots on request, and stopping a member; Backups;
+ * Upgrades; Comparing states, and skipping a command; A lost quorum across machines; Many groups;
  * Looking at a group; Testing a state machine; Initialisers and arrays of a host.
  */
 
@@ -140,7 +141,9 @@ typedef raftcore_status (*raftcore_apply_fn)(void *user_data,
 
 /// Applies commands in their order, and fills applied, which has an element for each. What an
 /// element points to must stay valid until the next call of a function of the same table. The
-/// commands after one that stops this member need not be applied.
+/// commands after one that stops this member need not be applied. The host names that one as the
+/// failed command, so give the status to no other. If the batch fails as a whole, call
+/// raftcore_state_machine_fail: then no result counts.
 typedef void (*raftcore_apply_many_fn)(void *user_data,
                                        const raftcore_commands *commands,
                                        raftcore_applied *applied);
@@ -173,6 +176,12 @@ typedef uint64_t (*raftcore_next_deadline_fn)(void *user_data);
 /// or 0. All members call it at the same place among the commands. It counts as a command: at has
 /// an index of its own, and no data. Anything but RAFTCORE_OK stops this member.
 typedef raftcore_status (*raftcore_on_deadline_fn)(void *user_data, const raftcore_command *at);
+
+/// Tells the version that is in force for all later calls. It is 1 until the first call, and only
+/// rises. The host calls this at the place in the log where the version rises, before it uses a
+/// stored state of a later version than 1, and again after restore. So convert the state only if
+/// that has not been done. Anything but RAFTCORE_OK stops this member.
+typedef raftcore_status (*raftcore_on_version_fn)(void *user_data, uint32_t version);
 
 /// What a program replicates. apply or apply_many, save and restore must be there; the others may
 /// be NULL.
@@ -212,6 +221,16 @@ typedef struct raftcore_state_machine {
     raftcore_next_deadline_fn next_deadline;
     /// Called when that deadline has come.
     raftcore_on_deadline_fn on_deadline;
+    /// Told which version of the state machine is in force in the group.
+    raftcore_on_version_fn on_version;
+    /// Writes bytes that are equal for equal states, for raftcore_group_verify. If it is NULL or
+    /// returns RAFTCORE_ERR_UNAVAILABLE, the host hashes what save writes. After another error this
+    /// member gives no digest, and goes on.
+    raftcore_save_fn state_digest;
+    /// The latest version of the state machine that this program supports. 0 counts as 1.
+    uint32_t machine_version;
+    /// Zero.
+    uint32_t reserved;
 } raftcore_state_machine;
 
 /* ------------------------------------------------------------------------------------------------
@@ -222,13 +241,15 @@ typedef struct raftcore_state_machine {
  * --------------------------------------------------------------------------------------------- */
 
 /// Marks the running function of a state machine as failed, whatever it returns, and gives the
-/// reason, which is copied. Call it on the thread of that function, in read, save, restore, freeze,
-/// save_frozen, persist, persisted or on_deadline, or in a raftcore_reader_fn. Anywhere else it
-/// fails with RAFTCORE_ERR_MISUSE: apply writes its reason to its answer.
+/// reason, which is copied. Call it on the thread of that function, in apply_many, read, save,
+/// restore, freeze, save_frozen, persist, persisted, on_deadline, on_version or state_digest, or in
+/// a raftcore_reader_fn, a raftcore_sink_fn or a raftcore_source_fn. Anywhere else it fails with
+/// RAFTCORE_ERR_MISUSE: apply writes its reason to its answer.
 ///
 /// A failed read ends with RAFTCORE_ERR_REJECTED and the reason, and the member goes on. A failed
-/// freeze is reported as a warning, and save writes the next snapshot. The other functions fail as
-/// if they had returned an error.
+/// freeze is reported as a warning, and save writes the next snapshot. A failed apply_many stops
+/// this member, and none of its results counts. The other functions fail as if they had returned an
+/// error.
 raftcore_status raftcore_state_machine_fail(const char *reason,
                                             raftcore_error *error);
 
@@ -389,6 +410,11 @@ typedef struct raftcore_host_options {
     uint32_t persist_interval_ms;
     /// 1: spread the leaders of the groups evenly over the hosts that are up and have this option.
     uint32_t balance_leaders;
+    /// 1: the tool raftcore cannot reach this host. By default it can, through a local socket, for
+    /// users who may write the folder.
+    uint32_t disable_control;
+    /// Zero.
+    uint32_t reserved3;
 } raftcore_host_options;
 
 /* ------------------------------------------------------------------------------------------------
@@ -468,6 +494,11 @@ typedef struct raftcore_metric_values {
     uint32_t is_space_short;
     /// Zero.
     uint32_t reserved;
+    /// Days until the certificate in use expires, or an intermediate one; below zero afterwards.
+    /// Zero without TLS.
+    double certificate_days;
+    /// The same for the first certificate of the authority's file that expires.
+    double authority_days;
 } raftcore_metric_values;
 
 /// Writes the host's counters to out, as numbers. raftcore_group_status has those of a group. It
@@ -512,7 +543,8 @@ raftcore_status raftcore_host_recover_lost_quorum(const char *const *folders,
                                                   raftcore_recoveries **out,
                                                   raftcore_error *error);
 
-/// Frees what raftcore_host_recover_lost_quorum returned. NULL is allowed.
+/// Frees what raftcore_host_recover_lost_quorum or raftcore_host_recover_survivor returned. NULL is
+/// allowed.
 void raftcore_recoveries_destroy(raftcore_recoveries *recoveries);
 
 /* ------------------------------------------------------------------------------------------------
@@ -550,7 +582,7 @@ typedef struct raftcore_answer {
 /// at once. It cannot make calls that wait, and a slow one delays the later callbacks of its group.
 typedef void (*raftcore_answer_fn)(void *user_data, const raftcore_answer *answer);
 
-/// As raftcore_answer_fn, with the index or the term that the call returns; 0 after an error.
+/// As raftcore_answer_fn, with the index, term or version that the call returns; 0 after an error.
 typedef void (*raftcore_number_fn)(void *user_data, const raftcore_answer *answer, uint64_t number);
 
 /* ------------------------------------------------------------------------------------------------
@@ -1040,6 +1072,225 @@ raftcore_status raftcore_group_wait_until_safe_to_stop_async(raftcore_group *gro
                                                              raftcore_error *error);
 
 /* ------------------------------------------------------------------------------------------------
+ * Backups.
+ *
+ * A running group writes a consistent backup with checksums to a function of the program, and a
+ * new cluster starts from it. Both directions work in blocks, so the state may be larger than
+ * memory. The functions for the bytes follow the rules for those of a state machine: they cannot
+ * make calls that wait for a host, and may give a reason to raftcore_state_machine_fail.
+ * --------------------------------------------------------------------------------------------- */
+
+/// Takes the next bytes of a backup, all of them. They are at least one, and valid during the call.
+/// Anything but RAFTCORE_OK ends the backup.
+typedef raftcore_status (*raftcore_sink_fn)(void *user_data, raftcore_slice data);
+
+/// Puts up to size bytes of a backup into buffer, and writes to len how many they are; 0 means the
+/// end. Anything but RAFTCORE_OK ends the restore.
+typedef raftcore_status (*raftcore_source_fn)(void *user_data,
+                                              void *buffer,
+                                              size_t size,
+                                              size_t *len);
+
+/// Gives a backup of the group to sink, and writes the index of its last command to out, which may
+/// be NULL. It has every command that was acknowledged before this call. On a handle from
+/// raftcore_group_local it needs no quorum, and has what this member has applied.
+///
+/// The member stores a snapshot, and this thread copies it while the group goes on. sink is never
+/// called after this call has returned. timeout_ms limits the wait for the quorum, but not the
+/// snapshot or the copy; 0 stands for the host's. Closing the host ends the backup with an error.
+///
+/// RAFTCORE_ERR_NOT_ACCEPTED without a quorum, or when save, the disk or sink fails. After an
+/// error, discard what was written. The call can always be repeated.
+raftcore_status raftcore_group_backup(raftcore_group *group,
+                                      raftcore_sink_fn sink,
+                                      void *sink_data,
+                                      uint32_t timeout_ms,
+                                      uint64_t *out,
+                                      raftcore_error *error);
+
+/// As raftcore_group_backup, without waiting. A thread of its own calls sink, and the answer goes
+/// to callback, which may run beside other callbacks of the group. sink is never called once
+/// callback has begun, so that can free sink_data. When this fails, neither is called.
+raftcore_status raftcore_group_backup_async(raftcore_group *group,
+                                            raftcore_sink_fn sink,
+                                            void *sink_data,
+                                            uint32_t timeout_ms,
+                                            raftcore_number_fn callback,
+                                            void *user_data,
+                                            raftcore_error *error);
+
+/// A group that was restored from a backup.
+typedef struct raftcore_restored {
+    /// sizeof(raftcore_restored), set by the caller.
+    size_t struct_size;
+    /// The group.
+    uint64_t group;
+    /// The index of the last command that it has.
+    uint64_t index;
+} raftcore_restored;
+
+/// Makes the folder at path the first member of a new cluster, from a backup that it reads from
+/// source to its end, on this thread. It fills out, which may be NULL. The group has a new identity
+/// and a much higher term.
+///
+/// Call it only on the host with the lowest id in members, while that host does not run; for more
+/// groups, repeat it on the same folder. Then start this host, and the others on empty folders:
+/// they join by themselves. A durable state machine starts with an empty database on every host.
+///
+/// RAFTCORE_ERR_MISUSE when the backup is damaged or cut, when id or members are wrong, and when
+/// the folder has the group or belongs to another host. RAFTCORE_ERR_NOT_ACCEPTED when source
+/// fails. These change nothing. RAFTCORE_ERR_CANNOT_CONTINUE when the folder is in use or its disk
+/// fails.
+raftcore_status raftcore_host_restore_backup(raftcore_source_fn source,
+                                             void *source_data,
+                                             const char *path,
+                                             uint64_t id,
+                                             const raftcore_address *members,
+                                             size_t member_count,
+                                             raftcore_restored *out,
+                                             raftcore_error *error);
+
+/* ------------------------------------------------------------------------------------------------
+ * Upgrades.
+ *
+ * A state machine declares the latest version that it supports in machine_version. Its group stays
+ * at version 1 until it is upgraded, and on_version tells each member when that happens. Until
+ * then a member can go back to the previous program. Afterwards a program that is too old stops.
+ * --------------------------------------------------------------------------------------------- */
+
+/// Raises the group's version to this program's machine_version, at one place in the log, and
+/// writes the version in force to out, which may be NULL. It waits for timeout_ms at most; 0 stands
+/// for the host's. RAFTCORE_ERR_NOT_ACCEPTED names a member that supports only an older version, or
+/// does not answer. The call can always be repeated.
+raftcore_status raftcore_group_upgrade(raftcore_group *group,
+                                       uint32_t timeout_ms,
+                                       uint32_t *out,
+                                       raftcore_error *error);
+
+/// As raftcore_group_upgrade, without waiting: the answer goes to callback. When this fails, the
+/// callback is not called.
+raftcore_status raftcore_group_upgrade_async(raftcore_group *group,
+                                             uint32_t timeout_ms,
+                                             raftcore_number_fn callback,
+                                             void *user_data,
+                                             raftcore_error *error);
+
+/* ------------------------------------------------------------------------------------------------
+ * Comparing states, and skipping a command.
+ *
+ * Members whose state machine is not deterministic drift apart, which raftcore_group_verify finds.
+ * A command that fails on every member stops them all, also after a restart. failed_command in
+ * raftcore_group_state names it, and it can be shown and skipped.
+ * --------------------------------------------------------------------------------------------- */
+
+/// What a comparison has found. All states are equal if both lists are empty.
+typedef struct raftcore_verification {
+    /// sizeof(raftcore_verification) in the library.
+    size_t struct_size;
+    /// The index of the last command in the states that were compared.
+    uint64_t index;
+    /// The hosts whose digest is not the most common one. In a tie, all that gave one.
+    raftcore_ids differing;
+    /// The hosts that gave no digest: they are down, stopped or behind, or state_digest has failed.
+    raftcore_ids silent;
+} raftcore_verification;
+
+/// As raftcore_answer_fn, with what was found, which is valid during the call; NULL after an error.
+typedef void (*raftcore_verification_fn)(void *user_data,
+                                         const raftcore_answer *answer,
+                                         const raftcore_verification *found);
+
+/// Compares the members' states at one place in the log, by their state_digest, and writes the
+/// address of the result to out. The caller owns it and frees it with
+/// raftcore_verification_destroy. Commands wait while a member makes its digest.
+///
+/// It waits for timeout_ms at most; 0 stands for the host's. Members without a digest by then count
+/// as silent. RAFTCORE_ERR_NOT_ACCEPTED when there is no leader, or this member's digest is late.
+raftcore_status raftcore_group_verify(raftcore_group *group,
+                                      uint32_t timeout_ms,
+                                      raftcore_verification **out,
+                                      raftcore_error *error);
+
+/// As raftcore_group_verify, without waiting: the answer goes to callback. When this fails, the
+/// callback is not called.
+raftcore_status raftcore_group_verify_async(raftcore_group *group,
+                                            uint32_t timeout_ms,
+                                            raftcore_verification_fn callback,
+                                            void *user_data,
+                                            raftcore_error *error);
+
+/// Frees what raftcore_group_verify returned. NULL is allowed.
+void raftcore_verification_destroy(raftcore_verification *found);
+
+/// Writes to out the command at which this member has stopped; nothing if on_deadline has failed.
+/// It waits for timeout_ms at most; 0 stands for the host's. The caller owns the buffer and frees
+/// it with raftcore_buffer_free. RAFTCORE_ERR_NOT_ACCEPTED when there is no such command.
+raftcore_status raftcore_group_failed_command(raftcore_group *group,
+                                              uint32_t timeout_ms,
+                                              raftcore_buffer *out,
+                                              raftcore_error *error);
+
+/// As raftcore_group_failed_command, without waiting: the answer goes to callback. When this fails,
+/// the callback is not called.
+raftcore_status raftcore_group_failed_command_async(raftcore_group *group,
+                                                    uint32_t timeout_ms,
+                                                    raftcore_answer_fn callback,
+                                                    void *user_data,
+                                                    raftcore_error *error);
+
+/// Skips the command at which this member has stopped, for good and on all members. It keeps its
+/// index, and counts as rejected, with a text that says so. Afterwards restart the members that
+/// have stopped, or close and open their groups. Members that cannot be reached learn of the skip
+/// when they return. It waits for timeout_ms at most; 0 stands for the host's.
+///
+/// RAFTCORE_ERR_REJECTED when another member has applied the command. RAFTCORE_ERR_NOT_ACCEPTED
+/// when this member has not stopped at index, or a connected member has not answered.
+raftcore_status raftcore_group_skip_command(raftcore_group *group,
+                                            uint64_t index,
+                                            uint32_t timeout_ms,
+                                            raftcore_error *error);
+
+/// As raftcore_group_skip_command, without waiting: the answer goes to callback. When this fails,
+/// the callback is not called.
+raftcore_status raftcore_group_skip_command_async(raftcore_group *group,
+                                                  uint64_t index,
+                                                  uint32_t timeout_ms,
+                                                  raftcore_answer_fn callback,
+                                                  void *user_data,
+                                                  raftcore_error *error);
+
+/* ------------------------------------------------------------------------------------------------
+ * A lost quorum across machines.
+ *
+ * raftcore_host_recover_lost_quorum needs all surviving folders on one machine. If they are on
+ * several:
+ *
+ * 1. Stop all survivors, and call raftcore_host_inspect_survivor on each.
+ * 2. Call raftcore_host_recover_survivor on each, with all the reports.
+ * 3. Start the hosts. Where a group continues, raftcore_group_add_member adds the others.
+ * --------------------------------------------------------------------------------------------- */
+
+/// Writes to out a report on the folder of a stopped host: a few lines of ASCII text, with nothing
+/// of the state. The caller owns the buffer and frees it with raftcore_buffer_free.
+/// RAFTCORE_ERR_CANNOT_CONTINUE when path holds no log, or the folder is damaged or in use.
+raftcore_status raftcore_host_inspect_survivor(const char *path,
+                                               raftcore_buffer *out,
+                                               raftcore_error *error);
+
+/// As raftcore_host_recover_lost_quorum, for the folder at path and the reports of the other
+/// survivors, in any order. Each machine comes to the same decision. A survivor without a report
+/// counts as lost. It writes to out the groups that continue in this folder. The caller owns the
+/// list and frees it with raftcore_recoveries_destroy.
+///
+/// RAFTCORE_ERR_MISUSE for a report that is cut, changed, known to be outdated, or of another
+/// history of a group: nothing is changed then. After an error of the folder, repeat the call.
+raftcore_status raftcore_host_recover_survivor(const char *path,
+                                               const raftcore_slice *reports,
+                                               size_t count,
+                                               raftcore_recoveries **out,
+                                               raftcore_error *error);
+
+/* ------------------------------------------------------------------------------------------------
  * Many groups.
  *
  * A host opens many groups with one call, and closes or deletes each while the others go on.
@@ -1192,6 +1443,14 @@ typedef struct raftcore_group_state {
     uint32_t is_ready;
     /// 1: the group has nothing to do, and sends nothing until a call or a fault wakes it.
     uint32_t is_resting;
+    /// The version of the state machine that is in force; zero before this host is a member.
+    uint32_t machine_version;
+    /// Zero.
+    uint32_t reserved;
+    /// The index of the command at which this member has stopped; zero: none.
+    uint64_t failed_command;
+    /// The indexes of the commands that an operator has skipped.
+    raftcore_ids skipped_commands;
 } raftcore_group_state;
 
 /// Writes the address of the state of a group to out. It never waits. The caller owns it and frees
@@ -1340,15 +1599,17 @@ raftcore_status raftcore_simulation_restart(raftcore_simulation *simulation,
 
 #define RAFTCORE_STATE_MACHINE_INIT \
     {sizeof(raftcore_state_machine), NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, \
-     NULL, NULL, NULL, NULL}
+     NULL, NULL, NULL, NULL, NULL, NULL, 0, 0}
 #define RAFTCORE_HOST_OPTIONS_INIT \
     {sizeof(raftcore_host_options), 0, NULL, 0, NULL, NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0, NULL, NULL, \
-     NULL, 0, 0, NULL, NULL, NULL, 0, 0, NULL RAFTCORE_UNUSED, RAFTCORE_SLICE_INIT, 0, 0, 0, 0}
+     NULL, 0, 0, NULL, NULL, NULL, 0, 0, NULL RAFTCORE_UNUSED, RAFTCORE_SLICE_INIT, 0, 0, 0, 0, \
+     0, 0}
 #define RAFTCORE_NEW_GROUP_INIT {0, NULL, NULL, 0 RAFTCORE_UNUSED}
 #define RAFTCORE_SIMULATION_OPTIONS_INIT \
     {sizeof(raftcore_simulation_options), NULL, NULL, NULL, 0, 0, 0}
 #define RAFTCORE_METRIC_VALUES_INIT \
-    {sizeof(raftcore_metric_values), 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}
+    {sizeof(raftcore_metric_values), 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}
+#define RAFTCORE_RESTORED_INIT {sizeof(raftcore_restored), 0, 0}
 
 static inline const raftcore_command *
 raftcore_command_at(const raftcore_commands *array, size_t i)

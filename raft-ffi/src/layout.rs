@@ -7,6 +7,7 @@ use std::process::Command;
 use crate::abi::error::raftcore_error;
 use crate::abi::slice::{raftcore_buffer, raftcore_ids, raftcore_slice};
 use crate::host::answer::raftcore_answer;
+use crate::host::backups::raftcore_restored;
 use crate::host::event::raftcore_event;
 use crate::host::group_status::{raftcore_group_state, raftcore_member, raftcore_members};
 use crate::host::lifecycle::{raftcore_metric_values, raftcore_recovered, raftcore_recoveries};
@@ -15,6 +16,7 @@ use crate::host::machine::{
 };
 use crate::host::many_groups::{raftcore_new_group, raftcore_new_groups};
 use crate::host::options::{raftcore_address, raftcore_host_options};
+use crate::host::repairs::raftcore_verification;
 use crate::host::simulation::raftcore_simulation_options;
 use crate::node::control::raftcore_peer;
 use crate::node::inspect::{
@@ -149,7 +151,8 @@ fn host_layouts() -> Vec<Layout> {
         raftcore_applied { status, reserved, data }
         raftcore_state_machine {
             struct_size, user_data, apply, read, save, restore, finalizer, apply_many, freeze,
-            save_frozen, free_frozen, persist, persisted, next_deadline, on_deadline,
+            save_frozen, free_frozen, persist, persisted, next_deadline, on_deadline, on_version,
+            state_digest, machine_version, reserved,
         }
         raftcore_event {
             struct_size, kind, reserved, group, host, number, hosts, learners, text,
@@ -164,6 +167,7 @@ fn host_layouts() -> Vec<Layout> {
             event_user_data, event_finalizer, first_start, reserved2, cluster,
             #[cfg(target_arch = "arm")] unused,
             metadata, request_window_ms, max_request_bytes, persist_interval_ms, balance_leaders,
+            disable_control, reserved3,
         }
         raftcore_new_group {
             id, machine, members, member_count,
@@ -173,13 +177,15 @@ fn host_layouts() -> Vec<Layout> {
         raftcore_metric_values {
             struct_size, answered, not_accepted, unknown, rejected, connections, log_syncs,
             log_bytes_written, log_unfinished_writes, log_segments, log_bytes_in_memory,
-            is_space_short, reserved,
+            is_space_short, reserved, certificate_days, authority_days,
         }
         raftcore_simulation_options {
             struct_size, user_data, make_machine, digest, seed, members, ignore_results,
         }
         raftcore_recovered { group, folder, last }
         raftcore_recoveries { items, count, stride }
+        raftcore_restored { struct_size, group, index }
+        raftcore_verification { struct_size, index, differing, silent }
         raftcore_answer { struct_size, status, reserved, data, message, silent }
         raftcore_member {
             host, number, address, lag, last_contact_ms, is_voter, reserved, is_lost, reserved2,
@@ -188,7 +194,8 @@ fn host_layouts() -> Vec<Layout> {
         raftcore_members { items, count, stride }
         raftcore_group_state {
             struct_size, group, host, number, leader, term, commit, applied, last, commands,
-            members, waits_for, stopped, is_ready, is_resting,
+            members, waits_for, stopped, is_ready, is_resting, machine_version, reserved,
+            failed_command, skipped_commands,
         }
     }
 }

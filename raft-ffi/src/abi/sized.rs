@@ -24,7 +24,7 @@ pub(crate) unsafe trait Growing: Copy {
 macro_rules! sized {
     ($($name:ident $(since $field:ident)?),+ $(,)?) => {
         $(
-            // SAFETY: `repr(C)`, begins with struct_size, has integers and pointers only, and no
+            // SAFETY: `repr(C)`, begins with struct_size, has numbers and pointers only, and no
             // padding, as `layout` asserts.
             unsafe impl $crate::abi::sized::Growing for $name {
                 const NAME: &'static str = stringify!($name);

@@ -51,7 +51,7 @@ sized!(raftcore_answer);
 pub type raftcore_answer_fn =
     Option<unsafe extern "C-unwind" fn(user_data: *mut c_void, answer: *const raftcore_answer)>;
 
-/// As raftcore_answer_fn, with the index or the term that the call returns; 0 after an error.
+/// As raftcore_answer_fn, with the index, term or version that the call returns; 0 after an error.
 pub type raftcore_number_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -221,6 +221,24 @@ pub(super) fn callback_with_value<T: 'static, V: 'static>(
         let error = answer.as_ref().err().cloned().map(Unanswered::from);
         let (outcome, value) = (error.as_ref().map_or(Ok(&[][..]), Err), convert(answer.ok()));
         // SAFETY: the function and its user_data are the program's; the answer is ours.
+        user_data.pass(outcome, |it, view| unsafe { function(it, view, value) });
+    }))
+}
+
+/// The same for a function that borrows a struct during its call. It gets NULL after an error.
+pub(super) fn callback_with_view<T: 'static, V: 'static>(
+    function: Option<unsafe extern "C-unwind" fn(*mut c_void, *const raftcore_answer, *const V)>,
+    user_data: *mut c_void,
+    view_of: fn(&T) -> V,
+) -> Result<Callback<T>, Failure> {
+    let function = function.ok_or_else(|| Failure::null("callback"))?;
+    let user_data = UserData(user_data);
+    Ok(Box::new(move |answer| {
+        let answer = answer.map_err(Unanswered::from);
+        let value = answer.as_ref().ok().map(view_of);
+        let value = value.as_ref().map_or(std::ptr::null(), std::ptr::from_ref);
+        let outcome = answer.as_ref().map(|_| &[][..]);
+        // SAFETY: the function and its user_data are the program's; the arguments are ours.
         user_data.pass(outcome, |it, view| unsafe { function(it, view, value) });
     }))
 }

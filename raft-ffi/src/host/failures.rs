@@ -26,13 +26,15 @@ thread_local! {
 }
 
 /// Marks the running function of a state machine as failed, whatever it returns, and gives the
-/// reason, which is copied. Call it on the thread of that function, in read, save, restore, freeze,
-/// save_frozen, persist, persisted or on_deadline, or in a raftcore_reader_fn. Anywhere else it
-/// fails with RAFTCORE_ERR_MISUSE: apply writes its reason to its answer.
+/// reason, which is copied. Call it on the thread of that function, in apply_many, read, save,
+/// restore, freeze, save_frozen, persist, persisted, on_deadline, on_version or state_digest, or in
+/// a raftcore_reader_fn, a raftcore_sink_fn or a raftcore_source_fn. Anywhere else it fails with
+/// RAFTCORE_ERR_MISUSE: apply writes its reason to its answer.
 ///
 /// A failed read ends with RAFTCORE_ERR_REJECTED and the reason, and the member goes on. A failed
-/// freeze is reported as a warning, and save writes the next snapshot. The other functions fail as
-/// if they had returned an error.
+/// freeze is reported as a warning, and save writes the next snapshot. A failed apply_many stops
+/// this member, and none of its results counts. The other functions fail as if they had returned an
+/// error.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_state_machine_fail(
     reason: *const c_char,
@@ -45,8 +47,8 @@ pub unsafe extern "C" fn raftcore_state_machine_fail(
         // SAFETY: the caller's promise for `reason`.
         let reason = unsafe { CStr::from_ptr(reason) }.to_string_lossy().into_owned();
         if CALL.with_borrow(|call| matches!(call, Call::Outside)) {
-            let text = "this thread is not in read, save, restore, freeze, save_frozen, persist, \
-                        persisted or on_deadline of a state machine";
+            let text = "this thread is in no function of a state machine or a backup that can give \
+                        a reason; apply writes its reason to its answer";
             return Err(Failure::new(RAFTCORE_ERR_MISUSE, text));
         }
         CALL.set(Call::Failed(reason));

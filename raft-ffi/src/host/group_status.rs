@@ -90,6 +90,14 @@ pub struct raftcore_group_state {
     pub is_ready: u32,
     /// 1: the group has nothing to do, and sends nothing until a call or a fault wakes it.
     pub is_resting: u32,
+    /// The version of the state machine that is in force; zero before this host is a member.
+    pub machine_version: u32,
+    /// Zero.
+    pub reserved: u32,
+    /// The index of the command at which this member has stopped; zero: none.
+    pub failed_command: u64,
+    /// The indexes of the commands that an operator has skipped.
+    pub skipped_commands: raftcore_ids,
 }
 
 sized!(raftcore_group_state since is_ready);
@@ -174,6 +182,10 @@ impl Backing {
             stopped: self.stopped.as_ref().map_or(std::ptr::null(), |text| text.as_ptr()),
             is_ready: status.is_ready.into(),
             is_resting: status.is_resting.into(),
+            machine_version: status.machine_version,
+            reserved: 0,
+            failed_command: status.failed_command.unwrap_or_default(),
+            skipped_commands: raftcore_ids::of(&status.skipped_commands),
         }
     }
 }

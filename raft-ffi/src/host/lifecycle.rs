@@ -5,9 +5,9 @@
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 
 use std::ffi::{CStr, c_char};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use ::raftcore_host::{Host, recover_lost_quorum};
+use ::raftcore_host::{Host, Recovered, recover_lost_quorum};
 
 use crate::abi::error::raftcore_error;
 use crate::abi::failure::Failure;
@@ -37,11 +37,8 @@ pub unsafe extern "C" fn raftcore_host_open(
     guard!(error, {
         // SAFETY: the caller's promises for its arguments.
         let (options, out) = unsafe { (options::read(options)?, Out::required(out, "out")?) };
-        if path.is_null() {
-            return Err(Failure::null("path"));
-        }
         // SAFETY: the caller's promise for `path`.
-        let path = to_path(unsafe { CStr::from_ptr(path) })?;
+        let path = unsafe { folder_path(path, "path") }?;
         let host = Host::open(path, &options)?;
         out.write(live_objects::born(Box::into_raw(Box::new(raftcore_host { host }))));
         Ok(())
@@ -169,9 +166,14 @@ pub struct raftcore_metric_values {
     pub is_space_short: u32,
     /// Zero.
     pub reserved: u32,
+    /// Days until the certificate in use expires, or an intermediate one; below zero afterwards.
+    /// Zero without TLS.
+    pub certificate_days: f64,
+    /// The same for the first certificate of the authority's file that expires.
+    pub authority_days: f64,
 }
 
-sized!(raftcore_metric_values);
+sized!(raftcore_metric_values since certificate_days);
 
 /// Writes the host's counters to out, as numbers. raftcore_group_status has those of a group. It
 /// never waits.
@@ -199,6 +201,8 @@ pub unsafe extern "C" fn raftcore_host_metric_values(
             log_bytes_in_memory: metrics.log.bytes_in_memory,
             is_space_short: metrics.is_space_short.into(),
             reserved: 0,
+            certificate_days: metrics.certificate_days.unwrap_or_default(),
+            authority_days: metrics.authority_days.unwrap_or_default(),
         });
         Ok(())
     })
@@ -252,36 +256,46 @@ pub unsafe extern "C" fn raftcore_host_recover_lost_quorum(
             unsafe { (slice::array(folders, count, "folders")?, Out::required(out, "out")?) };
         let mut paths = Vec::with_capacity(folders.len());
         for folder in folders {
-            if folder.is_null() {
-                return Err(Failure::null("folders"));
-            }
             // SAFETY: the caller's promise for `folders`.
-            paths.push(to_path(unsafe { CStr::from_ptr(*folder) })?);
+            paths.push(unsafe { folder_path(*folder, "folders") }?);
         }
         let paths: Vec<&Path> = paths.iter().map(AsRef::as_ref).collect();
-        let place = |folder: &Path| paths.iter().position(|path| *path == folder);
-        let recovered = recover_lost_quorum(&paths)?;
-        let recovered = recovered.iter().map(|recovered| raftcore_recovered {
-            group: recovered.group,
-            folder: place(&recovered.folder).unwrap_or_default() as u64,
-            last: recovered.last,
-        });
-        out.write(owned::give(recovered.collect(), |items: &Vec<raftcore_recovered>| {
-            raftcore_recoveries {
-                items: if items.is_empty() { std::ptr::null() } else { items.as_ptr() },
-                count: items.len(),
-                stride: size_of::<raftcore_recovered>(),
-            }
-        }));
+        out.write(recoveries(&recover_lost_quorum(&paths)?, &paths));
         Ok(())
     })
 }
 
-/// Frees what raftcore_host_recover_lost_quorum returned. NULL is allowed.
+/// Frees what raftcore_host_recover_lost_quorum or raftcore_host_recover_survivor returned. NULL is
+/// allowed.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_recoveries_destroy(recoveries: *mut raftcore_recoveries) {
-    // SAFETY: it is NULL or came from `raftcore_host_recover_lost_quorum`.
+    // SAFETY: it is NULL or came from `recoveries`.
     guard!(else (), { unsafe { owned::take_back::<_, Vec<raftcore_recovered>>(recoveries) } });
+}
+
+/// Returns a list that the program owns.
+pub(super) fn recoveries(recovered: &[Recovered], folders: &[&Path]) -> *mut raftcore_recoveries {
+    let place = |folder: &Path| folders.iter().position(|path| *path == folder);
+    let items = recovered.iter().map(|recovered| raftcore_recovered {
+        group: recovered.group,
+        folder: place(&recovered.folder).unwrap_or_default() as u64,
+        last: recovered.last,
+    });
+    owned::give(items.collect(), |items: &Vec<raftcore_recovered>| raftcore_recoveries {
+        items: if items.is_empty() { std::ptr::null() } else { items.as_ptr() },
+        count: items.len(),
+        stride: size_of::<raftcore_recovered>(),
+    })
+}
+
+/// # Safety
+/// `path` is NULL or a text that NUL ends.
+pub(super) unsafe fn folder_path(path: *const c_char, name: &str) -> Result<PathBuf, Failure> {
+    if path.is_null() {
+        return Err(Failure::null(name));
+    }
+    // SAFETY: as promised by the caller.
+    to_path(unsafe { CStr::from_ptr(path) })
 }
 
 /// # Safety

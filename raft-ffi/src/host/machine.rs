@@ -20,7 +20,9 @@ use ::raftcore_host::{ApplyError, At, Frozen, StateMachine};
 use crate::abi::failure::Failure;
 use crate::abi::sized;
 use crate::abi::slice::{self, raftcore_slice};
-use crate::abi::status::{RAFTCORE_ERR_REJECTED, RAFTCORE_OK, raftcore_status};
+use crate::abi::status::{
+    RAFTCORE_ERR_REJECTED, RAFTCORE_ERR_UNAVAILABLE, RAFTCORE_OK, raftcore_status,
+};
 use crate::host::failures::{call_fallible, run_read};
 use crate::host::streams::{raftcore_input, raftcore_output, with_input, with_output};
 use crate::host::threads::call_back;
@@ -76,7 +78,9 @@ pub type raftcore_apply_fn = Option<
 
 /// Applies commands in their order, and fills applied, which has an element for each. What an
 /// element points to must stay valid until the next call of a function of the same table. The
-/// commands after one that stops this member need not be applied.
+/// commands after one that stops this member need not be applied. The host names that one as the
+/// failed command, so give the status to no other. If the batch fails as a whole, call
+/// raftcore_state_machine_fail: then no result counts.
 pub type raftcore_apply_many_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -139,6 +143,13 @@ pub type raftcore_on_deadline_fn = Option<
     ) -> raftcore_status,
 >;
 
+/// Tells the version that is in force for all later calls. It is 1 until the first call, and only
+/// rises. The host calls this at the place in the log where the version rises, before it uses a
+/// stored state of a later version than 1, and again after restore. So convert the state only if
+/// that has not been done. Anything but RAFTCORE_OK stops this member.
+pub type raftcore_on_version_fn =
+    Option<unsafe extern "C-unwind" fn(user_data: *mut c_void, version: u32) -> raftcore_status>;
+
 /// What a program replicates. apply or apply_many, save and restore must be there; the others may
 /// be NULL.
 #[repr(C)]
@@ -179,6 +190,16 @@ pub struct raftcore_state_machine {
     pub next_deadline: raftcore_next_deadline_fn,
     /// Called when that deadline has come.
     pub on_deadline: raftcore_on_deadline_fn,
+    /// Told which version of the state machine is in force in the group.
+    pub on_version: raftcore_on_version_fn,
+    /// Writes bytes that are equal for equal states, for raftcore_group_verify. If it is NULL or
+    /// returns RAFTCORE_ERR_UNAVAILABLE, the host hashes what save writes. After another error this
+    /// member gives no digest, and goes on.
+    pub state_digest: raftcore_save_fn,
+    /// The latest version of the state machine that this program supports. 0 counts as 1.
+    pub machine_version: u32,
+    /// Zero.
+    pub reserved: u32,
 }
 
 sized!(raftcore_state_machine since next_deadline);
@@ -200,6 +221,10 @@ impl raftcore_state_machine {
         persisted: None,
         next_deadline: None,
         on_deadline: None,
+        on_version: None,
+        state_digest: None,
+        machine_version: 0,
+        reserved: 0,
     };
 }
 
@@ -221,6 +246,7 @@ impl Machine {
         let table = unsafe { sized::read(table, "machine", raftcore_state_machine::EMPTY) }?;
         // From here on the finalizer is called, whatever is wrong.
         let machine = Self { table, has_freeze_failed: Cell::new(false) };
+        sized::reserved(table.reserved)?;
         let has_picture = table.save_frozen.is_some() && table.free_frozen.is_some();
         let missing = [
             ("machine->apply", table.apply.is_none() && table.apply_many.is_none()),
@@ -248,10 +274,17 @@ impl Machine {
         let mut applied = vec![empty; commands.len()];
         let stride = size_of::<raftcore_command>();
         let batch = raftcore_commands { items: commands.as_ptr(), count: commands.len(), stride };
-        // SAFETY: the function and its user_data are the program's; the arguments are ours.
-        call_back(|| unsafe {
-            apply_many(self.table.user_data, &raw const batch, applied.as_mut_ptr());
+        let outcome = call_fallible("apply_many", || {
+            // SAFETY: the function and its user_data are the program's; the arguments are ours.
+            unsafe { apply_many(self.table.user_data, &raw const batch, applied.as_mut_ptr()) };
+            RAFTCORE_OK
         });
+        if let Err(error) = outcome {
+            // A failure after all results is one of the whole batch: the host discards them.
+            results.extend(commands.iter().map(|_| Ok(Vec::new())));
+            results.push(Err(ApplyError::Failed(error.to_string())));
+            return;
+        }
         for one in applied {
             // SAFETY: the header says that it is valid until the next call.
             let data = unsafe { slice::array(one.data.data, one.data.len, "applied->data") };
@@ -366,6 +399,30 @@ impl StateMachine for Machine {
         let at = to_command(&[], at);
         // SAFETY: as in `apply`.
         call_fallible("on_deadline", || unsafe { on_deadline(self.table.user_data, &raw const at) })
+    }
+
+    fn machine_version(&self) -> u32 {
+        self.table.machine_version.max(1)
+    }
+
+    fn on_version(&mut self, version: u32) -> io::Result<()> {
+        let Some(on_version) = self.table.on_version else { return Ok(()) };
+        // SAFETY: as in `apply`.
+        call_fallible("on_version", || unsafe { on_version(self.table.user_data, version) })
+    }
+
+    fn state_digest(&self) -> io::Result<Option<Vec<u8>>> {
+        let Some(state_digest) = self.table.state_digest else { return Ok(None) };
+        let (mut digest, mut has_none) = (Vec::new(), false);
+        with_output(&mut digest, |output| {
+            call_fallible("state_digest", || {
+                // SAFETY: as in `apply`.
+                let status = unsafe { state_digest(self.table.user_data, output) };
+                has_none = status == RAFTCORE_ERR_UNAVAILABLE;
+                if has_none { RAFTCORE_OK } else { status }
+            })
+        })?;
+        Ok((!has_none).then_some(digest))
     }
 
     fn save(&self, out: &mut dyn Write) -> io::Result<()> {

@@ -1,6 +1,7 @@
 //! The host: a replicated service from a state machine.
 
 pub mod answer;
+pub mod backups;
 pub mod event;
 pub mod failures;
 pub mod group;
@@ -13,7 +14,10 @@ pub mod many_groups;
 pub mod members;
 pub mod options;
 pub mod reads;
+pub mod repairs;
 pub mod session;
 pub mod simulation;
 pub mod streams;
+pub mod survivors;
 mod threads;
+pub mod upgrades;

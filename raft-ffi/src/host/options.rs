@@ -119,6 +119,11 @@ pub struct raftcore_host_options {
     pub persist_interval_ms: u32,
     /// 1: spread the leaders of the groups evenly over the hosts that are up and have this option.
     pub balance_leaders: u32,
+    /// 1: the tool raftcore cannot reach this host. By default it can, through a local socket, for
+    /// users who may write the folder.
+    pub disable_control: u32,
+    /// Zero.
+    pub reserved3: u32,
 }
 
 sized!(raftcore_host_options since first_start);
@@ -158,6 +163,8 @@ impl raftcore_host_options {
         max_request_bytes: 0,
         persist_interval_ms: 0,
         balance_leaders: 0,
+        disable_control: 0,
+        reserved3: 0,
     };
 }
 
@@ -199,7 +206,7 @@ pub(super) unsafe fn addresses(
     Ok(addresses)
 }
 
-fn misuse(text: impl Into<String>) -> Failure {
+pub(super) fn misuse(text: impl Into<String>) -> Failure {
     Failure::new(RAFTCORE_ERR_MISUSE, text.into())
 }
 
@@ -251,6 +258,7 @@ pub(super) unsafe fn read(options: *const raftcore_host_options) -> Result<Optio
         options.persist_interval = Some(Duration::from_millis(given.persist_interval_ms.into()));
     }
     options.balance_leaders = sized::switch(given.balance_leaders, "options->balance_leaders")?;
+    options.control = !sized::switch(given.disable_control, "options->disable_control")?;
     set(&mut options.max_request_bytes, given.max_request_bytes, "max_request_bytes")?;
     set(&mut options.snapshot_bytes, given.snapshot_bytes, "snapshot_bytes")?;
     set(&mut options.snapshot_entries, given.snapshot_entries, "snapshot_entries")?;
@@ -264,6 +272,7 @@ pub(super) unsafe fn read(options: *const raftcore_host_options) -> Result<Optio
         sized::switch(given.allow_unencrypted_network, "options->allow_unencrypted_network")?;
     sized::reserved(given.reserved)?;
     sized::reserved(given.reserved2)?;
+    sized::reserved(given.reserved3)?;
     options.first_start = match given.first_start {
         RAFTCORE_FIRST_START_AUTO => FirstStart::Auto,
         RAFTCORE_FIRST_START_FOUND => FirstStart::Found,

@@ -146,6 +146,67 @@ static void null_is_refused_by_the_calls_of_a_service(raftcore_host *host, raftc
     CHECK(other == NULL);
 }
 
+static void ignore_found(void *user_data, const raftcore_answer *answer,
+                         const raftcore_verification *found)
+{
+    (void)found;
+    ignore(user_data, answer);
+}
+
+static raftcore_status no_sink(void *user_data, raftcore_slice data)
+{
+    (void)user_data, (void)data;
+    CHECK(!"a refused call has used its sink");
+    return RAFTCORE_OK;
+}
+
+static raftcore_status no_source(void *user_data, void *buffer, size_t size, size_t *len)
+{
+    (void)user_data, (void)buffer, (void)size, (void)len;
+    CHECK(!"a refused call has used its source");
+    return RAFTCORE_OK;
+}
+
+static void null_is_refused_by_the_calls_of_an_operator(raftcore_group *group)
+{
+    static const raftcore_address self = {1, "127.0.0.1:0"};
+    const raftcore_slice missing = {NULL, 1};
+    const char *path = folder_of(1);
+    raftcore_buffer buffer = RAFTCORE_BUFFER_INIT;
+    raftcore_verification *found = NULL;
+    raftcore_recoveries *recovered = NULL;
+    IS_NULL(raftcore_group_upgrade(NULL, 0, NULL, &error));
+    IS_NULL(raftcore_group_upgrade_async(NULL, 0, ignore_number, NULL, &error));
+    IS_NULL(raftcore_group_upgrade_async(group, 0, NULL, NULL, &error));
+    IS_NULL(raftcore_group_verify(NULL, 0, &found, &error));
+    IS_NULL(raftcore_group_verify(group, 0, NULL, &error));
+    IS_NULL(raftcore_group_verify_async(NULL, 0, ignore_found, NULL, &error));
+    IS_NULL(raftcore_group_verify_async(group, 0, NULL, NULL, &error));
+    IS_NULL(raftcore_group_failed_command(NULL, 0, &buffer, &error));
+    IS_NULL(raftcore_group_failed_command(group, 0, NULL, &error));
+    IS_NULL(raftcore_group_failed_command_async(NULL, 0, ignore, NULL, &error));
+    IS_NULL(raftcore_group_failed_command_async(group, 0, NULL, NULL, &error));
+    IS_NULL(raftcore_group_skip_command(NULL, 1, 0, &error));
+    IS_NULL(raftcore_group_skip_command_async(NULL, 1, 0, ignore, NULL, &error));
+    IS_NULL(raftcore_group_skip_command_async(group, 1, 0, NULL, NULL, &error));
+    IS_NULL(raftcore_group_backup(NULL, no_sink, NULL, 0, NULL, &error));
+    IS_NULL(raftcore_group_backup(group, NULL, NULL, 0, NULL, &error));
+    IS_NULL(raftcore_group_backup_async(NULL, no_sink, NULL, 0, ignore_number, NULL, &error));
+    IS_NULL(raftcore_group_backup_async(group, NULL, NULL, 0, ignore_number, NULL, &error));
+    IS_NULL(raftcore_group_backup_async(group, no_sink, NULL, 0, NULL, NULL, &error));
+    IS_NULL(raftcore_host_restore_backup(NULL, NULL, path, 1, &self, 1, NULL, &error));
+    IS_NULL(raftcore_host_restore_backup(no_source, NULL, NULL, 1, &self, 1, NULL, &error));
+    IS_NULL(raftcore_host_restore_backup(no_source, NULL, path, 1, NULL, 1, NULL, &error));
+    IS_NULL(raftcore_host_inspect_survivor(NULL, &buffer, &error));
+    IS_NULL(raftcore_host_inspect_survivor(path, NULL, &error));
+    IS_NULL(raftcore_host_recover_survivor(NULL, NULL, 0, &recovered, &error));
+    IS_NULL(raftcore_host_recover_survivor(path, NULL, 1, &recovered, &error));
+    IS_NULL(raftcore_host_recover_survivor(path, &missing, 1, &recovered, &error));
+    IS_NULL(raftcore_host_recover_survivor(path, NULL, 0, NULL, &error));
+    raftcore_verification_destroy(NULL);
+    CHECK(found == NULL && recovered == NULL);
+}
+
 /* The finalizer is called whatever is wrong with the table. */
 static void tables_are_checked(raftcore_host *host)
 {
@@ -167,9 +228,11 @@ static void tables_are_checked(raftcore_host *host)
     REFUSED(raftcore_group_open(host, 0, &machine, &group, &error), RAFTCORE_ERR_MISUSE);
     REFUSED(raftcore_group_open(host, 1, &machine, &group, &error), RAFTCORE_ERR_MISUSE);
     WAIT_FOR(list.finalized == 5);
+    machine.reserved = 1;
+    REFUSED(raftcore_group_open(host, 2, &machine, &group, &error), RAFTCORE_ERR_ENUM);
     machine.struct_size = 8;
     REFUSED(raftcore_group_open(host, 2, &machine, &group, &error), RAFTCORE_ERR_STRUCT_SIZE);
-    CHECK(list.finalized == 5 && group == NULL);
+    CHECK(list.finalized == 6 && group == NULL);
 }
 
 static void options_are_checked(void)
@@ -193,6 +256,8 @@ static void options_are_checked(void)
     OPEN(options.allow_unencrypted_network = 2, RAFTCORE_ERR_ENUM);
     OPEN(options.reserved = 1, RAFTCORE_ERR_ENUM);
     OPEN(options.reserved2 = 1, RAFTCORE_ERR_ENUM);
+    OPEN(options.reserved3 = 1, RAFTCORE_ERR_ENUM);
+    OPEN(options.disable_control = 2, RAFTCORE_ERR_ENUM);
     OPEN(options.first_start = 3, RAFTCORE_ERR_ENUM);
     OPEN(options.cluster = "", RAFTCORE_ERR_MISUSE);
     OPEN(options.cluster = "\xff", RAFTCORE_ERR_MISUSE);
@@ -279,6 +344,7 @@ int main(void)
     raftcore_group *group = group_of(host, &list);
     null_is_refused(host, group);
     null_is_refused_by_the_calls_of_a_service(host, group);
+    null_is_refused_by_the_calls_of_an_operator(group);
     tables_are_checked(host);
     options_are_checked();
     options_of_an_older_program_are_accepted();

@@ -1,0 +1,202 @@
+//! Backups.
+//!
+//! A running group writes a consistent backup with checksums to a function of the program, and a
+//! new cluster starts from it. Both directions work in blocks, so the state may be larger than
+//! memory. The functions for the bytes follow the rules for those of a state machine: they cannot
+//! make calls that wait for a host, and may give a reason to raftcore_state_machine_fail.
+
+#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+
+use std::ffi::{c_char, c_void};
+use std::io::{self, Read, Write};
+
+use ::raftcore_host::restore_backup;
+
+use crate::abi::error::raftcore_error;
+use crate::abi::failure::Failure;
+use crate::abi::sized;
+use crate::abi::slice::{Out, raftcore_slice};
+use crate::abi::status::raftcore_status;
+use crate::host::answer::{number_callback, raftcore_number_fn};
+use crate::host::failures::call_fallible;
+use crate::host::group::{self, raftcore_group};
+use crate::host::lifecycle::folder_path;
+use crate::host::options::{addresses, raftcore_address};
+
+/// Takes the next bytes of a backup, all of them. They are at least one, and valid during the call.
+/// Anything but RAFTCORE_OK ends the backup.
+pub type raftcore_sink_fn = Option<
+    unsafe extern "C-unwind" fn(user_data: *mut c_void, data: raftcore_slice) -> raftcore_status,
+>;
+
+/// Puts up to size bytes of a backup into buffer, and writes to len how many they are; 0 means the
+/// end. Anything but RAFTCORE_OK ends the restore.
+pub type raftcore_source_fn = Option<
+    unsafe extern "C-unwind" fn(
+        user_data: *mut c_void,
+        buffer: *mut c_void,
+        size: usize,
+        len: *mut usize,
+    ) -> raftcore_status,
+>;
+
+/// Gives a backup of the group to sink, and writes the index of its last command to out, which may
+/// be NULL. It has every command that was acknowledged before this call. On a handle from
+/// raftcore_group_local it needs no quorum, and has what this member has applied.
+///
+/// The member stores a snapshot, and this thread copies it while the group goes on. sink is never
+/// called after this call has returned. timeout_ms limits the wait for the quorum, but not the
+/// snapshot or the copy; 0 stands for the host's. Closing the host ends the backup with an error.
+///
+/// RAFTCORE_ERR_NOT_ACCEPTED without a quorum, or when save, the disk or sink fails. After an
+/// error, discard what was written. The call can always be repeated.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_backup(
+    group: *mut raftcore_group,
+    sink: raftcore_sink_fn,
+    sink_data: *mut c_void,
+    timeout_ms: u32,
+    out: *mut u64,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promises for its arguments.
+        let (group, out) = unsafe { (group::of(group)?, Out::optional(out)) };
+        let mut sink = Sink::new(sink, sink_data)?;
+        out.write(group.to_wait(timeout_ms)?.backup(&mut sink)?);
+        Ok(())
+    })
+}
+
+/// As raftcore_group_backup, without waiting. A thread of its own calls sink, and the answer goes
+/// to callback, which may run beside other callbacks of the group. sink is never called once
+/// callback has begun, so that can free sink_data. When this fails, neither is called.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_backup_async(
+    group: *mut raftcore_group,
+    sink: raftcore_sink_fn,
+    sink_data: *mut c_void,
+    timeout_ms: u32,
+    callback: raftcore_number_fn,
+    user_data: *mut c_void,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promise for `group`.
+        let group = unsafe { group::of(group) }?.within(timeout_ms);
+        let sink = Box::new(Sink::new(sink, sink_data)?);
+        group.backup_with(sink, number_callback(callback, user_data)?);
+        Ok(())
+    })
+}
+
+/// A group that was restored from a backup.
+#[repr(C)]
+#[derive(Clone, Copy)]
+pub struct raftcore_restored {
+    /// sizeof(raftcore_restored), set by the caller.
+    pub struct_size: usize,
+    /// The group.
+    pub group: u64,
+    /// The index of the last command that it has.
+    pub index: u64,
+}
+
+sized!(raftcore_restored);
+
+/// Makes the folder at path the first member of a new cluster, from a backup that it reads from
+/// source to its end, on this thread. It fills out, which may be NULL. The group has a new identity
+/// and a much higher term.
+///
+/// Call it only on the host with the lowest id in members, while that host does not run; for more
+/// groups, repeat it on the same folder. Then start this host, and the others on empty folders:
+/// they join by themselves. A durable state machine starts with an empty database on every host.
+///
+/// RAFTCORE_ERR_MISUSE when the backup is damaged or cut, when id or members are wrong, and when
+/// the folder has the group or belongs to another host. RAFTCORE_ERR_NOT_ACCEPTED when source
+/// fails. These change nothing. RAFTCORE_ERR_CANNOT_CONTINUE when the folder is in use or its disk
+/// fails.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_host_restore_backup(
+    source: raftcore_source_fn,
+    source_data: *mut c_void,
+    path: *const c_char,
+    id: u64,
+    members: *const raftcore_address,
+    member_count: usize,
+    out: *mut raftcore_restored,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        let function = source.ok_or_else(|| Failure::null("source"))?;
+        // SAFETY: the caller's promises for its arguments.
+        let (path, members, out) = unsafe {
+            (
+                folder_path(path, "path")?,
+                addresses(members, member_count, "members")?,
+                sized::optional_out(out, "out")?,
+            )
+        };
+        let mut source = Source { function, user_data: source_data };
+        let restored = restore_backup(&mut source, &path, id, members)?;
+        if let Some(out) = out {
+            let struct_size = size_of::<raftcore_restored>();
+            let (group, index) = (restored.group, restored.index);
+            out.write(raftcore_restored { struct_size, group, index });
+        }
+        Ok(())
+    })
+}
+
+/// A `raftcore_sink_fn` as a writer.
+struct Sink {
+    function: unsafe extern "C-unwind" fn(*mut c_void, raftcore_slice) -> raftcore_status,
+    user_data: *mut c_void,
+}
+
+// SAFETY: the header says that the function may be called on another thread.
+unsafe impl Send for Sink {}
+
+impl Sink {
+    fn new(function: raftcore_sink_fn, user_data: *mut c_void) -> Result<Self, Failure> {
+        Ok(Self { function: function.ok_or_else(|| Failure::null("sink"))?, user_data })
+    }
+}
+
+impl Write for Sink {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        if !bytes.is_empty() {
+            let data = raftcore_slice::of(bytes);
+            // SAFETY: the function and its user_data are the program's; the bytes are ours.
+            call_fallible("the sink", || unsafe { (self.function)(self.user_data, data) })?;
+        }
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// A `raftcore_source_fn` as a reader.
+struct Source {
+    function:
+        unsafe extern "C-unwind" fn(*mut c_void, *mut c_void, usize, *mut usize) -> raftcore_status,
+    user_data: *mut c_void,
+}
+
+impl Read for Source {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let (size, mut len) = (buffer.len(), 0);
+        if size > 0 {
+            // SAFETY: the function and its user_data are the program's; the buffer is ours.
+            call_fallible("the source", || unsafe {
+                (self.function)(self.user_data, buffer.as_mut_ptr().cast(), size, &raw mut len)
+            })?;
+        }
+        if len > size {
+            return Err(io::Error::other(format!("the source gave {len} bytes for {size}")));
+        }
+        Ok(len)
+    }
+}

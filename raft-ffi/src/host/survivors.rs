@@ -1,0 +1,68 @@
+//! A lost quorum across machines.
+//!
+//! raftcore_host_recover_lost_quorum needs all surviving folders on one machine. If they are on
+//! several:
+//!
+//! 1. Stop all survivors, and call raftcore_host_inspect_survivor on each.
+//! 2. Call raftcore_host_recover_survivor on each, with all the reports.
+//! 3. Start the hosts. Where a group continues, raftcore_group_add_member adds the others.
+
+use std::ffi::c_char;
+
+use ::raftcore_host::{inspect_survivor, recover_survivor};
+
+use crate::abi::error::raftcore_error;
+use crate::abi::slice::{self, Out, raftcore_buffer, raftcore_slice};
+use crate::abi::status::raftcore_status;
+use crate::host::lifecycle::{folder_path, raftcore_recoveries, recoveries};
+use crate::host::options::misuse;
+
+/// Writes to out a report on the folder of a stopped host: a few lines of ASCII text, with nothing
+/// of the state. The caller owns the buffer and frees it with raftcore_buffer_free.
+/// RAFTCORE_ERR_CANNOT_CONTINUE when path holds no log, or the folder is damaged or in use.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_host_inspect_survivor(
+    path: *const c_char,
+    out: *mut raftcore_buffer,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promises for its arguments.
+        let (path, out) = unsafe { (folder_path(path, "path")?, Out::required(out, "out")?) };
+        out.write(raftcore_buffer::owning(inspect_survivor(&path)?));
+        Ok(())
+    })
+}
+
+/// As raftcore_host_recover_lost_quorum, for the folder at path and the reports of the other
+/// survivors, in any order. Each machine comes to the same decision. A survivor without a report
+/// counts as lost. It writes to out the groups that continue in this folder. The caller owns the
+/// list and frees it with raftcore_recoveries_destroy.
+///
+/// RAFTCORE_ERR_MISUSE for a report that is cut, changed, known to be outdated, or of another
+/// history of a group: nothing is changed then. After an error of the folder, repeat the call.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_host_recover_survivor(
+    path: *const c_char,
+    reports: *const raftcore_slice,
+    count: usize,
+    out: *mut *mut raftcore_recoveries,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promises for its arguments.
+        let (path, reports, out) = unsafe {
+            let path = folder_path(path, "path")?;
+            (path, slice::array(reports, count, "reports")?, Out::required(out, "out")?)
+        };
+        let mut texts = Vec::with_capacity(reports.len());
+        for (number, report) in (1_u64..).zip(reports) {
+            // SAFETY: the caller's promise for `reports`.
+            let bytes = unsafe { slice::array(report.data, report.len, "reports->data") }?;
+            let no_text = |_| misuse(format!("report {number} is no text: copy it again"));
+            texts.push(str::from_utf8(bytes).map_err(no_text)?);
+        }
+        out.write(recoveries(&recover_survivor(&path, &texts)?, &[&path]));
+        Ok(())
+    })
+}

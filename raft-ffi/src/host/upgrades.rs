@@ -1,0 +1,51 @@
+//! Upgrades.
+//!
+//! A state machine declares the latest version that it supports in machine_version. Its group stays
+//! at version 1 until it is upgraded, and on_version tells each member when that happens. Until
+//! then a member can go back to the previous program. Afterwards a program that is too old stops.
+
+use std::ffi::c_void;
+
+use crate::abi::error::raftcore_error;
+use crate::abi::slice::Out;
+use crate::abi::status::raftcore_status;
+use crate::host::answer::{callback_with_value, raftcore_number_fn};
+use crate::host::group::{self, raftcore_group};
+
+/// Raises the group's version to this program's machine_version, at one place in the log, and
+/// writes the version in force to out, which may be NULL. It waits for timeout_ms at most; 0 stands
+/// for the host's. RAFTCORE_ERR_NOT_ACCEPTED names a member that supports only an older version, or
+/// does not answer. The call can always be repeated.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_upgrade(
+    group: *mut raftcore_group,
+    timeout_ms: u32,
+    out: *mut u32,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promises for its arguments.
+        let (group, out) = unsafe { (group::of(group)?, Out::optional(out)) };
+        out.write(group.to_wait(timeout_ms)?.upgrade()?);
+        Ok(())
+    })
+}
+
+/// As raftcore_group_upgrade, without waiting: the answer goes to callback. When this fails, the
+/// callback is not called.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_group_upgrade_async(
+    group: *mut raftcore_group,
+    timeout_ms: u32,
+    callback: raftcore_number_fn,
+    user_data: *mut c_void,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller's promise for `group`.
+        let group = unsafe { group::of(group) }?.within(timeout_ms);
+        let widen = |version: Option<u32>| version.map_or(0, u64::from);
+        group.upgrade_with(callback_with_value(callback, user_data, widen)?);
+        Ok(())
+    })
+}
