@@ -2,12 +2,30 @@
 #ifndef RAFTCORE_GROUP_HPP
 #define RAFTCORE_GROUP_HPP
 
+#include <raftcore/backup_streams.hpp>
 #include <raftcore/calls.hpp>
 #include <raftcore/leader_task.hpp>
 
 namespace raftcore {
 
 using member = raftcore_member;
+
+namespace detail {
+inline std::vector<uint64_t> copy(raftcore_ids ids) { return {ids.items, ids.items + ids.count}; }
+} // namespace detail
+
+/// What group::verify has found. All states are equal if both lists are empty.
+struct verification {
+    explicit verification(const raftcore_verification *raw)
+        : index(raw->index), differing(detail::copy(raw->differing)),
+          silent(detail::copy(raw->silent))
+    {
+    }
+    /// The index of the last command in the states that were compared.
+    uint64_t index;
+    /// The hosts whose digest is not the most common one, and those that gave none.
+    std::vector<uint64_t> differing, silent;
+};
 
 /// The state of a group as a host sees it.
 class group_state {
@@ -16,6 +34,8 @@ public:
     explicit group_state(raftcore_group_state *raw) noexcept : raw_(raw) {}
     const raftcore_group_state *operator->() const noexcept { return raw_.get(); }
     view<member> members() const noexcept { return view<member>(raw_->members); }
+    /// The indexes of the commands that an operator has skipped.
+    std::vector<uint64_t> skipped_commands() const { return detail::copy(raw_->skipped_commands); }
 
 private:
     std::unique_ptr<raftcore_group_state, detail::deleter<raftcore_group_state_destroy>> raw_;
@@ -314,6 +334,79 @@ public:
         return detail::later<raftcore_group_wait_until_safe_to_stop_async, void>(
             raw(), detail::milliseconds(time));
     }
+
+    /// Writes a backup to a binary stream, and returns the index of its last command; see
+    /// raftcore_group_backup. After an error, discard what was written.
+    result<uint64_t> backup(std::ostream &out, timeout time = {})
+    {
+        return detail::get<raftcore_group_backup>(uint64_t(), raw(), detail::write_stream,
+                                                  static_cast<void *>(&out),
+                                                  detail::milliseconds(time));
+    }
+    /// Another thread writes the stream, also if the future is destroyed. So the backup shares it,
+    /// and releases it before the future is ready.
+    std::future<result<uint64_t>> backup_async(std::shared_ptr<std::ostream> out, timeout time = {})
+    {
+        void *const stream = out.get();
+        return detail::promise_of<uint64_t>([&](auto receive) {
+            detail::start<raftcore_group_backup_async, uint64_t, uint64_t>(
+                [kept = std::move(out), receive](result<uint64_t> got) mutable {
+                    kept.reset();
+                    receive(std::move(got));
+                },
+                raw(), stream != nullptr ? detail::write_stream : nullptr, stream,
+                detail::milliseconds(time));
+        });
+    }
+    /// Raises the group to this program's machine_version if every member supports it, and returns
+    /// the version in force.
+    result<uint32_t> upgrade(timeout time = {})
+    {
+        return detail::get<raftcore_group_upgrade>(uint32_t(), raw(), detail::milliseconds(time));
+    }
+    std::future<result<uint32_t>> upgrade_async(timeout time = {})
+    {
+        return detail::later<raftcore_group_upgrade_async, uint32_t, uint64_t>(
+            raw(), detail::milliseconds(time));
+    }
+    /// Compares the members' states at one place in the log.
+    result<verification> verify(timeout time = {})
+    {
+        using owned =
+            std::unique_ptr<raftcore_verification, detail::deleter<raftcore_verification_destroy>>;
+        const auto found =
+            detail::make<raftcore_group_verify, owned>(raw(), detail::milliseconds(time));
+        if (!found) return found.error();
+        return verification(found->get());
+    }
+    std::future<result<verification>> verify_async(timeout time = {})
+    {
+        using found = const raftcore_verification *;
+        return detail::later<raftcore_group_verify_async, verification, found>(
+            raw(), detail::milliseconds(time));
+    }
+    /// The bytes of the command at which this member has stopped. `state` has its index.
+    answer failed_command(timeout time = {})
+    {
+        return detail::wait<raftcore_group_failed_command>(nullptr, raw(),
+                                                           detail::milliseconds(time));
+    }
+    std::future<answer> failed_command_async(timeout time = {})
+    {
+        return detail::later<raftcore_group_failed_command_async, std::string>(
+            raw(), detail::milliseconds(time));
+    }
+    /// Skips that command on all members; see raftcore_group_skip_command.
+    result<> skip_command(uint64_t index, timeout time = {})
+    {
+        return detail::act<raftcore_group_skip_command>(raw(), index, detail::milliseconds(time));
+    }
+    std::future<result<>> skip_command_async(uint64_t index, timeout time = {})
+    {
+        return detail::later<raftcore_group_skip_command_async, void>(raw(), index,
+                                                                      detail::milliseconds(time));
+    }
+
     /// Closes the group on this host, which releases its state machine. It can be opened again.
     result<> close(timeout time = {})
     {

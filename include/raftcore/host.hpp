@@ -29,6 +29,19 @@ inline std::vector<raftcore_address> addresses(const std::map<uint64_t, std::str
     for (const auto &[id, address] : members) list.push_back({id, address.c_str()});
     return list;
 }
+
+/// Calls a function of C that recovers groups, and copies its list.
+template <auto F, class... A> result<std::vector<raftcore_recovered>> recover(A... arguments)
+{
+    using owned = std::unique_ptr<raftcore_recoveries, deleter<raftcore_recoveries_destroy>>;
+    const result<owned> list = make<F, owned>(arguments...);
+    if (!list) return list.error();
+    std::vector<raftcore_recovered> recovered;
+    for (const raftcore_recovered *it = nullptr;
+         (it = raftcore_recovered_next(list->get(), it)) != nullptr;)
+        recovered.push_back(*it);
+    return recovered;
+}
 } // namespace detail
 
 /// How a host is set up; 0 and empty are the defaults. What the fields mean stands at
@@ -52,6 +65,8 @@ struct host_options {
     std::chrono::milliseconds request_window = {}, persist_interval = {};
     uint64_t max_request_bytes = 0;
     bool balance_leaders = false;
+    /// Whether the tool raftcore can reach this host.
+    bool control = true;
 };
 
 /// One of many groups to open.
@@ -104,6 +119,7 @@ public:
         raw.max_request_bytes = options.max_request_bytes;
         raw.persist_interval_ms = detail::milliseconds(options.persist_interval);
         raw.balance_leaders = options.balance_leaders ? 1U : 0U;
+        raw.disable_control = options.control ? 0U : 1U;
         if (options.on_event) {
             // C frees it, also when opening fails.
             raw.event_user_data = new event_function(options.on_event);
@@ -187,17 +203,41 @@ private:
 inline result<std::vector<raftcore_recovered>>
 recover_lost_quorum(const std::vector<std::string> &folders)
 {
-    using owned = std::unique_ptr<raftcore_recoveries,
-                                  detail::deleter<raftcore_recoveries_destroy>>;
     std::vector<const char *> paths;
     for (const std::string &folder : folders) paths.push_back(folder.c_str());
-    auto list = detail::make<raftcore_host_recover_lost_quorum, owned>(paths.data(), paths.size());
-    if (!list) return list.error();
-    std::vector<raftcore_recovered> recovered;
-    for (const raftcore_recovered *it = nullptr;
-         (it = raftcore_recovered_next(list->get(), it)) != nullptr;)
-        recovered.push_back(*it);
-    return recovered;
+    return detail::recover<raftcore_host_recover_lost_quorum>(paths.data(), paths.size());
+}
+
+/// Returns a report on the folder of a stopped host, for recover_survivor on the other survivors.
+inline result<std::string> inspect_survivor(const std::string &folder)
+{
+    return detail::wait<raftcore_host_inspect_survivor>(nullptr, folder.c_str());
+}
+
+/// As recover_lost_quorum, for one folder and the reports of the other survivors. Returns the
+/// groups that continue in this folder; see raftcore_host_recover_survivor.
+inline result<std::vector<raftcore_recovered>>
+recover_survivor(const std::string &folder, const std::vector<std::string> &reports)
+{
+    std::vector<raftcore_slice> texts;
+    for (const std::string &report : reports) texts.push_back(bytes_view(report));
+    return detail::recover<raftcore_host_recover_survivor>(folder.c_str(), texts.data(),
+                                                           texts.size());
+}
+
+/// Makes a folder the first member of a new cluster, from a binary stream with a backup, which it
+/// reads to its end. Call it only on the host with the lowest id in `members`; see
+/// raftcore_host_restore_backup.
+inline result<raftcore_restored> restore_backup(std::istream &from, const std::string &folder,
+                                                uint64_t id,
+                                                const std::map<uint64_t, std::string> &members)
+{
+    const std::vector<raftcore_address> list = detail::addresses(members);
+    raftcore_restored out{};
+    out.struct_size = sizeof out;
+    return detail::get<raftcore_host_restore_backup>(out, detail::read_stream,
+                                                     static_cast<void *>(&from), folder.c_str(), id,
+                                                     list.data(), list.size());
 }
 
 } // namespace raftcore

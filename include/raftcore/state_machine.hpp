@@ -75,7 +75,8 @@ void catching(Act act, [[maybe_unused]] Report report) noexcept
 ///
 /// The text of an exception is reported. One that leaves `read` goes to the caller, as
 /// RAFTCORE_ERR_REJECTED. After one from `save`, `freeze` or its function, the snapshot is tried
-/// again later. Any other exception stops this member.
+/// again later. After one from `state_digest`, this member gives no digest. Any other exception
+/// stops this member.
 class state_machine {
 public:
     virtual ~state_machine() = default;
@@ -84,6 +85,10 @@ public:
     /// Applies commands that were committed together, and appends a result for each, in order, to
     /// the empty `results`. It may stop after one that has failed. Override it where a batch is
     /// cheaper, such as one transaction; the host never calls `apply` itself.
+    ///
+    /// Append each result before the next command begins: after an exception, the results so far
+    /// go to their callers, and the first command without one is named as the failed one. If all
+    /// have one, the batch has failed as a whole: no result counts, and no command is named.
     virtual void apply_many(const std::vector<committed_command> &commands,
                             std::vector<applied> &results)
     {
@@ -116,6 +121,15 @@ public:
     virtual void persist([[maybe_unused]] std::string_view mark) {}
     /// The mark of the last `persist` that succeeded; empty: there was none.
     virtual std::string persisted() { return {}; }
+
+    /// The latest version of the state machine that this program supports. It is asked once.
+    virtual uint32_t machine_version() const { return 1; }
+    /// Tells the version that is in force for all later calls; see raftcore_on_version_fn. It is 1
+    /// until the first call, and may come several times with one version.
+    virtual void on_version([[maybe_unused]] uint32_t version) {}
+    /// Bytes that are equal for equal states, for group::verify. Without them the host hashes what
+    /// `save` writes, which is wrong for a state with an unordered container.
+    virtual std::optional<std::string> state_digest() const { return {}; }
 };
 
 namespace detail {
@@ -195,6 +209,9 @@ public:
         out.free_frozen = [](void *it) noexcept { delete static_cast<picture *>(it); };
         out.next_deadline = next_deadline;
         out.on_deadline = on_deadline;
+        out.on_version = on_version;
+        out.state_digest = state_digest;
+        out.machine_version = self->machine_->machine_version();
         if (self->machine_->is_durable()) {
             out.persist = persist;
             out.persisted = persisted;
@@ -236,15 +253,15 @@ private:
     }
 
     /// With a wrong number of results, a caller could get the result of another command.
-    static void check_count(std::vector<applied> &results, size_t commands)
+    static void check_count(const std::vector<applied> &results, size_t commands)
     {
         const size_t count = results.size();
         if (count == commands) return;
         for (const applied &one : results)
             if (count < commands && one.status() == RAFTCORE_ERR_STORAGE) return;
-        results.assign(1, applied::failed("apply_many gave " + std::to_string(count) +
-                                          " results for " + std::to_string(commands) +
-                                          " commands, so no result counts"));
+        const std::string why = "it gave " + std::to_string(count) + " results for " +
+                                std::to_string(commands) + " commands, so no result counts";
+        fail(why.c_str());
     }
     static void apply_many(void *it, const raftcore_commands *batch, raftcore_applied *out) noexcept
     {
@@ -259,8 +276,10 @@ private:
                 self.machine_->apply_many(self.commands_, results);
                 check_count(results, batch->count);
             },
-            // The exception may have undone the whole batch, so none of its results counts.
-            [&](const char *why) { results.assign(1, applied::failed(why)); });
+            [&](const char *why) {
+                if (results.size() >= batch->count) return fail(why);
+                results.push_back(applied::failed(why));
+            });
         for (size_t i = 0; i < batch->count && i < results.size(); i++) {
             out[i].status = results[i].status();
             out[i].data = bytes_view(results[i].data());
@@ -279,6 +298,17 @@ private:
     static status on_deadline(void *it, const raftcore_command *at) noexcept
     {
         return guarded([=] { of(it).on_deadline(position_of(*at)); });
+    }
+    static status on_version(void *it, uint32_t version) noexcept
+    {
+        return guarded([=] { of(it).on_version(version); });
+    }
+    static status state_digest(void *it, raftcore_output *to) noexcept
+    {
+        std::optional<std::string> digest;
+        const status done = guarded([&] { digest = of(it).state_digest(); });
+        if (done != RAFTCORE_OK) return done;
+        return digest ? write(to, *digest) : RAFTCORE_ERR_UNAVAILABLE;
     }
     static status save(void *it, raftcore_output *to) noexcept
     {

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <mutex>
 #include <raftcore_host.hpp>
+#include <sstream>
 #include <thread>
 
 using namespace std::chrono_literals;
@@ -282,6 +283,78 @@ static void a_host_that_is_destroyed_in_a_callback_closes(const temporary &root)
     wait_until([&] { return host::open(root / "destroyed", alone()).ok(); });
 }
 
+static void a_backup_becomes_a_new_cluster_unless_a_stream_fails(const temporary &root)
+{
+    const std::string folder = root / "restored";
+    host all = host::open(root / "backup", alone()).value();
+    group jobs = all.open_group(1, std::make_shared<list>()).value();
+    OK(jobs.propose("a"));
+    std::stringstream first, broken;
+    broken.setstate(std::ios::failbit);
+    CHECK(jobs.backup(first).value() == 1);
+    FAILS(jobs.backup(broken), RAFTCORE_ERR_NOT_ACCEPTED);
+    FAILS(jobs.backup_async(nullptr).get(), RAFTCORE_ERR_NULL);
+    OK(jobs.propose("b"));
+    const auto second = std::make_shared<std::stringstream>();
+    CHECK(jobs.backup_async(second).get().value() == 2 && second.use_count() == 1);
+
+    FAILS(raftcore::restore_backup(broken, folder, 1, alone().members), RAFTCORE_ERR_NOT_ACCEPTED);
+    first.str(first.str().substr(0, 40));
+    FAILS(raftcore::restore_backup(first, folder, 1, alone().members), RAFTCORE_ERR_MISUSE);
+#ifndef RAFTCORE_NO_EXCEPTIONS
+    // Such a stream throws at its end, which is no failure.
+    second->exceptions(std::ios::failbit | std::ios::badbit);
+#endif
+    CHECK(raftcore::restore_backup(*second, folder, 1, alone().members).value().index == 2);
+    CHECK(raftcore::recover_survivor(folder, {raftcore::inspect_survivor(folder).value()}).ok());
+    all = host::open(folder, alone()).value();
+    CHECK(all.open_group(1, std::make_shared<list>()).value().read().value() == "a\nb\n");
+}
+
+/// Waits in "hold". An exception leaves its batch: from "throw", and after the result of "late".
+struct batching : list {
+    std::promise<void> holds, may_return;
+    bool has_own_batches = false;
+
+    applied apply(std::string_view command, raftcore::position at) override
+    {
+        if (command == "hold") holds.set_value(), may_return.get_future().wait();
+        return list::apply(command, at);
+    }
+    void apply_many(const std::vector<raftcore::committed_command> &batch,
+                    std::vector<applied> &results) override
+    {
+        if (!has_own_batches) return list::apply_many(batch, results);
+        for (const auto &next : batch) results.push_back(apply(next.data, next.at));
+        if (batch.back().data == "late") apply("throw", batch.back().at);
+    }
+};
+
+/// Stops a group with the third command of a batch, and returns the command that is named.
+static uint64_t named_after(host &all, uint64_t id, const char *third, bool has_own_batches)
+{
+    auto machine = std::make_shared<batching>();
+    machine->has_own_batches = has_own_batches;
+    std::future<void> holds = machine->holds.get_future();
+    group jobs = all.open_group(id, machine).value();
+    jobs.propose_with("hold", {});
+    holds.wait();
+    for (const char *command : {"a", "reject", third}) jobs.propose_with(command, {});
+    machine->may_return.set_value();
+    wait_until([&] { return jobs.state().value()->stopped != nullptr; });
+    return jobs.state().value()->failed_command;
+}
+
+static void the_failed_command_of_a_batch_is_named(const temporary &root)
+{
+    host all = host::open(root / "named", alone()).value();
+    CHECK(named_after(all, 1, "fail", false) == 4 && named_after(all, 2, "fail", true) == 4);
+#ifndef RAFTCORE_NO_EXCEPTIONS
+    CHECK(named_after(all, 3, "throw", false) == 4 && named_after(all, 4, "throw", true) == 4);
+    CHECK(named_after(all, 5, "late", true) == 0);
+#endif
+}
+
 #ifndef RAFTCORE_NO_EXCEPTIONS
 /// Throws in the function that `where` names.
 struct throwing : list {
@@ -394,6 +467,8 @@ int main()
     a_host_that_is_destroyed_in_a_callback_closes(root);
     an_empty_receiver_drops_the_answer(root);
     a_refused_close_keeps_the_host(root);
+    a_backup_becomes_a_new_cluster_unless_a_stream_fails(root);
+    the_failed_command_of_a_batch_is_named(root);
 #ifndef RAFTCORE_NO_EXCEPTIONS
     an_exception_in_a_read_or_a_receiver_ends_only_that(root);
     the_text_of_an_exception_around_snapshots_arrives(root);

@@ -179,6 +179,34 @@ static void groups_open_all_or_none_and_release_their_state_machines(host &all)
     CHECK(again.read(owner).value() == "ada");
 }
 
+/// A second version of the lease, which fails for the owner "bad".
+struct newer_lease : lease {
+    uint32_t version = 1;
+    uint32_t machine_version() const override { return 2; }
+    void on_version(uint32_t in_force) override { version = in_force; }
+    raftcore::result<uint64_t> execute(const take &command, raftcore::position at) override
+    {
+        if (command.owner == "bad") return raftcore::error(RAFTCORE_ERR_STORAGE, "on purpose");
+        return lease::execute(command, at);
+    }
+};
+
+static void a_typed_group_is_upgraded_and_a_skipped_command_is_a_rejection(host &all)
+{
+    const auto machine = std::make_shared<newer_lease>();
+    lease_group group = lease_group::open(all, 8, machine).value();
+    CHECK(group.upgrade().value() == 2 && machine->version == 2);
+    FAILS(group.propose_once("id", {"bad", 1}), RAFTCORE_ERR_OUTCOME_UNKNOWN);
+    CHECK(group.failed_command().value() == "bad 1");
+    OK(group.skip_command(1));
+    OK(group.close());
+    group = lease_group::open(all, 8, std::make_shared<newer_lease>()).value();
+    const auto again = group.propose_once("id", {"bad", 1});
+    FAILS(again, RAFTCORE_ERR_REJECTED);
+    CHECK(std::strstr(again.error().message(), "command 1 has failed, and was skipped") != nullptr);
+    wait_until([&] { return group.state().value().skipped_commands().size() == 1; });
+}
+
 int main()
 {
     const temporary root;
@@ -192,4 +220,5 @@ int main()
     a_read_releases_its_captures_also_when_it_never_runs(all);
     the_leader_works_until_its_task_is_destroyed(all);
     groups_open_all_or_none_and_release_their_state_machines(all);
+    a_typed_group_is_upgraded_and_a_skipped_command_is_a_rejection(all);
 }

@@ -1,0 +1,43 @@
+/// Streams of the program's as the sink and the source of a backup. Part of raftcore_host.hpp.
+#ifndef RAFTCORE_BACKUP_STREAMS_HPP
+#define RAFTCORE_BACKUP_STREAMS_HPP
+
+#include <raftcore/state_machine.hpp>
+
+namespace raftcore::detail {
+
+/// Runs `act` on a stream. `has_failed` checks the stream afterwards: with an exception mask, a
+/// stream also throws at its end.
+template <class Act, class Check> status use_stream(Act act, Check has_failed) noexcept
+{
+    std::string reason = "the stream is in a failed state";
+    catching(act, [&](const char *why) { reason = why; });
+    if (!has_failed()) return RAFTCORE_OK;
+    raftcore_state_machine_fail(reason.c_str(), nullptr);
+    return RAFTCORE_ERR_STORAGE;
+}
+
+/// A raftcore_sink_fn for a std::ostream. It flushes each block, so that no error comes too late.
+inline status write_stream(void *it, raftcore_slice data) noexcept
+{
+    std::ostream &out = *static_cast<std::ostream *>(it);
+    const std::string_view bytes = text(data);
+    return use_stream(
+        [&] { out.write(bytes.data(), static_cast<std::streamsize>(bytes.size())).flush(); },
+        [&] { return !out.good(); });
+}
+
+/// A raftcore_source_fn for a std::istream.
+inline status read_stream(void *it, void *to, size_t size, size_t *len) noexcept
+{
+    std::istream &in = *static_cast<std::istream *>(it);
+    const status done =
+        use_stream([&] { in.read(static_cast<char *>(to), static_cast<std::streamsize>(size)); },
+                   [&] { return in.bad() || (in.fail() && !in.eof()); });
+    *len = static_cast<size_t>(in.gcount());
+    return done;
+}
+
+} // namespace raftcore::detail
+
+#endif
