@@ -22,7 +22,8 @@ var (
 
 // Rejection is what [StateMachine.Apply] returns to refuse a command, before it has changed
 // anything. The caller of Propose gets the same error: find it with [errors.As]. The caller of a
-// read gets one when [Querier.Query] or its function panics.
+// read gets one when [Querier.Query] or its function panics, and a repeated request when its
+// command was skipped ([Group.SkipCommand]).
 type Rejection string
 
 func (r Rejection) Error() string { return string(r) }
@@ -35,7 +36,7 @@ type Error struct {
 	Text string
 	// Silent has the hosts that should have answered and did not, where that was the reason.
 	Silent []uint64
-	// Cause is the error of the context, if that ended the call.
+	// Cause is the error of the context, or of the stream of a backup, if that ended the call.
 	Cause error
 }
 
@@ -78,7 +79,10 @@ func translate(err error) error {
 	case errors.As(err, &failed) && failed.Status == capi.StatusRejected:
 		return Rejection(failed.Text)
 	case errors.As(err, &failed):
-		return &Error{Kind: kindOf(failed.Status), Text: failed.Text, Silent: failed.Silent}
+		return &Error{
+			Kind: kindOf(failed.Status), Text: failed.Text, Silent: failed.Silent,
+			Cause: failed.Cause,
+		}
 	case err == capi.ErrClosed:
 		return &Error{Kind: ErrCannotContinue, Text: err.Error()}
 	}

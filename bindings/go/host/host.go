@@ -88,6 +88,9 @@ type Options struct {
 	// MaxRequestBytes limits the memory of those ids and their results, for each group. Default:
 	// 64 MiB.
 	MaxRequestBytes uint64
+	// DisableControl keeps the tool raftcore from reaching this host. By default it can, through a
+	// local socket, for users who may write the folder.
+	DisableControl bool
 }
 
 // FirstStart says what a host does in a group that its folder has never been a member of. Later
@@ -150,7 +153,7 @@ func Open(path string, options Options) (*Host, error) {
 		AllowUnencryptedNetwork: options.AllowUnencryptedNetwork,
 		Metadata:                options.Metadata, BalanceLeaders: options.BalanceLeaders,
 		PersistInterval: options.PersistInterval, RequestWindow: options.RequestWindow,
-		MaxRequestBytes: options.MaxRequestBytes,
+		MaxRequestBytes: options.MaxRequestBytes, DisableControl: options.DisableControl,
 		OnEvent: func(raw capi.Event) {
 			event := Event(raw)
 			event.log(logger)
@@ -246,6 +249,11 @@ type MetricValues struct {
 	LogBytesInMemory uint64
 	// IsSpaceShort says that only the reserve is left of the disk, so that writes are refused.
 	IsSpaceShort bool
+	// CertificateDays is how long the certificate in use remains valid, with its intermediate ones;
+	// below zero afterwards, and zero without TLS.
+	CertificateDays float64
+	// AuthorityDays is the same for the first certificate of the authority's file that expires.
+	AuthorityDays float64
 }
 
 // MetricValues returns the host's counters, a tick old at most. [Group.Status] has those of a
@@ -306,28 +314,4 @@ func (e Event) log(logger *slog.Logger) {
 		attributes = append(attributes, slog.Uint64("host", e.Host))
 	}
 	logger.LogAttrs(context.Background(), level, e.Text, attributes...)
-}
-
-// Recovered is a group that goes on with one member.
-type Recovered struct {
-	Group uint64
-	// Folder is that of the host that it goes on with.
-	Folder string
-	// Last is the last entry that is kept. What came later is lost.
-	Last uint64
-}
-
-// RecoverLostQuorum lets groups go on that have lost more members than they can, with the survivors
-// in these folders. The hosts must be stopped, and those that are lost must never run again.
-//
-// Each group that still has a quorum among the folders stays as it is. Of the others, the member
-// with the newest log becomes the only one. What only lost members had is lost, even if it was
-// acknowledged. Open the hosts again, and add them to the group by [Group.AddMember].
-func RecoverLostQuorum(folders ...string) ([]Recovered, error) {
-	list, err := capi.RecoverLostQuorum(folders)
-	var recovered []Recovered
-	for _, one := range list {
-		recovered = append(recovered, Recovered{one.Group, folders[one.Folder], one.Last})
-	}
-	return recovered, translate(err)
 }

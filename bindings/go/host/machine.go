@@ -2,6 +2,7 @@ package host
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"math"
 	"time"
@@ -14,8 +15,9 @@ import (
 //
 // The host calls its methods one at a time. In them, calls on the host fail with [ErrMisuse],
 // except those that return a [Pending]. A panic counts as an error, and the text of an error is
-// reported. A state machine may also be a [Querier], a [Batcher], a [Freezer], a [Durable] and a
-// [Timed]. The state machines of different groups can run at the same time.
+// reported. A state machine may also be a [Querier], a [Batcher], a [Freezer], a [Durable], a
+// [Timed], a [Versioned] and a [Digester]. The state machines of different groups can run at the
+// same time.
 //
 // The methods run on threads of the host, where [runtime.Goexit] ends the whole process. So a test
 // must not call t.Fatal, t.FailNow or t.Skip in them: use t.Error, or return an error.
@@ -54,6 +56,11 @@ type Batcher interface {
 	// what Apply would return for commands[i]. It may keep the commands' Data, but not the two
 	// slices. The answers are read when it returns, so later commands must not change them. If it
 	// returns an error, no result counts and this member stops.
+	//
+	// An error that it returns names no command of a batch of several. So put the error of one
+	// command into its result: only then can [Group.SkipCommand] skip it. Set each result, also an
+	// empty one, before the next command begins: after a panic, the results so far go to their
+	// callers, and the first command without one is named as the failed one.
 	ApplyMany(commands []Command, results []Result) error
 }
 
@@ -99,6 +106,27 @@ type Timed interface {
 	OnDeadline(at At) error
 }
 
+// Versioned is a [StateMachine] whose behaviour changes between programs. A group begins with
+// version 1, and keeps it until [Group.Upgrade].
+type Versioned interface {
+	// MachineVersion returns the latest version that this program supports. It is asked once,
+	// before the group is opened.
+	MachineVersion() uint32
+	// OnVersion tells the version that is in force for all later calls. It is 1 until the first
+	// call, and only rises. The host calls it at the place in the log where the version rises,
+	// before it uses a stored state of a later version than 1, and again after Restore. So convert
+	// the state only if that has not been done. An error stops this member.
+	OnVersion(version uint32) error
+}
+
+// Digester is a [StateMachine] whose equal states may save different bytes, as when Save ranges
+// over a map. For other state machines, [Group.Verify] hashes what Save writes.
+type Digester interface {
+	// StateDigest returns bytes that are equal for equal states. After an error this member gives
+	// no digest, and goes on.
+	StateDigest() ([]byte, error)
+}
+
 // adapter is a StateMachine as the library sees it.
 type adapter struct{ StateMachine }
 
@@ -110,14 +138,24 @@ func (a adapter) program() any {
 	return a.StateMachine
 }
 
-func (a adapter) Apply(commands []capi.Command, applied []capi.Applied) {
+func (a adapter) Apply(commands []capi.Command, applied []capi.Applied) error {
 	if batcher, ok := a.StateMachine.(Batcher); ok {
-		applyMany(batcher, commands, applied)
-		return
+		return applyMany(batcher, commands, applied)
 	}
+	applyEach(a.StateMachine, commands, applied)
+	return nil
+}
+
+func applyEach(machine StateMachine, commands []capi.Command, applied []capi.Applied) {
 	var copies []byte
-	for i, command := range commands {
-		applied[i] = toApplied(a.StateMachine.Apply(command.Data, atOf(command)))
+	i := 0
+	defer func() {
+		if p := recover(); p != nil {
+			applied[i] = toApplied(nil, panicked(p))
+		}
+	}()
+	for ; i < len(commands); i++ {
+		applied[i] = toApplied(machine.Apply(commands[i].Data, atOf(commands[i])))
 		if applied[i].Status == capi.StatusStorage || i == len(commands)-1 {
 			return
 		}
@@ -128,18 +166,49 @@ func (a adapter) Apply(commands []capi.Command, applied []capi.Applied) {
 	}
 }
 
-func applyMany(batcher Batcher, commands []capi.Command, applied []capi.Applied) {
+// panicked does not wrap the value: a panic stops this member even if it is a Rejection.
+func panicked(value any) error { return fmt.Errorf("the state machine panicked: %v", value) }
+
+func applyMany(batcher Batcher, commands []capi.Command, applied []capi.Applied) error {
 	batch, results := make([]Command, len(commands)), make([]Result, len(commands))
+	// Each answer begins as an empty slice of its own, which tells it from one that was set to nil.
+	marks := make([]byte, len(commands))
 	for i, command := range commands {
-		batch[i] = Command{command.Data, atOf(command)}
+		batch[i], results[i].Answer = Command{command.Data, atOf(command)}, marks[i:i:i+1]
 	}
-	if err := batcher.ApplyMany(batch, results); err != nil {
-		applied[0] = capi.Applied{Status: capi.StatusStorage, Data: []byte(err.Error())}
-		return
+	value, err := callBatcher(batcher, batch, results)
+	if value != nil {
+		failed := firstUnset(results, marks)
+		if failed < 0 {
+			return panicked(value)
+		}
+		results[failed].Err = panicked(value)
+	} else if err != nil {
+		if len(commands) > 1 {
+			return err
+		}
+		results[0].Err = errors.New(err.Error())
 	}
 	for i, result := range results {
 		applied[i] = toApplied(result.Answer, result.Err)
 	}
+	return nil
+}
+
+func callBatcher(batcher Batcher, batch []Command, results []Result) (panicValue any, err error) {
+	defer func() { panicValue = recover() }()
+	return nil, batcher.ApplyMany(batch, results)
+}
+
+// firstUnset returns the place of the first result that still has its mark, or -1.
+func firstUnset(results []Result, marks []byte) int {
+	for i, result := range results {
+		isEmpty := result.Err == nil && len(result.Answer) == 0 && cap(result.Answer) > 0
+		if isEmpty && &result.Answer[:1][0] == &marks[i] {
+			return i
+		}
+	}
+	return -1
 }
 
 func atOf(command capi.Command) At {
@@ -188,6 +257,27 @@ func (a adapter) NextDeadline() uint64 { return deadlineMicros(a.program().(Time
 func (a adapter) OnDeadline(at capi.Command) error {
 	return a.program().(Timed).OnDeadline(atOf(at))
 }
+
+func (a adapter) MachineVersion() uint32 {
+	if versioned, ok := a.program().(Versioned); ok {
+		return versioned.MachineVersion()
+	}
+	return 1
+}
+
+func (a adapter) OnVersion(version uint32) error {
+	if versioned, ok := a.program().(Versioned); ok {
+		return versioned.OnVersion(version)
+	}
+	return nil
+}
+
+func (a adapter) HasStateDigest() bool {
+	_, ok := a.program().(Digester)
+	return ok
+}
+
+func (a adapter) StateDigest() ([]byte, error) { return a.program().(Digester).StateDigest() }
 
 // deadlineMicros rounds up, so that OnDeadline never gets a time before the deadline.
 func deadlineMicros(deadline time.Time) uint64 {

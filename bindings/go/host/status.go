@@ -44,6 +44,13 @@ type Status struct {
 	// IsResting says that the group has nothing to do, and sends nothing until a call or a fault
 	// wakes it.
 	IsResting bool
+	// MachineVersion is the version of the state machine that is in force; zero before this host is
+	// a member.
+	MachineVersion uint32
+	// FailedCommand is the index of the command at which this member has stopped, or zero.
+	FailedCommand uint64
+	// SkippedCommands has the indexes of the commands that an operator has skipped.
+	SkippedCommands []uint64
 }
 
 // Status returns the state of the group.
@@ -53,6 +60,8 @@ func (g *Group) Status() (Status, error) {
 		Group: s.Group, Host: s.Host, Number: s.Number, Leader: s.Leader, Term: s.Term,
 		Commit: s.Commit, Applied: s.Applied, Last: s.Last, Commands: s.Commands,
 		WaitsFor: s.WaitsFor, Stopped: s.Stopped, IsReady: s.IsReady, IsResting: s.IsResting,
+		MachineVersion: s.MachineVersion, FailedCommand: s.FailedCommand,
+		SkippedCommands: s.SkippedCommands,
 	}
 	for _, member := range s.Members {
 		status.Members = append(status.Members, Member(member))

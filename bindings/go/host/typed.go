@@ -11,7 +11,7 @@ import (
 
 // TypedMachine is a [StateMachine] whose commands have the type C and whose results have the type
 // R. Both are encoded as JSON, unless it is a [CodecChooser]. It may also be a [Freezer], a
-// [Durable] and a [Timed].
+// [Durable], a [Timed], a [Versioned] and a [Digester].
 //
 // A committed command that this member cannot decode stops it. Rejecting the command would let old
 // and new programs diverge.

@@ -14,6 +14,8 @@
 struct value {
     char text[1 << 14];
     size_t len;
+    uint32_t version;
+    char digest[64];
 };
 
 static struct slot {
@@ -61,6 +63,7 @@ static raftcore_status apply(void *it, const raftcore_command *command, raftcore
     if (!says(command->data, "reject") && command->data.len < sizeof value->text) {
         set_text(value, command->data.data, command->data.len);
         if (says(command->data, "timer")) set_numbered(value, "due", command->time_us / 1000 + 50);
+        if (says(command->data, "version")) set_numbered(value, "version", value->version);
         snprintf(text, sizeof text, "%lld", (long long)command->index);
         status = RAFTCORE_OK;
     }
@@ -103,8 +106,20 @@ static void read_value(void *it, raftcore_slice query, raftcore_output *answer)
 static raftcore_status restore(void *it, raftcore_input *input)
 {
     struct value *value = it;
-    memset(value, 0, sizeof *value);
+    memset(value->text, 0, sizeof value->text);
     return raftcore_input_read(input, value->text, sizeof value->text - 1, &value->len, NULL);
+}
+
+static raftcore_status on_version(void *it, uint32_t version)
+{
+    ((struct value *)it)->version = version;
+    return RAFTCORE_OK;
+}
+
+static raftcore_status state_digest(void *it, raftcore_output *output)
+{
+    const struct value *value = it;
+    return raftcore_output_write(output, value->digest, strlen(value->digest), NULL);
 }
 
 static raftcore_state_machine new_machine(void)
@@ -118,6 +133,8 @@ static raftcore_state_machine new_machine(void)
     machine.restore = restore;
     machine.next_deadline = next_deadline;
     machine.on_deadline = on_deadline;
+    machine.on_version = on_version;
+    ((struct value *)machine.user_data)->version = 1;
     return machine;
 }
 
@@ -152,6 +169,10 @@ static void set_option(raftcore_host_options *options, raftcore_address *members
         members[options->member_count++] = address_of(value);
         return;
     }
+    if (IS(name, "control")) {
+        options->disable_control = !NUMBER(value);
+        return;
+    }
     SET(id, NUMBER(value))
     SET(first_start, IS(value, "join") ? RAFTCORE_FIRST_START_JOIN : RAFTCORE_FIRST_START_FOUND)
     SET(cluster, value)
@@ -184,17 +205,29 @@ static raftcore_status open_slot(struct slot *slot, char **words)
     raftcore_address members[8];
     raftcore_host_options options = RAFTCORE_HOST_OPTIONS_INIT;
     options.members = members;
+    const char *version = "0", *digest = NULL;
     for (char **word = words + 1; *word != NULL; word++) {
         char *value = strchr(*word, '=');
         *value++ = '\0';
-        set_option(&options, members, *word, value);
+        if (IS(*word, "machine_version"))
+            version = value;
+        else if (IS(*word, "machine_digest"))
+            digest = value;
+        else
+            set_option(&options, members, *word, value);
     }
     const raftcore_status status = raftcore_host_open(words[0], &options, &slot->host, &error);
     if (status != RAFTCORE_OK) return status;
-    const raftcore_state_machine machine = new_machine();
+    raftcore_state_machine machine = new_machine();
     slot->used = 1;
     slot->values[1] = machine.user_data;
+    machine.machine_version = NUMBER(version);
+    if (digest != NULL) {
+        snprintf(slot->values[1]->digest, sizeof slot->values[1]->digest, "%s", digest);
+        machine.state_digest = state_digest;
+    }
     raftcore_group_destroy(slot->groups[1]);
+    slot->groups[1] = NULL;
     return raftcore_group_open(slot->host, 1, &machine, &slot->groups[1], &error);
 }
 
@@ -281,6 +314,18 @@ static void on_session(void *it, const raftcore_answer *answer, raftcore_session
     on_answer(it, answer);
 }
 
+static void show_verification(const raftcore_verification *it)
+{
+    if (it != NULL) SHOW(it, index), SHOW_IDS(it, differing), SHOW_IDS(it, silent);
+}
+
+static void on_verification(void *it, const raftcore_answer *answer,
+                            const raftcore_verification *found)
+{
+    show_verification(found);
+    on_answer(it, answer);
+}
+
 static raftcore_status await(raftcore_status started)
 {
     if (started != RAFTCORE_OK) return started;
@@ -304,6 +349,24 @@ static raftcore_status show_number(raftcore_status status)
 {
     show("%lld", (long long)number);
     return status;
+}
+
+static FILE *open_file(const char *path, const char *mode)
+{
+    FILE *file = fopen(path, mode);
+    if (file == NULL) perror(path), exit(1);
+    return file;
+}
+
+static raftcore_status write_file(void *file, raftcore_slice data)
+{
+    return fwrite(data.data, 1, data.len, file) == data.len ? RAFTCORE_OK : RAFTCORE_ERR_STORAGE;
+}
+
+static raftcore_status read_file(void *file, void *to, size_t size, size_t *len)
+{
+    *len = fread(to, 1, size, file);
+    return ferror(file) ? RAFTCORE_ERR_STORAGE : RAFTCORE_OK;
 }
 
 static raftcore_status run_call(struct slot *slot, raftcore_group *group, const char *call,
@@ -347,7 +410,23 @@ static raftcore_status run_call(struct slot *slot, raftcore_group *group, const 
         return CALL(raftcore_group_wait_until_safe_to_stop, group, ms);
     if (IS(call, "close_group")) return CALL(raftcore_group_close, group, ms);
     if (IS(call, "delete_group")) return CALL(raftcore_group_delete, group, ms);
-    if (IS(call, "local")) {
+    if (IS(call, "failed_command"))
+        return GET(raftcore_group_failed_command, &buffer, on_answer, group, ms);
+    if (IS(call, "skip_command")) return CALL(raftcore_group_skip_command, group, first, ms);
+    if (IS(call, "upgrade")) {
+        uint32_t version = 0;
+        status = GET(raftcore_group_upgrade, &version, on_number, group, ms);
+        show("%lld", (long long)(waits ? version : number));
+    } else if (IS(call, "verify")) {
+        raftcore_verification *found = NULL;
+        status = GET(raftcore_group_verify, &found, on_verification, group, ms);
+        show_verification(found);
+        raftcore_verification_destroy(found);
+    } else if (IS(call, "backup")) {
+        FILE *file = open_file(text, "wb");
+        status = COUNT(raftcore_group_backup, group, write_file, file, ms);
+        fclose(file);
+    } else if (IS(call, "local")) {
         raftcore_group *local = NULL;
         status = raftcore_group_local(group, first, &local, &error);
         if (status == RAFTCORE_OK) status = run_call(slot, local, words[1], ms, words + 2);
@@ -393,6 +472,52 @@ static raftcore_status recover(char **folders)
     return status;
 }
 
+static raftcore_status inspect_survivor(const char *folder, const char *path)
+{
+    const raftcore_status status = raftcore_host_inspect_survivor(folder, &buffer, &error);
+    if (status != RAFTCORE_OK) return status;
+    FILE *file = open_file(path, "wb");
+    fwrite(buffer.data, 1, buffer.len, file);
+    fclose(file);
+    return status;
+}
+
+static raftcore_status recover_survivor(const char *folder, char **paths)
+{
+    static uint8_t texts[8][4096];
+    raftcore_slice reports[8] = {RAFTCORE_SLICE_INIT};
+    size_t count = 0;
+    for (; paths[count] != NULL; count++) {
+        FILE *file = open_file(paths[count], "rb");
+        reports[count].data = texts[count];
+        reports[count].len = fread(texts[count], 1, sizeof texts[count], file);
+        fclose(file);
+    }
+    raftcore_recoveries *list;
+    const raftcore_status status =
+        raftcore_host_recover_survivor(folder, reports, count, &list, &error);
+    if (status != RAFTCORE_OK) return status;
+    for (const raftcore_recovered *it = NULL; (it = raftcore_recovered_next(list, it));)
+        show_recovered(it, folder);
+    raftcore_recoveries_destroy(list);
+    return status;
+}
+
+static raftcore_status restore_backup(char **words)
+{
+    raftcore_address members[8];
+    size_t count = 0;
+    for (const char *member = strtok(words[3], ","); member != NULL; member = strtok(NULL, ","))
+        members[count++] = address_of(member);
+    raftcore_restored restored = RAFTCORE_RESTORED_INIT;
+    FILE *file = open_file(words[0], "rb");
+    const raftcore_status status = raftcore_host_restore_backup(
+        read_file, file, words[1], NUMBER(words[2]), members, count, &restored, &error);
+    fclose(file);
+    SHOW(&restored, group), SHOW(&restored, index);
+    return status;
+}
+
 static raftcore_status run(struct slot *slot, const char *call, uint32_t ms, char **words)
 {
     raftcore_group *group = slot->groups[slot->used];
@@ -406,6 +531,9 @@ static raftcore_status run(struct slot *slot, const char *call, uint32_t ms, cha
     if (IS(call, "metrics")) return raftcore_host_metrics(slot->host, &buffer, &error);
     if (IS(call, "status") || IS(call, "member")) return look(group, words[0]);
     if (IS(call, "recover_lost_quorum")) return recover(words);
+    if (IS(call, "inspect_survivor")) return inspect_survivor(words[0], words[1]);
+    if (IS(call, "recover_survivor")) return recover_survivor(words[0], words + 1);
+    if (IS(call, "restore_backup")) return restore_backup(words);
     if (IS(call, "metric_values")) {
         raftcore_metric_values values = RAFTCORE_METRIC_VALUES_INIT;
         const raftcore_status status = raftcore_host_metric_values(slot->host, &values, &error);

@@ -3,6 +3,7 @@
 
 #include <raftcore_host.hpp>
 
+#include <fstream>
 #include <iostream>
 #include <iterator>
 #include <optional>
@@ -14,6 +15,8 @@ using words = std::vector<std::string>;
 /// The state machine. It takes its commands in batches only.
 struct value_register : raftcore::state_machine {
     std::string value;
+    uint32_t supported = 1, version = 1;
+    std::optional<std::string> digest;
 
     applied apply(std::string_view, raftcore::position) override { std::abort(); }
     void apply_many(const std::vector<raftcore::committed_command> &commands,
@@ -23,6 +26,7 @@ struct value_register : raftcore::state_machine {
             if (data == "fail") throw std::runtime_error("on purpose");
             if (data != "reject") value = data;
             if (data == "timer") value = "due:" + std::to_string(at.time.count() / 1000 + 50);
+            if (data == "version") value = "version:" + std::to_string(version);
             results.push_back(data == "reject" ? applied::rejected("refused")
                                                : applied(std::to_string(at.index)));
         }
@@ -36,6 +40,9 @@ struct value_register : raftcore::state_machine {
     {
         value = at.time < next_deadline() ? "early" : "fired:" + std::to_string(at.index);
     }
+    uint32_t machine_version() const override { return supported; }
+    void on_version(uint32_t in_force) override { version = in_force; }
+    std::optional<std::string> state_digest() const override { return digest; }
     std::string read(std::string_view) const override { return value; }
     void save(std::ostream &to) const override { to << value; }
     void restore(std::istream &from) override { std::getline(from, value); }
@@ -80,12 +87,40 @@ static void set_option(raftcore::host_options &options, const std::string &name,
     SET(metadata, value)
     SET(max_request_bytes, number)
     SET(balance_leaders, number == 1)
+    SET(control, number == 1)
     SET(on_event, [](const raftcore::event &it) { std::fprintf(stderr, "event: %s\n", it.text); })
     throw std::invalid_argument("no option " + name);
 }
 
 static void show_text(std::string_view text) { show_bytes(text.data(), text.size()); }
 static void show_number(uint64_t number) { show_text(std::to_string(number)); }
+
+static void restore_backup(const words &given)
+{
+    std::map<uint64_t, std::string> members;
+    std::istringstream list(given.at(3));
+    for (std::string member; std::getline(list, member, ',');) add_to(members, member);
+    std::ifstream file(given[0], std::ios::binary);
+    const raftcore_restored restored =
+        raftcore::restore_backup(file, given[1], std::stoull(given[2]), members).value();
+    SHOW(&restored, group), SHOW(&restored, index);
+}
+
+static void inspect_survivor(const words &given)
+{
+    const std::string report = raftcore::inspect_survivor(given.at(0)).value();
+    std::ofstream(given.at(1)) << report;
+    show_text(report);
+}
+
+static void recover_survivor(const words &given)
+{
+    words reports(given.size() - 1);
+    for (size_t i = 1; i < given.size(); i++)
+        std::getline(std::ifstream(given[i]), reports[i - 1], '\0');
+    const auto recovered = raftcore::recover_survivor(given[0], reports).value();
+    for (const raftcore_recovered &it : recovered) show_recovered(&it, given[0].c_str());
+}
 
 static bool waits;
 
@@ -104,12 +139,20 @@ struct slot {
     void open(const words &given)
     {
         raftcore::host_options options;
-        for (auto word = given.begin() + 1; word != given.end(); ++word)
-            set_option(options, word->substr(0, word->find('=')),
-                       word->substr(word->find('=') + 1));
+        const auto machine = std::make_shared<value_register>();
+        for (auto word = given.begin() + 1; word != given.end(); ++word) {
+            const size_t sign = word->find('=');
+            const std::string name = word->substr(0, sign), value = word->substr(sign + 1);
+            if (name == "machine_version")
+                machine->supported = std::stoul(value);
+            else if (name == "machine_digest")
+                machine->digest = value;
+            else
+                set_option(options, name, value);
+        }
         host = raftcore::host::open(given[0], options).value();
         used = 1;
-        registers[1] = std::make_shared<value_register>();
+        registers[1] = machine;
         groups.insert_or_assign(1, host->open_group(1, registers[1]).value());
     }
 
@@ -146,13 +189,16 @@ struct slot {
         if (call == "open") return open(given);
         if (call == "open_many") return open_many(given);
         if (call == "use") return void(used = std::stoull(given.at(0)));
+        if (call == "restore_backup") return restore_backup(given);
+        if (call == "inspect_survivor") return inspect_survivor(given);
+        if (call == "recover_survivor") return recover_survivor(given);
         if (call == "recover_lost_quorum") {
             const auto recovered = raftcore::recover_lost_quorum(given).value();
             for (const raftcore_recovered &it : recovered)
                 show_recovered(&it, given[it.folder].c_str());
         } else if (call == "local") {
             raftcore::group local = groups.at(used).local(std::stoull(given.at(0))).value();
-            run_on(&local, given.at(1), time, {});
+            run_on(&local, given.at(1), time, words(given.begin() + 2, given.end()));
         } else {
             run_on(&groups.at(used), call, time, given);
         }
@@ -197,7 +243,19 @@ struct slot {
         if (call == "transfer_leadership") return CALL(group->transfer_leadership, at(0), time);
         if (call == "open_session") return void(session = CALL(group->open_session, time));
         if (call == "session_repeat") return show_text(CALL(session->repeat, at(0), given[1]));
-        if (call == "session_propose") {
+        if (call == "upgrade") return show_number(CALL(group->upgrade, time));
+        if (call == "failed_command") return show_text(CALL(group->failed_command, time));
+        if (call == "skip_command") return CALL(group->skip_command, at(0), time);
+        if (call == "backup") {
+            const auto file = std::make_shared<std::ofstream>(given.at(0), std::ios::binary);
+            show_number((waits ? group->backup(*file, time) : group->backup_async(file, time).get())
+                            .value());
+        } else if (call == "verify") {
+            const raftcore::verification found = CALL(group->verify, time);
+            SHOW(&found, index);
+            show_ids("differing", found.differing.data(), found.differing.size());
+            show_ids("silent", found.silent.data(), found.silent.size());
+        } else if (call == "session_propose") {
             uint64_t number = 0;
             const std::string answer = CALL(session->propose, given[0], &number);
             show_text("number=" + std::to_string(number) + " answer=" + answer);

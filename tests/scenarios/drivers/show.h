@@ -27,17 +27,23 @@ static void show_bytes(const void *data, size_t len)
 
 #define SHOW(from, field) show(" " #field "=%lld", (long long)(from)->field)
 
+static void show_ids(const char *name, const uint64_t *ids, size_t count)
+{
+    show(" %s=", name);
+    for (size_t i = 0; i < count; i++) show(i ? ",%lld" : "%lld", (long long)ids[i]);
+}
+
+#define SHOW_IDS(from, field) show_ids(#field, (from)->field.items, (from)->field.count)
+
 static void show_status(const raftcore_group_state *it)
 {
     SHOW(it, group), SHOW(it, host), SHOW(it, number), SHOW(it, leader), SHOW(it, term);
     SHOW(it, commit), SHOW(it, applied), SHOW(it, last), SHOW(it, commands);
-    SHOW(it, is_ready), SHOW(it, is_resting);
+    SHOW(it, is_ready), SHOW(it, is_resting), SHOW(it, machine_version), SHOW(it, failed_command);
     show(" members=");
     for (size_t i = 0; i < it->members.count; i++)
         show(i ? ",%lld" : "%lld", (long long)raftcore_member_at(&it->members, i)->host);
-    show(" waits_for=");
-    for (size_t i = 0; i < it->waits_for.count; i++)
-        show(i ? ",%lld" : "%lld", (long long)it->waits_for.items[i]);
+    SHOW_IDS(it, waits_for), SHOW_IDS(it, skipped_commands);
     show(" stopped=%s", it->stopped ? it->stopped : "");
 }
 
@@ -55,6 +61,7 @@ static void show_metric_values(const raftcore_metric_values *it)
     SHOW(it, connections), SHOW(it, log_syncs), SHOW(it, log_bytes_written);
     SHOW(it, log_unfinished_writes), SHOW(it, log_segments), SHOW(it, log_bytes_in_memory);
     SHOW(it, is_space_short);
+    show(" certificate_days=%g authority_days=%g", it->certificate_days, it->authority_days);
 }
 
 static void show_recovered(const raftcore_recovered *it, const char *folder)

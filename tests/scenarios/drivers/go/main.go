@@ -21,7 +21,20 @@ import (
 )
 
 // register is the state machine. It takes its commands in batches only.
-type register struct{ value []byte }
+type register struct {
+	value              []byte
+	supported, version uint32
+}
+
+func newRegister() *register { return &register{supported: 1, version: 1} }
+
+// withDigest is a register whose digest does not depend on its state.
+type withDigest struct {
+	*register
+	digest string
+}
+
+func (w withDigest) StateDigest() ([]byte, error) { return []byte(w.digest), nil }
 
 func (r *register) Apply([]byte, host.At) ([]byte, error) { panic("a command outside a batch") }
 
@@ -29,7 +42,11 @@ func (r *register) ApplyMany(commands []host.Command, results []host.Result) err
 	for i, command := range commands {
 		switch string(command.Data) {
 		case "fail":
-			return errors.New("on purpose")
+			results[i].Err = errors.New("on purpose")
+			return nil
+		case "version":
+			r.value = fmt.Append(nil, "version:", r.version)
+			results[i].Answer = fmt.Append(nil, command.At.Index)
 		case "reject":
 			results[i].Err = host.Rejection("refused")
 		case "timer":
@@ -57,6 +74,9 @@ func (r *register) OnDeadline(at host.At) error {
 	}
 	return nil
 }
+
+func (r *register) MachineVersion() uint32         { return r.supported }
+func (r *register) OnVersion(version uint32) error { r.version = version; return nil }
 
 func (r *register) Query([]byte) []byte    { return r.value }
 func (r *register) Save(w io.Writer) error { _, err := w.Write(r.value); return err }
@@ -101,6 +121,9 @@ func optionsOf(words []string) host.Options {
 		case name == "members":
 			id, address, _ := strings.Cut(value, "@")
 			options.Members[number(id)] = address
+		case name == "control":
+			options.DisableControl = value == "0"
+		case strings.HasPrefix(name, "machine_"):
 		case name == "on_event":
 			options.OnEvent = func(it host.Event) { fmt.Fprintln(os.Stderr, "event:", it.Text) }
 		case strings.HasPrefix(name, "tls_"):
@@ -190,9 +213,19 @@ type slot struct {
 	session  any
 }
 
-func (s *slot) open(path string, options host.Options) (err error) {
-	s.id, s.register = options.ID, &register{}
-	s.host, s.group, err = host.Start(path, options, s.register)
+func (s *slot) open(path string, words []string) (err error) {
+	options := optionsOf(words)
+	s.id, s.register = options.ID, newRegister()
+	var machine host.StateMachine = s.register
+	for _, word := range words {
+		switch name, value, _ := strings.Cut(word, "="); name {
+		case "machine_version":
+			s.register.supported = uint32(number(value))
+		case "machine_digest":
+			machine = withDigest{s.register, value}
+		}
+	}
+	s.host, s.group, err = host.Start(path, options, machine)
 	s.replicas = map[uint64]replica{1: s.replica}
 	return err
 }
@@ -202,12 +235,7 @@ func (s *slot) openMany(words []string) error {
 	var list []host.NewGroup
 	for _, word := range words {
 		id, members, _ := strings.Cut(word, ":")
-		group := host.NewGroup{ID: number(id), Machine: &register{}, Members: map[uint64]string{}}
-		for member := range strings.SplitSeq(members, ",") {
-			if id, address, ok := strings.Cut(member, "@"); ok {
-				group.Members[number(id)] = address
-			}
-		}
+		group := host.NewGroup{ID: number(id), Machine: newRegister(), Members: membersOf(members)}
 		list = append(list, group)
 	}
 	groups, err := s.host.Groups(list...)
@@ -215,6 +243,65 @@ func (s *slot) openMany(words []string) error {
 		s.replicas[list[i].ID] = replica{group, list[i].Machine.(*register)}
 	}
 	return err
+}
+
+// membersOf takes a word such as 1@ADDRESS,2@ADDRESS.
+func membersOf(word string) map[uint64]string {
+	members := map[uint64]string{}
+	for member := range strings.SplitSeq(word, ",") {
+		if id, address, ok := strings.Cut(member, "@"); ok {
+			members[number(id)] = address
+		}
+	}
+	return members
+}
+
+// must ends the driver if one of its own files fails.
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+func backup(ctx context.Context, group *host.Group, path string) (string, error) {
+	file := must(os.Create(path))
+	defer file.Close()
+	if os.Args[1] == "blocking" {
+		index, err := group.Backup(ctx, file)
+		return fmt.Sprint(index), err
+	}
+	index, err := group.BackupAsync(ctx, file).Wait(context.Background())
+	return fmt.Sprint(index), err
+}
+
+// withoutHost makes the calls that act on a folder.
+func withoutHost(ctx context.Context, name string, words []string) (text string, err error) {
+	var list []host.Recovered
+	switch name {
+	case "restore_backup":
+		file := must(os.Open(words[0]))
+		defer file.Close()
+		members := membersOf(words[3])
+		restored, err := host.RestoreBackup(ctx, file, words[1], number(words[2]), members)
+		return fields(restored), err
+	case "inspect_survivor":
+		if text, err = host.InspectSurvivor(words[0]); err == nil {
+			must(text, os.WriteFile(words[1], []byte(text), 0o600))
+		}
+	case "recover_survivor":
+		var reports []string
+		for _, path := range words[1:] {
+			reports = append(reports, string(must(os.ReadFile(path))))
+		}
+		list, err = host.RecoverSurvivor(words[0], reports...)
+	case "recover_lost_quorum":
+		list, err = host.RecoverLostQuorum(words...)
+	}
+	for _, recovered := range list {
+		text += fields(recovered)
+	}
+	return text, err
 }
 
 func lead(group *host.Group, id uint64) {
@@ -229,7 +316,7 @@ func (s *slot) run(ctx context.Context, name string, words []string) (text strin
 	var results []any
 	switch name {
 	case "open":
-		return "", s.open(words[0], optionsOf(words[1:]))
+		return "", s.open(words[0], words[1:])
 	case "open_many":
 		return "", s.openMany(words)
 	case "use":
@@ -255,12 +342,13 @@ func (s *slot) run(ctx context.Context, name string, words []string) (text strin
 	case "metric_values":
 		values, err := s.host.MetricValues()
 		return fields(values), err
-	case "recover_lost_quorum":
-		list, err := host.RecoverLostQuorum(words...)
-		for _, recovered := range list {
-			text += fields(recovered)
-		}
-		return text, err
+	case "recover_lost_quorum", "inspect_survivor", "recover_survivor", "restore_backup":
+		return withoutHost(ctx, name, words)
+	case "backup":
+		return backup(ctx, s.group, words[0])
+	case "verify":
+		results, err = call(ctx, s.group, name, nil)
+		return fields(results[0]), err
 	case "status":
 		status, err := s.group.Status()
 		return fields(status), err
@@ -284,7 +372,11 @@ func (s *slot) run(ctx context.Context, name string, words []string) (text strin
 	case "read", "read_fn":
 		return s.read(ctx, name)
 	case "local":
-		return replica{s.group.Local(number(words[0])), s.register}.read(ctx, words[1])
+		local := s.group.Local(number(words[0]))
+		if words[1] == "backup" {
+			return backup(ctx, local, words[2])
+		}
+		return replica{local, s.register}.read(ctx, words[1])
 	}
 	return firstOf(call(ctx, s.group, strings.TrimSuffix(name, "_group"), words))
 }

@@ -7,6 +7,8 @@ type Answer struct {
 	Data []byte
 	// Number is an index, a term, or the number of a member that was added.
 	Number uint64
+	// Silent has the hosts that gave no digest for a comparison.
+	Silent []uint64
 	// Session is the session that the call has opened. Until the call is done, the host's lock
 	// guards it.
 	Session *Session
@@ -22,8 +24,8 @@ type Call struct {
 	isReadOnly bool
 	// Whether nobody will take the session. The host's lock guards it.
 	isAbandoned bool
-	// closes is the group whose handle is freed when this call succeeds.
-	closes *Group
+	// onAnswer, if any, runs before the call is done.
+	onAnswer func(*Answer)
 
 	// mu guards the rest.
 	mu     sync.Mutex
@@ -123,7 +125,7 @@ func (c *Call) WaitAsOwner(cancel <-chan struct{}) bool {
 // Recycle lets a later call use this one's memory, after WaitAsOwner has returned true.
 func (c *Call) Recycle() {
 	c.mu.Lock()
-	c.answer, c.converter, c.isReadOnly, c.closes = Answer{}, nil, false, nil
+	c.answer, c.converter, c.isReadOnly, c.onAnswer = Answer{}, nil, false, nil
 	c.isDone, c.hasWaiter = false, false
 	c.mu.Unlock()
 	unusedCalls.Put(c)

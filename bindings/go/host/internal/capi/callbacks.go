@@ -34,7 +34,8 @@ type Applied struct {
 
 // Machine is what a host replicates.
 type Machine interface {
-	Apply(commands []Command, applied []Applied)
+	// Apply returns an error if the batch has failed as a whole: then no result counts.
+	Apply(commands []Command, applied []Applied) error
 	Query(query []byte) []byte
 	Save(io.Writer) error
 	Restore(io.Reader) error
@@ -47,6 +48,10 @@ type Machine interface {
 	// NextDeadline returns microseconds since 1970, or 0 for none.
 	NextDeadline() uint64
 	OnDeadline(at Command) error
+	MachineVersion() uint32
+	OnVersion(version uint32) error
+	HasStateDigest() bool
+	StateDigest() ([]byte, error)
 }
 
 // replica is a machine and C memory for the answers to its last batch.
@@ -56,7 +61,7 @@ type replica struct {
 	capacity int
 	commands []Command
 	applied  []Applied
-	// fault is a panic of NextDeadline, which cannot fail in C. It fails the next command.
+	// fault is a panic of NextDeadline, which cannot fail in C. It fails the next batch.
 	fault error
 }
 
@@ -90,13 +95,6 @@ func (c *copier) copy(data *C.uint8_t, length C.size_t) []byte {
 	return c.block[start : start+n : start+n]
 }
 
-// failed notes a panic of the program as the error of a command.
-func failed(applied *Applied) {
-	if p := recover(); p != nil {
-		*applied = Applied{StatusStorage, fmt.Appendf(nil, "the state machine panicked: %v", p)}
-	}
-}
-
 //export raftcoreHostApply
 func raftcoreHostApply(machine C.uint64_t, commands *C.raftcore_commands,
 	applied *C.raftcore_applied) {
@@ -113,7 +111,7 @@ func raftcoreHostApply(machine C.uint64_t, commands *C.raftcore_commands,
 			uint64(c.index), uint64(c.time_us), copier.copy(c.data.data, c.data.len)})
 		r.applied = append(r.applied, Applied{})
 	}
-	r.apply()
+	run(r.apply)
 	size := 0
 	for _, one := range r.applied {
 		size += len(one.Data)
@@ -136,13 +134,11 @@ func raftcoreHostApply(machine C.uint64_t, commands *C.raftcore_commands,
 	clear(r.applied)
 }
 
-func (r *replica) apply() {
+func (r *replica) apply() error {
 	if r.fault != nil {
-		r.applied[0] = Applied{StatusStorage, []byte(r.fault.Error())}
-		return
+		return r.fault
 	}
-	defer failed(&r.applied[0])
-	r.Apply(r.commands, r.applied)
+	return r.Apply(r.commands, r.applied)
 }
 
 // run calls a method of the state machine. The library gets the text of its error or its panic.
@@ -277,6 +273,23 @@ func raftcoreHostOnDeadline(machine C.uint64_t, at *C.raftcore_command) C.int32_
 			return r.fault
 		}
 		return r.OnDeadline(Command{Index: uint64(at.index), TimeMicros: uint64(at.time_us)})
+	})
+}
+
+//export raftcoreHostOnVersion
+func raftcoreHostOnVersion(machine C.uint64_t, version C.uint32_t) C.int32_t {
+	return run(func() error { return replicaOf(machine).OnVersion(uint32(version)) })
+}
+
+//export raftcoreHostStateDigest
+func raftcoreHostStateDigest(machine C.uint64_t, to *C.raftcore_output) C.int32_t {
+	return run(func() error {
+		digest, err := replicaOf(machine).StateDigest()
+		if err != nil {
+			return err
+		}
+		_, err = output{to}.Write(digest)
+		return err
 	})
 }
 

@@ -69,9 +69,10 @@ func (s *slots) release(slot *C.rh_slot) *Call {
 	return call
 }
 
-// start is the path of all calls. begin calls a function of C whose user_data is the slot. closes
-// is nil, or the group that the call closes.
-func (h *Host) start(ctx context.Context, closes *Group, begin func(*C.rh_slot) C.int32_t) *Call {
+// start is the path of all calls. begin calls a function of C whose user_data is the slot. then
+// is nil, or gets the answer of a call that has begun, before its caller does.
+func (h *Host) start(ctx context.Context, then func(*Answer),
+	begin func(*C.rh_slot) C.int32_t) *Call {
 	if err := ctx.Err(); err != nil {
 		return FailedCall(err)
 	}
@@ -82,7 +83,7 @@ func (h *Host) start(ctx context.Context, closes *Group, begin func(*C.rh_slot) 
 		return FailedCall(ErrClosed)
 	}
 	call := unusedCalls.Get().(*Call)
-	call.closes = closes
+	call.onAnswer = then
 	slot := h.slots.take(call)
 	if err := failure(begin(slot), &slot.error); err != nil {
 		h.slots.mu.Lock()
@@ -123,8 +124,8 @@ func (h *Host) deliver() {
 			if one.session != nil {
 				h.adopt(one.call, one.session)
 			}
-			if group := one.call.closes; group != nil && one.call.answer.Err == nil {
-				group.release()
+			if one.call.onAnswer != nil {
+				one.call.onAnswer(&one.call.answer)
 			}
 			one.call.finish()
 		}
@@ -155,7 +156,7 @@ func (s *slots) read(batch unsafe.Pointer, length int, found []answered) []answe
 		call := s.release(slot)
 		switch head.status {
 		case StatusOK:
-			call.answer = Answer{Data: data, Number: uint64(slot.value)}
+			call.answer = Answer{Data: data, Number: uint64(slot.value), Silent: silent}
 		case StatusRejected:
 			call.answer.Err = &Error{Status: StatusRejected, Text: string(data)}
 		default:

@@ -39,6 +39,8 @@ type Error struct {
 	Status int32
 	Text   string
 	Silent []uint64
+	// Cause is the error of a stream or a context that has ended the call.
+	Cause error
 }
 
 func (e *Error) Error() string { return e.Text }
@@ -93,7 +95,7 @@ type Options struct {
 	SnapshotBytes, SnapshotEntries, SnapshotBytesPerSecond   uint64
 	MaxWaitingBytes, SegmentBytes, ReserveBytes, MemoryBytes uint64
 	TLSAuthority, TLSCertificate, TLSKey                     string
-	AllowUnencryptedNetwork, BalanceLeaders                  bool
+	AllowUnencryptedNetwork, BalanceLeaders, DisableControl  bool
 	Metadata                                                 string
 	PersistInterval, RequestWindow                           time.Duration
 	MaxRequestBytes                                          uint64
@@ -154,8 +156,11 @@ func (a *arena) addresses(members map[uint64]string) *C.raftcore_address {
 // opening fails.
 func (a *arena) machine(machine Machine) *C.raftcore_state_machine {
 	table := &array[C.raftcore_state_machine](a, 1)[0]
+	version := machine.MachineVersion()
 	C.rh_set_machine(table, C.uint64_t(cgo.NewHandle(&replica{Machine: machine})),
-		C.int32_t(flag(machine.IsDurable())), C.int32_t(flag(machine.HasTimers())))
+		C.int32_t(flag(machine.IsDurable())), C.int32_t(flag(machine.HasTimers())),
+		C.int32_t(flag(machine.HasStateDigest())))
+	table.machine_version = C.uint32_t(version)
 	return table
 }
 
@@ -190,10 +195,18 @@ func newHost() *Host {
 	return h
 }
 
+// checkPath refuses a path that C would cut.
+func checkPath(path string) error {
+	if strings.IndexByte(path, 0) >= 0 {
+		return &Error{Status: StatusMisuse, Text: "a path with a zero byte"}
+	}
+	return nil
+}
+
 // Open opens a host.
 func Open(path string, o Options) (*Host, error) {
-	if strings.IndexByte(path, 0) >= 0 {
-		return nil, &Error{Status: StatusMisuse, Text: "a path with a zero byte"}
+	if err := checkPath(path); err != nil {
+		return nil, err
 	}
 	if strings.IndexByte(o.Cluster, 0) >= 0 {
 		return nil, &Error{Status: StatusMisuse, Text: "a cluster name with a zero byte"}
@@ -223,6 +236,7 @@ func Open(path string, o Options) (*Host, error) {
 		tls_key:                   memory.text(o.TLSKey),
 		allow_unencrypted_network: flag(o.AllowUnencryptedNetwork),
 		balance_leaders:           flag(o.BalanceLeaders),
+		disable_control:           flag(o.DisableControl),
 		metadata:                  memory.slice(o.Metadata),
 		persist_interval_ms:       C.uint32_t(min(roundedUp(o.PersistInterval), math.MaxUint32)),
 		request_window_ms:         C.uint64_t(roundedUp(o.RequestWindow)),
@@ -353,6 +367,7 @@ type MetricValues struct {
 	Answered, NotAccepted, Unknown, Rejected, Connections                         uint64
 	LogSyncs, LogBytesWritten, LogUnfinishedWrites, LogSegments, LogBytesInMemory uint64
 	IsSpaceShort                                                                  bool
+	CertificateDays, AuthorityDays                                                float64
 }
 
 // MetricValues returns the host's counters.
@@ -374,5 +389,7 @@ func (h *Host) MetricValues() (MetricValues, error) {
 		LogSegments:         uint64(m.log_segments),
 		LogBytesInMemory:    uint64(m.log_bytes_in_memory),
 		IsSpaceShort:        m.is_space_short != 0,
+		CertificateDays:     float64(m.certificate_days),
+		AuthorityDays:       float64(m.authority_days),
 	}, err
 }

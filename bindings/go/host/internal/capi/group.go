@@ -65,8 +65,11 @@ func (h *Host) Open(groups []NewGroup) ([]*Group, error) {
 	return opened, nil
 }
 
-// release frees the handle of a group that is closed.
-func (g *Group) release() {
+// release frees the handle of a group if the call has closed it.
+func (g *Group) release(answer *Answer) {
+	if answer.Err != nil {
+		return
+	}
 	g.host.mu.Lock()
 	defer g.host.mu.Unlock()
 	g.free()
@@ -227,7 +230,7 @@ func (g *Group) WaitUntilSafeToStop(ctx context.Context) *Call {
 
 // Close closes the group on this host.
 func (g *Group) Close(ctx context.Context) *Call {
-	return g.host.start(ctx, g, g.ifOpen(func(slot *C.rh_slot) C.int32_t {
+	return g.host.start(ctx, g.release, g.ifOpen(func(slot *C.rh_slot) C.int32_t {
 		return C.raftcore_group_close_async(g.pointer, milliseconds(ctx),
 			onAnswer, unsafe.Pointer(slot), &slot.error)
 	}))
@@ -235,7 +238,7 @@ func (g *Group) Close(ctx context.Context) *Call {
 
 // Delete closes the group and deletes this host's data of it.
 func (g *Group) Delete(ctx context.Context) *Call {
-	return g.host.start(ctx, g, g.ifOpen(func(slot *C.rh_slot) C.int32_t {
+	return g.host.start(ctx, g.release, g.ifOpen(func(slot *C.rh_slot) C.int32_t {
 		return C.raftcore_group_delete_async(g.pointer, milliseconds(ctx),
 			onAnswer, unsafe.Pointer(slot), &slot.error)
 	}))

@@ -57,32 +57,3 @@ func (g *Group) WaitUntilVoter(ctx context.Context, host uint64) *Call {
 			milliseconds(ctx), onAnswer, unsafe.Pointer(slot), &slot.error)
 	})
 }
-
-// Recovered has the fields of raftcore_recovered.
-type Recovered struct{ Group, Folder, Last uint64 }
-
-// RecoverLostQuorum lets groups go on with the survivors in these folders.
-func RecoverLostQuorum(folders []string) ([]Recovered, error) {
-	var memory arena
-	defer memory.free()
-	list := array[*C.char](&memory, len(folders))
-	paths := unsafe.SliceData(list)
-	for i, folder := range folders {
-		list[i] = memory.text(folder)
-	}
-	var out *C.raftcore_recoveries
-	err := do(func(e *C.raftcore_error) C.int32_t {
-		return C.raftcore_host_recover_lost_quorum(paths, C.size_t(len(folders)), &out, e)
-	})
-	if err != nil {
-		return nil, err
-	}
-	defer C.raftcore_recoveries_destroy(out)
-	var recovered []Recovered
-	for i := range int(out.count) {
-		one := (*C.raftcore_recovered)(unsafe.Add(unsafe.Pointer(out.items), i*int(out.stride)))
-		recovered = append(recovered,
-			Recovered{uint64(one.group), uint64(one.folder), uint64(one.last)})
-	}
-	return recovered, nil
-}

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The functions of callbacks.go. */
+/* The functions of callbacks.go and backup.go. */
 extern void raftcoreHostApply(uint64_t machine, raftcore_commands *commands,
                               raftcore_applied *applied);
 extern void raftcoreHostQuery(uint64_t machine, uint8_t *query, size_t len,
@@ -17,6 +17,10 @@ extern int32_t raftcoreHostPersist(uint64_t machine, uint8_t *mark, size_t len);
 extern int32_t raftcoreHostPersisted(uint64_t machine, raftcore_output *mark);
 extern uint64_t raftcoreHostNextDeadline(uint64_t machine);
 extern int32_t raftcoreHostOnDeadline(uint64_t machine, raftcore_command *at);
+extern int32_t raftcoreHostOnVersion(uint64_t machine, uint32_t version);
+extern int32_t raftcoreHostStateDigest(uint64_t machine, raftcore_output *output);
+extern int32_t raftcoreHostSink(uint64_t sink, uint8_t *data, size_t len);
+extern int32_t raftcoreHostSource(uint64_t source, uint8_t *buffer, size_t size, size_t *len);
 extern void raftcoreHostRead(uint64_t reader);
 extern void raftcoreHostEvent(uint64_t events, raftcore_event *event);
 extern void raftcoreHostRelease(uint64_t handle);
@@ -99,6 +103,17 @@ void rh_session_opened(void *user_data, const raftcore_answer *answer, raftcore_
 {
     ((rh_slot *)user_data)->session = session;
     rh_answered(user_data, answer);
+}
+
+void rh_verified(void *user_data, const raftcore_answer *answer, const raftcore_verification *found)
+{
+    raftcore_answer packed = *answer;
+    if (found != NULL) {
+        packed.data.data = (const uint8_t *)found->differing.items;
+        packed.data.len = found->differing.count * sizeof *found->differing.items;
+        packed.silent = found->silent;
+    }
+    rh_number_answered(user_data, &packed, found != NULL ? found->index : 0);
 }
 
 size_t rh_queue_take(rh_queue *queue, const uint8_t **batch)
@@ -276,6 +291,22 @@ static raftcore_status on_deadline(void *user_data, const raftcore_command *at)
     return status;
 }
 
+static raftcore_status on_version(void *user_data, uint32_t version)
+{
+    inside++;
+    raftcore_status status = raftcoreHostOnVersion(HANDLE(user_data), version);
+    inside--;
+    return status;
+}
+
+static raftcore_status state_digest(void *user_data, raftcore_output *output)
+{
+    inside++;
+    raftcore_status status = raftcoreHostStateDigest(HANDLE(user_data), output);
+    inside--;
+    return status;
+}
+
 /* The result of a read function stays in Go. */
 static void run_reader(void *user_data, raftcore_output *answer)
 {
@@ -305,7 +336,7 @@ void rh_set_events(raftcore_host_options *options, uint64_t events)
 }
 
 void rh_set_machine(raftcore_state_machine *table, uint64_t machine, int32_t is_durable,
-                    int32_t has_timers)
+                    int32_t has_timers, int32_t has_digest)
 {
     *table = (raftcore_state_machine)RAFTCORE_STATE_MACHINE_INIT;
     table->user_data = (void *)(uintptr_t)machine;
@@ -317,6 +348,8 @@ void rh_set_machine(raftcore_state_machine *table, uint64_t machine, int32_t is_
     table->freeze = freeze;
     table->save_frozen = save_frozen;
     table->free_frozen = release;
+    table->on_version = on_version;
+    if (has_digest) table->state_digest = state_digest;
     if (is_durable) {
         table->persist = persist;
         table->persisted = persisted;
@@ -357,4 +390,44 @@ int32_t rh_read_fn(raftcore_group *group, rh_locality locality, uint64_t reader,
                                      timeout_ms, rh_answered, slot, &slot->error);
     if (locality.is_local) raftcore_group_destroy(group);
     return status;
+}
+
+/* ---- Backups */
+
+static raftcore_status write_backup(void *user_data, raftcore_slice data)
+{
+    inside++;
+    raftcore_status status = raftcoreHostSink(HANDLE(user_data), (uint8_t *)data.data, data.len);
+    inside--;
+    return status;
+}
+
+static raftcore_status read_backup(void *user_data, void *buffer, size_t size, size_t *len)
+{
+    inside++;
+    raftcore_status status = raftcoreHostSource(HANDLE(user_data), buffer, size, len);
+    inside--;
+    return status;
+}
+
+int32_t rh_backup(raftcore_group *group, rh_locality locality, uint64_t sink, uint32_t timeout_ms,
+                  rh_slot *slot)
+{
+    if (locality.is_local) {
+        int32_t status = raftcore_group_local(group, locality.min_index, &group, &slot->error);
+        if (status != RAFTCORE_OK) return status;
+    }
+    int32_t status =
+        raftcore_group_backup_async(group, write_backup, (void *)(uintptr_t)sink, timeout_ms,
+                                    rh_number_answered, slot, &slot->error);
+    if (locality.is_local) raftcore_group_destroy(group);
+    return status;
+}
+
+int32_t rh_restore_backup(uint64_t source, const char *path, uint64_t id,
+                          const raftcore_address *members, size_t count, raftcore_restored *out,
+                          raftcore_error *error)
+{
+    return raftcore_host_restore_backup(read_backup, (void *)(uintptr_t)source, path, id, members,
+                                        count, out, error);
 }

@@ -63,6 +63,9 @@ void rh_add_inside(int32_t change);
 void rh_answered(void *slot, const raftcore_answer *answer);
 void rh_number_answered(void *slot, const raftcore_answer *answer, uint64_t number);
 void rh_session_opened(void *slot, const raftcore_answer *answer, raftcore_session *session);
+/* A raftcore_verification_fn. The index becomes the slot's value, and the hosts that differ the
+   answer's data. */
+void rh_verified(void *slot, const raftcore_answer *answer, const raftcore_verification *found);
 
 /* The calls that take bytes from Go. Go makes the others directly.
 
@@ -82,6 +85,13 @@ int32_t rh_session_propose(raftcore_session *session, const uint8_t *data, size_
 int32_t rh_session_repeat(raftcore_session *session, uint64_t number, const uint8_t *data,
                           size_t len, rh_slot *slot);
 
+/* sink and source are cgo handles, which stay with the caller. */
+int32_t rh_backup(raftcore_group *group, rh_locality locality, uint64_t sink, uint32_t timeout_ms,
+                  rh_slot *slot);
+int32_t rh_restore_backup(uint64_t source, const char *path, uint64_t id,
+                          const raftcore_address *members, size_t count, raftcore_restored *out,
+                          raftcore_error *error);
+
 /* raftcore_output_write and raftcore_input_read, for bytes from Go. */
 int32_t rh_output_write(raftcore_output *output, const uint8_t *data, size_t len,
                         raftcore_error *error);
@@ -92,6 +102,6 @@ int32_t rh_input_read(raftcore_input *input, uint8_t *buffer, size_t size, size_
 void rh_set_events(raftcore_host_options *options, uint64_t events);
 /* Fills the table of a state machine that is behind a cgo handle. */
 void rh_set_machine(raftcore_state_machine *table, uint64_t machine, int32_t is_durable,
-                    int32_t has_timers);
+                    int32_t has_timers, int32_t has_digest);
 
 #endif

@@ -31,6 +31,10 @@ type Status struct {
 	Stopped  string
 
 	IsReady, IsResting bool
+
+	MachineVersion  uint32
+	FailedCommand   uint64
+	SkippedCommands []uint64
 }
 
 // Status returns the state of the group.
@@ -49,6 +53,9 @@ func (g *Group) Status() (s Status, err error) {
 			Commands: uint64(state.commands), WaitsFor: ids(state.waits_for),
 			Stopped: C.GoString(state.stopped),
 			IsReady: state.is_ready != 0, IsResting: state.is_resting != 0,
+			MachineVersion:  uint32(state.machine_version),
+			FailedCommand:   uint64(state.failed_command),
+			SkippedCommands: ids(state.skipped_commands),
 		}
 		for i := range int(state.members.count) {
 			m := (*C.raftcore_member)(unsafe.Add(unsafe.Pointer(state.members.items),

@@ -1,0 +1,152 @@
+package capi
+
+/*
+#include "shim.h"
+*/
+import "C"
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"runtime/cgo"
+	"sync"
+	"unsafe"
+)
+
+// stream is the program's side of a backup or a restore, which ends with its context.
+type stream struct {
+	ctx context.Context
+	// mu is held while the program's writer or reader runs.
+	mu sync.Mutex
+	// err is why the stream has failed.
+	err error
+}
+
+// use calls the program's writer or reader, unless the context has ended.
+func (s *stream) use(act func() error) (status C.int32_t) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	defer func() {
+		if p := recover(); p != nil {
+			s.err = fmt.Errorf("it panicked: %v", p)
+		}
+		if s.err != nil {
+			// Sprint survives an Error method that panics.
+			status = fail(fmt.Sprint(s.err))
+		}
+	}()
+	if s.err = s.ctx.Err(); s.err == nil {
+		s.err = act()
+	}
+	return C.RAFTCORE_OK
+}
+
+// Wait returns when the program's writer or reader does not run. If the context has ended before
+// this call, it never runs again.
+func (s *stream) Wait() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+}
+
+// explain gives an error of the library its cause.
+func (s *stream) explain(err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if failed, ok := err.(*Error); ok {
+		failed.Cause = s.err
+	}
+}
+
+// Sink takes a backup.
+type Sink struct {
+	stream
+	to io.Writer
+	// block has a copy of the bytes, so that the writer never sees C memory.
+	block []byte
+}
+
+// NewSink returns a sink that uses a writer until the context ends.
+func NewSink(ctx context.Context, to io.Writer) *Sink {
+	return &Sink{stream: stream{ctx: ctx}, to: to}
+}
+
+//export raftcoreHostSink
+func raftcoreHostSink(sink C.uint64_t, data *C.uint8_t, length C.size_t) C.int32_t {
+	s := cgo.Handle(sink).Value().(*Sink)
+	return s.use(func() error {
+		s.block = append(s.block[:0], unsafe.Slice((*byte)(data), length)...)
+		n, err := s.to.Write(s.block)
+		if err == nil && n != len(s.block) {
+			return io.ErrShortWrite
+		}
+		return err
+	})
+}
+
+// Backup writes a backup to a sink.
+func (g *Group) Backup(locality Locality, sink *Sink) *Call {
+	handle, hasBegun := cgo.NewHandle(sink), false
+	then := func(answer *Answer) {
+		handle.Delete()
+		sink.explain(answer.Err)
+	}
+	call := g.host.start(sink.ctx, then, g.ifOpen(func(slot *C.rh_slot) C.int32_t {
+		status := C.rh_backup(g.pointer, locality.toC(), C.uint64_t(handle),
+			milliseconds(sink.ctx), slot)
+		hasBegun = status == C.RAFTCORE_OK
+		return status
+	}))
+	if !hasBegun {
+		handle.Delete()
+	}
+	return call
+}
+
+// source gives a backup.
+type source struct {
+	stream
+	from *bufio.Reader
+}
+
+//export raftcoreHostSource
+func raftcoreHostSource(handle C.uint64_t, buffer *C.uint8_t, size C.size_t,
+	length *C.size_t) C.int32_t {
+	s := cgo.Handle(handle).Value().(*source)
+	return s.use(func() error {
+		// After Peek, Read only copies: the program's reader never sees C memory.
+		if _, err := s.from.Peek(1); err == io.EOF {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		n, err := s.from.Read(unsafe.Slice((*byte)(buffer), size))
+		*length = C.size_t(n)
+		return err
+	})
+}
+
+// Restored has the fields of raftcore_restored.
+type Restored struct{ Group, Index uint64 }
+
+// RestoreBackup makes a folder the first member of a new cluster.
+func RestoreBackup(ctx context.Context, from io.Reader, folder string, id uint64,
+	members map[uint64]string) (Restored, error) {
+	if err := checkPath(folder); err != nil {
+		return Restored{}, err
+	}
+	s := &source{stream: stream{ctx: ctx}, from: bufio.NewReaderSize(from, 64<<10)}
+	handle := cgo.NewHandle(s)
+	defer handle.Delete()
+	var memory arena
+	defer memory.free()
+	path, list := memory.text(folder), memory.addresses(members)
+	out := C.raftcore_restored{struct_size: C.sizeof_raftcore_restored}
+	err := do(func(e *C.raftcore_error) C.int32_t {
+		return C.rh_restore_backup(C.uint64_t(handle), path, C.uint64_t(id), list,
+			C.size_t(len(members)), &out, e)
+	})
+	s.explain(err)
+	return Restored{uint64(out.group), uint64(out.index)}, err
+}
