@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import sys
+import threading
 import time
 from pathlib import Path
 
+import hypothesis
 import pytest
 
 import raftcore as raft
@@ -13,6 +15,12 @@ import raftcore as raft
 sys.path.append(str(Path(__file__).resolve().parents[2] / "tools"))
 
 import processes
+
+# Each run tries the same examples, and none fails because the machine is slow.
+hypothesis.settings.register_profile(
+    "repeatable", derandomize=True, suppress_health_check=[hypothesis.HealthCheck.too_slow]
+)
+hypothesis.settings.load_profile("repeatable")
 
 
 class Group:
@@ -158,6 +166,19 @@ class Jobs(raft.StateMachine):
 
     def restore(self, snapshot):
         self.jobs = snapshot
+
+
+class Gated(Jobs):
+    """Stays in the command "held" until `may_return` is set."""
+
+    def __init__(self):
+        super().__init__()
+        self.may_return = threading.Event()
+
+    def apply(self, command, at):
+        if command == "held":
+            assert self.may_return.wait(120)
+        return super().apply(command, at)
 
 
 def free_addresses(count):

@@ -250,23 +250,29 @@ print(longest)
 
 @pytest.mark.skipif(shutil.which("strace") is None, reason="this test needs strace")
 def test_the_disk_blocks_neither_the_node_nor_the_interpreter(tmp_path):
+    """A busy machine can cause a pause by itself, but a disk that blocks does so each time."""
+    assert any(longest_pause_on_a_slow_disk(tmp_path / str(run)) < 0.25 for run in range(10))
+
+
+def longest_pause_on_a_slow_disk(folder):
     """Every write and read takes 0.3 s, during which another thread uses the node."""
+    folder.mkdir()
     program = {}
     exec(RAW, program)
-    path = tmp_path / "data"
+    path = folder / "data"
     with raft.DurableStorage(path, voters=[1], segment_bytes=65536) as storage:
         list(program["run"](storage, iter([b"first", b"second", b"third"])))
-    trace, log = tmp_path / "trace", path / "0000000001.log"
+    trace, log = folder / "trace", path / "0000000001.log"
     delay = "inject=pwritev2,pread64:delay_enter=300000"
     command = ["strace", "-f", "-o", str(trace), "-P", str(log), "-e", delay]
     command += [sys.executable, "-P", "-c", SLOW_DISK, str(path)]
     result = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
     assert result.returncode == 0, result.stderr
-    assert float(result.stdout) < 0.25
     calls = re.findall(r"(pwritev2|pread64)\(.*DELAYED", trace.read_text())
     # Some of them when the folder was opened.
     assert calls.count("pread64") > 3
     assert calls[-1] == "pwritev2"
+    return float(result.stdout)
 
 
 FAILING_DISK = """

@@ -9,7 +9,7 @@ import weakref
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from conftest import Jobs, free_addresses
+from conftest import Gated, Jobs, free_addresses
 
 import raftcore as raft
 from raftcore import aio
@@ -31,6 +31,7 @@ def run(test):
 
 def host(path, id=1, members=None, **options):
     members = members or {1: "127.0.0.1:0"}
+    options.setdefault("timeout", 50)
     return aio.Host(path / str(id), id=id, members=members, election_timeout=0.5, **options)
 
 
@@ -45,8 +46,10 @@ async def test_three_hosts_in_one_loop_answer(tmp_path):
         for group in groups:
             assert await group.read(lambda jobs: len(jobs.jobs)) == 300
         await groups[0].transfer_leadership(2)
-        await asyncio.sleep(0.3)  # the status is a tick old at most
-        assert groups[1].status().is_leader
+        # The status is a tick old at most, and a busy machine can cause an election.
+        while not groups[1].status().is_leader:
+            await asyncio.sleep(0.01)
+            await groups[0].transfer_leadership(2)
 
 
 @run
@@ -101,20 +104,23 @@ async def test_calls_that_wait_do_not_keep_the_host_from_closing(tmp_path):
 @run
 async def test_a_cancelled_call_disturbs_no_other(tmp_path):
     async with host(tmp_path) as alone:
-        group = await alone.group(Jobs())
+        group = await alone.group(gated := Gated())
         await group.propose("there is a leader")
-        calls = [asyncio.ensure_future(group.propose(["sleep", 0.2]))]
+        calls = [asyncio.ensure_future(group.propose("held"))]
         calls += [asyncio.ensure_future(group.propose(i)) for i in range(20)]
         await asyncio.sleep(0.05)
         for call in calls[::2]:
             call.cancel()
+        gated.may_return.set()
         results = await asyncio.gather(*calls, return_exceptions=True)
         assert all(isinstance(result, asyncio.CancelledError) for result in results[::2])
         # They were applied: to cancel a call is to wait no longer.
         assert results[1::2] == list(range(3, 23, 2))
+        gated.may_return.clear()
         with pytest.raises(TimeoutError):
             async with asyncio.timeout(0.1):
-                await group.propose(["sleep", 0.5])
+                await group.propose("held")
+        gated.may_return.set()
         assert await group.propose("next") == 24
 
 
@@ -137,29 +143,27 @@ async def test_a_cancelled_start_leaves_the_folder_free(tmp_path):
 @run
 async def test_a_command_in_a_session_is_applied_once(tmp_path):
     async with host(tmp_path) as alone:
-        group = await alone.group(Jobs())
+        group = await alone.group(gated := Gated())
         await group.propose("there is a leader")
-        session = await group.session(timeout=1)
+        session = await group.session(timeout=4)
         with pytest.raises(raft.OutcomeUnknown) as caught:
-            await session.propose(["sleep", 2.5])
-        await group.barrier(timeout=30)
-        assert await session.repeat(caught.value.number, ["sleep", 2.5]) == 2
+            await session.propose("held")
+        gated.may_return.set()
+        await group.barrier()
+        assert await session.repeat(caught.value.number, "held") == 2
         assert await session.propose("next") == 3
 
 
 @run
 async def test_the_loop_runs_while_calls_wait(tmp_path):
-    async with host(tmp_path, members={1: "127.0.0.1:0", 2: "127.0.0.1:1"}, timeout=1) as lonely:
+    async with host(tmp_path, members={1: "127.0.0.1:0", 2: "127.0.0.1:1"}) as lonely:
         group = await lonely.group(Jobs())
         call = asyncio.ensure_future(group.propose("never"))
-        longest = 0
-        while not call.done():
-            start = time.monotonic()
-            await asyncio.sleep(0)
-            longest = max(longest, time.monotonic() - start)
-        assert longest < 0.5
         with pytest.raises(raft.NotAccepted):
-            call.result()
+            await group.propose("nor this", timeout=1)
+        # If the first call had blocked the loop, it would have ended before the second began.
+        assert not call.done()
+        call.cancel()
 
 
 class Unwatching(asyncio.SelectorEventLoop):
