@@ -149,7 +149,10 @@ func TestCommandsOfManyGoroutines(t *testing.T) {
 }
 
 func TestContextsEndCalls(t *testing.T) {
-	_, group := open(t, t.TempDir(), alone(), &list{inside: func() { time.Sleep(time.Second) }})
+	running, end := context.WithCancel(context.Background())
+	defer end()
+	mayReturn := make(chan struct{})
+	_, group := open(t, t.TempDir(), alone(), &list{inside: func() { end(); <-mayReturn }})
 	propose(t, group, "a", "0")
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
@@ -157,11 +160,16 @@ func TestContextsEndCalls(t *testing.T) {
 	if !errors.Is(err, ErrNotAccepted) || !errors.Is(err, context.Canceled) {
 		t.Errorf("an ended context: %v", err)
 	}
-	short, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
-	defer cancel()
-	if _, err := group.Propose(short, []byte("inside")); !errors.Is(err, ErrOutcomeUnknown) {
+	if _, err := group.Propose(running, []byte("inside")); !errors.Is(err, ErrOutcomeUnknown) {
 		t.Errorf("a context that ends: %v", err)
 	}
+	short, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
+	defer cancel()
+	_, err = group.Read(short, nil)
+	if !errors.Is(err, ErrNotAccepted) && !errors.Is(err, ErrOutcomeUnknown) {
+		t.Errorf("a context whose deadline passes: %v", err)
+	}
+	close(mayReturn)
 	// The place of the abandoned call is used again.
 	propose(t, group, "b", "2")
 	read(t, group, "a inside b")
@@ -261,10 +269,21 @@ func TestASnapshotBringsTheStateBack(t *testing.T) {
 	options.SnapshotEntries = 10
 	pictures := &frozen{}
 	for _, machine := range []StateMachine{&list{}, pictures} {
-		path := t.TempDir()
+		path, stored := t.TempDir(), make(chan Event, 100)
+		options.OnEvent = func(event Event) {
+			if event.Kind == EventSnapshot {
+				stored <- event
+			}
+		}
 		h, group := open(t, path, options, machine)
 		for i := range 30 {
 			propose(t, group, strings.Repeat("x", 10_000), fmt.Sprint(i))
+		}
+		// Close does not wait for a picture that is being written.
+		select {
+		case <-stored:
+		case <-time.After(time.Minute):
+			t.Fatal("no snapshot was made")
 		}
 		_ = h.Close()
 		restored := &list{}

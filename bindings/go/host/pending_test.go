@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 )
 
 // held opens a group whose state machine stays in a command until the returned function is called.
@@ -109,28 +110,35 @@ func (b *batches) ApplyMany(commands []Command, results []Result) error {
 	return nil
 }
 
+// inOneBatch returns the calls of two commands that a batcher got together. On a busy machine the
+// first one may be committed alone, which spoils the attempt.
+func inOneBatch(t *testing.T, one, other string) (first, second *Pending[[]byte]) {
+	t.Helper()
+	for end := time.Now().Add(time.Minute); time.Now().Before(end); {
+		machine := &batches{}
+		group, release := held(t, machine, &machine.list)
+		first = group.ProposeAsync(t.Context(), []byte(one))
+		second = group.ProposeAsync(t.Context(), []byte(other))
+		release()
+		if <-second.Done(); machine.largest == 2 {
+			return first, second
+		}
+	}
+	t.Fatal("no batch had both commands")
+	return nil, nil
+}
+
 func TestABatcherGetsCommandsTogether(t *testing.T) {
-	machine := &batches{}
-	group, release := held(t, machine, &machine.list)
-	rejected := group.ProposeAsync(t.Context(), []byte("reject"))
-	accepted := group.ProposeAsync(t.Context(), []byte("a"))
-	release()
+	rejected, accepted := inOneBatch(t, "reject", "a")
 	_, rejection := rejected.Wait(t.Context())
 	answer, err := accepted.Wait(t.Context())
 	if _, ok := errors.AsType[Rejection](rejection); !ok || err != nil || string(answer) != "1" {
 		t.Errorf("%v; %q, %v", rejection, answer, err)
 	}
-	if machine.largest != 2 {
-		t.Errorf("the largest batch had %d commands", machine.largest)
-	}
 }
 
 func TestNoResultOfAFailedBatchCounts(t *testing.T) {
-	machine := &batches{}
-	group, release := held(t, machine, &machine.list)
-	first := group.ProposeAsync(t.Context(), []byte("a"))
-	group.ProposeAsync(t.Context(), []byte("rollback"))
-	release()
+	first, _ := inOneBatch(t, "a", "rollback")
 	_, err := first.Wait(t.Context())
 	if !errors.Is(err, ErrOutcomeUnknown) || !strings.Contains(err.Error(), "transaction failed") {
 		t.Errorf("%v", err)
