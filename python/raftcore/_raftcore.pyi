@@ -28,8 +28,10 @@ from ._host_native import (
     MemberStatus,
     MetricValues,
     Recovered,
+    Restored,
     Session,
     Tls,
+    Verification,
     _before_exit,
     _decode,
     _encode,
@@ -37,10 +39,13 @@ from ._host_native import (
     _Host,
     _Mailbox,
     _Opening,
+    _restore_backup,
     _Simulation,
     _SnapshotInput,
     _SnapshotOutput,
+    inspect_survivor,
     recover_lost_quorum,
+    recover_survivor,
 )
 from ._protocols import Storage
 from ._snapshots import SnapshotWriter
@@ -71,6 +76,7 @@ __all__ = [
     "ReadState",
     "Ready",
     "Recovered",
+    "Restored",
     "Session",
     "Snapshot",
     "SoftState",
@@ -81,6 +87,7 @@ __all__ = [
     "StorageFolder",
     "StorageResponse",
     "Tls",
+    "Verification",
     "_Host",
     "_Mailbox",
     "_Opening",
@@ -99,7 +106,10 @@ __all__ = [
     "_encode_state",
     "_inspect_folder",
     "_numbered_names",
+    "_restore_backup",
+    "inspect_survivor",
     "recover_lost_quorum",
+    "recover_survivor",
 ]
 
 __version__: Final[str]

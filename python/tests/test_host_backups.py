@@ -17,7 +17,7 @@ from conftest import Jobs
 import raftcore as raft
 from raftcore import aio
 
-ALONE = {"id": 1, "members": {1: "127.0.0.1:0"}}
+ALONE = {"id": 1, "members": {1: "127.0.0.1:0"}, "timeout": 60}
 NEW = {"id": 1, "members": {1: "127.0.0.1:7001"}}
 # Several chunks of the stream.
 JOB = random.Random(0).randbytes(1_500_000)
@@ -25,7 +25,7 @@ JOB = random.Random(0).randbytes(1_500_000)
 
 @pytest.fixture
 def group(tmp_path):
-    with raft.Host(tmp_path / "old", timeout=60, **ALONE) as host:
+    with raft.Host(tmp_path / "old", **ALONE) as host:
         group = host.group(Jobs())
         group.propose(JOB)
         yield group
@@ -45,7 +45,7 @@ def out(tmp_path):
 
 
 def jobs_in(folder):
-    with raft.Host(folder, timeout=60, **ALONE) as host:
+    with raft.Host(folder, **ALONE) as host:
         return host.group(Jobs()).read(lambda it: it.jobs)
 
 
@@ -169,7 +169,7 @@ class SavesSlowly(Jobs):
 
 
 def test_ctrl_c_ends_a_backup_that_waits_and_leaves_no_file(tmp_path, out, ctrl_c):
-    with raft.Host(tmp_path / "old", timeout=60, **ALONE) as host:
+    with raft.Host(tmp_path / "old", **ALONE) as host:
         group = host.group(machine := SavesSlowly(interrupt))
         group.propose("job")
         with pytest.raises(KeyboardInterrupt):
@@ -182,7 +182,7 @@ def test_ctrl_c_ends_a_backup_that_waits_and_leaves_no_file(tmp_path, out, ctrl_
 def test_a_cancelled_backup_that_waits_leaves_no_file(tmp_path, out):
     async def main():
         loop = asyncio.get_running_loop()
-        async with aio.Host(tmp_path / "old", timeout=60, **ALONE) as host:
+        async with aio.Host(tmp_path / "old", **ALONE) as host:
             machine = SavesSlowly(lambda: loop.call_soon_threadsafe(task.cancel))
             group = await host.group(machine)
             await group.propose("job")
@@ -214,14 +214,14 @@ def test_a_cancelled_call_ends_only_when_the_file_is_free(tmp_path, backup, out)
         await cancel_in_second_use(lambda file: aio.restore_backup(file, out / "new", **NEW))
         assert os.listdir(out) == []
         await aio.restore_backup(io.BytesIO(backup), out / "new", **NEW)
-        async with aio.Host(out / "new", timeout=60, **ALONE) as host:
+        async with aio.Host(out / "new", **ALONE) as host:
             await cancel_in_second_use((await host.group(Jobs())).backup)
 
     asyncio.run(main())
 
 
 def test_the_file_may_close_the_host(tmp_path):
-    with raft.Host(tmp_path, timeout=60, **ALONE) as host:
+    with raft.Host(tmp_path, **ALONE) as host:
         group = host.group(Jobs())
         group.propose(JOB)
         with pytest.raises(raft.NotAccepted, match="closed"):

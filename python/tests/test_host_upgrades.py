@@ -7,7 +7,7 @@ import pytest
 import raftcore as raft
 from raftcore.testing import Simulation, SimulationFailure
 
-ALONE = {"id": 1, "members": {1: "127.0.0.1:0"}}
+ALONE = {"id": 1, "members": {1: "127.0.0.1:0"}, "timeout": 60}
 
 
 class Euros(raft.ReplicatedObject):
@@ -124,7 +124,7 @@ def test_a_deadline_that_on_version_sets_comes_without_a_command(tmp_path):
         def on_deadline(self, at):
             self.has_rung = True
 
-    with raft.Host(tmp_path, timeout=60, **ALONE) as host:
+    with raft.Host(tmp_path, **ALONE) as host:
         group = host.group(Ringing())
         group.upgrade()
         assert group.wait_for_newer(0) == 1

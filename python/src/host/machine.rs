@@ -4,7 +4,6 @@
 //! streams: Python writes and reads them in a thread of its own, a few chunks ahead of the disk.
 
 use std::io::{self, Read, Write};
-use std::panic::resume_unwind;
 use std::sync::atomic::Ordering;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex};
@@ -198,10 +197,8 @@ impl StateMachine for Machine {
                 thread::keep();
             }
             // `next_deadline` has failed, and any of the commands can be the cause. An operator
-            // must not be told to skip the wrong one: unwinding stops the member and names none.
-            Err(error) if results.len() > 1 => {
-                resume_unwind(Box::new(format!("in next_deadline: {error}")))
-            }
+            // must not be told to skip the wrong one: a failure after all results names none.
+            Err(error) if results.len() > 1 => results.push(Err(error.into())),
             Err(error) => *results = vec![Err(error.into())],
         }
     }
