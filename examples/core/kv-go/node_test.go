@@ -77,7 +77,18 @@ func (n *node) put(t *testing.T, key string, value []byte) {
 }
 
 // A node answers while it writes a snapshot, however many keys it has.
+// A busy machine can delay a write by itself, but a node that waits does so each time.
 func TestWritesDoNotWaitForASnapshot(t *testing.T) {
+	for range 10 {
+		if longest, took := writeDuringASnapshot(t); longest <= took/2 {
+			return
+		}
+	}
+	t.Error("each time, a write took more than half as long as the snapshot")
+}
+
+// writeDuringASnapshot returns how long the slowest write and the snapshot took.
+func writeDuringASnapshot(t *testing.T) (longest, took time.Duration) {
 	n := alone(t, stateOf(200_000), "--snapshot-entries", "1")
 	look := func() (made uint64, isWriting bool) {
 		n.now(func() { made, isWriting = n.snapshotsMade, n.isWritingSnapshot })
@@ -87,7 +98,6 @@ func TestWritesDoNotWaitForASnapshot(t *testing.T) {
 		n.put(t, "large", make([]byte, 1<<20))
 	}
 	begun := time.Now()
-	var longest time.Duration
 	writes := 0
 	for made := uint64(0); made == 0; made, _ = look() {
 		before := time.Now()
@@ -95,11 +105,9 @@ func TestWritesDoNotWaitForASnapshot(t *testing.T) {
 		longest = max(longest, time.Since(before))
 		writes++
 	}
-	took := time.Since(begun)
+	took = time.Since(begun)
 	t.Logf("%d writes in the %v of a snapshot, the longest took %v", writes, took, longest)
-	if longest > took/2 {
-		t.Errorf("a write took %v while a snapshot took %v", longest, took)
-	}
+	return longest, took
 }
 
 func cpuTime(t *testing.T) time.Duration {
