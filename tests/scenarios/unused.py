@@ -45,11 +45,13 @@ RUST_NAMES = {
 C_NAMES = {"raftcore_group_close": "close_group", "raftcore_group_delete": "delete_group"}
 """Calls whose name without its prefix would not say what they act on."""
 
+C_FIELDS = {"disable_control": "control"}
+"""Fields that C has negated, because zero stands for the default."""
+
 # Other languages pass a timeout to each call, and ask each group for its status.
 ONLY_IN_RUST = {"Group.with_timeout", "Metrics.groups"}
 # They have these in the text of the metrics.
 ONLY_IN_RUST |= {f"Metrics.{name}_times" for name in ("commit", "sync", "apply")}
-ONLY_IN_RUST |= {"Metrics.certificate_days", "Metrics.authority_days"}
 ONLY_IN_C = re.compile(r"struct_size|reserved\d*|unused|member_count|event_\w+|\w*destroy")
 
 
@@ -87,7 +89,7 @@ def in_c() -> Iterator[tuple[str, str | None, str]]:
         [body] = re.findall(rf"(?s)typedef struct {struct} {{(.*?)}}", header)
         for field in re.findall(r"(\w+);", body):
             if not ONLY_IN_C.fullmatch(field):
-                yield f"{struct}.{field}", call, field
+                yield f"{struct}.{field}", call, C_FIELDS.get(field, field)
 
 
 def unused_names(steps: list[Step]) -> Iterator[str]:

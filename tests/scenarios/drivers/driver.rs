@@ -165,7 +165,10 @@ fn show_metrics(metrics: &Metrics) -> String {
     let host = fields!(metrics, "": answered not_accepted unknown rejected connections);
     let log = fields!(metrics.log, "log_": syncs bytes_written unfinished_writes segments);
     let memory = fields!(metrics.log, "log_": bytes_in_memory);
-    [host, log, memory, fields!(metrics, "": is_space_short)].join(" ")
+    let [certificate, authority] =
+        [metrics.certificate_days, metrics.authority_days].map(Option::unwrap_or_default);
+    let days = format!("certificate_days={certificate} authority_days={authority}");
+    [host, log, memory, days, fields!(metrics, "": is_space_short)].join(" ")
 }
 
 fn show_verification(found: Verification) -> String {
