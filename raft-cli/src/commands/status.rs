@@ -15,6 +15,8 @@ use crate::stopped::Stopped;
 use crate::target::Target;
 
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
+/// The alert rules in examples/deploy begin to warn at the same time.
+const RENEW_WITHIN_DAYS: i64 = 21;
 const CLEAR_SCREEN: &[u8] = b"\x1b[H\x1b[2J";
 
 pub(crate) fn status(arguments: &Arguments<'_>) -> Result<Output> {
@@ -71,12 +73,26 @@ fn of_running(running: &Running) -> Output {
     let header = ["group", "state", "leader", "term", "commit", "applied", "commands", "version"];
     let mut output = Output::new(status.clone())
         .line(format!("Host {host} runs at {address}. Groups that are ready: {ready} of {count}."))
+        .lines(host_remarks(status))
         .line("")
         .table(header, groups.iter().map(row));
     if count == 1 && !items(&groups[0]["members"]).is_empty() {
         output = output.line("").lines(member_table(groups));
     }
     with_remarks(output, groups)
+}
+
+/// Faults of the whole host, which the states of its groups do not explain.
+fn host_remarks(status: &Value) -> impl Iterator<Item = String> {
+    let disk = (status["is_space_short"] == true).then(|| "The disk is full: free space.".into());
+    let certificate = match status["certificate_days"].as_i64() {
+        Some(..0) => Some("The certificate has expired: renew it.".to_owned()),
+        Some(days @ 0..RENEW_WITHIN_DAYS) => {
+            Some(format!("The certificate expires in {days} to {} days: renew it.", days + 1))
+        }
+        _ => None,
+    };
+    disk.into_iter().chain(certificate)
 }
 
 /// A few words on what keeps a group from being ready.

@@ -13,6 +13,7 @@ use crate::control::{Call, Reply, Request};
 use crate::error::Error;
 use crate::group::Group;
 use crate::json;
+use crate::metrics::Metrics;
 use crate::pending::Pending;
 use crate::runtime::Link;
 use crate::status::Status;
@@ -62,11 +63,17 @@ fn has_ended(socket: &Socket) -> bool {
 }
 
 fn status(link: &Link, wanted: &[u64]) -> String {
-    let mut groups = link.metrics().groups;
+    let Metrics { mut groups, is_space_short, certificate_days, .. } = link.metrics();
     groups.retain(|status| wanted.is_empty() || wanted.contains(&status.group));
     let groups: Vec<String> = groups.iter().map(Status::to_json).collect();
     let address = json::string(&link.address);
-    json::object(&[("host", &link.host), ("address", &address), ("groups", &json::array(&groups))])
+    json::object(&[
+        ("host", &link.host),
+        ("address", &address),
+        ("is_space_short", &is_space_short),
+        ("certificate_days", &json::optional(certificate_days.map(f64::floor))),
+        ("groups", &json::array(&groups)),
+    ])
 }
 
 fn start(call: &Call, group: &Group, socket: &Arc<Socket>, done: Callback) {
