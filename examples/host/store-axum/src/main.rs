@@ -11,7 +11,11 @@
 //! | `GET /readyz`, `GET /metrics` | whether this member is ready; metrics for Prometheus |
 //!
 //! A change with the header `Idempotency-Key` is applied once, however often it is sent.
+//!
+//! For several machines, see `settings.rs`, and the files for systemd and Kubernetes in
+//! `examples/deploy`.
 
+mod settings;
 mod store;
 
 use std::sync::Arc;
@@ -23,19 +27,19 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use raftcore_host::typed::{self, Group};
-use raftcore_host::{ErrorKind, Host, Options};
+use raftcore_host::{ErrorKind, Host};
 use tokio::net::TcpListener;
 
+use crate::settings::Settings;
 use crate::store::{Command, NoSuchKey, Store};
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let id = std::env::args().nth(1).and_then(|id| id.parse().ok());
-    let id: u64 = id.filter(|id| (1..=3).contains(id)).ok_or("usage: store-axum 1|2|3")?;
-    let members = (1..=3).map(|id| (id, format!("127.0.0.1:{}", 7100 + id)));
+    let Settings { folder, options, http } = Settings::read()?;
+    let stop = stop_signal()?;
 
     // ANCHOR: open
-    let host = Host::open_async(format!("store-{id}"), &Options::new(id, members)).await?;
+    let host = Host::open_async(folder, &options).await?;
     let store = host.typed_group_async(1, Store::default()).await?;
     // ANCHOR_END: open
 
@@ -46,10 +50,28 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         .route("/readyz", get(ready))
         .route("/metrics", get(async move || observed.metrics().to_string()))
         .with_state(store);
-    let listener = TcpListener::bind(format!("127.0.0.1:{}", 8100 + id)).await?;
-    let interrupted = async { tokio::signal::ctrl_c().await.expect("a handler for Ctrl-C") };
-    axum::serve(listener, routes).with_graceful_shutdown(interrupted).await?;
+    axum::serve(TcpListener::bind(http).await?, routes).with_graceful_shutdown(stop).await?;
     Ok(host.close_async().await?)
+}
+
+/// Ctrl-C, or the SIGTERM with which systemd and Kubernetes stop a program.
+#[cfg(unix)]
+fn stop_signal() -> std::io::Result<impl Future<Output = ()>> {
+    use tokio::signal::unix::{SignalKind, signal};
+    let mut interrupt = signal(SignalKind::interrupt())?;
+    let mut terminate = signal(SignalKind::terminate())?;
+    Ok(async move {
+        tokio::select! {
+            _ = interrupt.recv() => {}
+            _ = terminate.recv() => {}
+        }
+    })
+}
+
+#[cfg(windows)]
+fn stop_signal() -> std::io::Result<impl Future<Output = ()>> {
+    let mut interrupt = tokio::signal::windows::ctrl_c()?;
+    Ok(async move { _ = interrupt.recv().await })
 }
 
 // ANCHOR: read

@@ -1,0 +1,125 @@
+# Three members of examples/host/store-axum, for Kubernetes 1.32 or later. The guide's page
+# "systemd and Kubernetes" has the steps.
+apiVersion: v1
+kind: Service
+metadata:
+  name: store-peers
+spec:
+  clusterIP: None
+  # A member gets ready only after the others have found it by its name.
+  publishNotReadyAddresses: true
+  selector: {app: store}
+  ports:
+    - {name: raft, port: 7100}
+---
+# For clients, which the example does not authenticate. It leads to ready members only.
+apiVersion: v1
+kind: Service
+metadata:
+  name: store
+spec:
+  selector: {app: store}
+  ports:
+    - {name: http, port: 8100}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: store
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: store}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: store
+spec:
+  serviceName: store-peers
+  replicas: 3
+  # The ordinal is the id of the host, and no host has the id zero.
+  ordinals: {start: 1}
+  # No member gets ready alone, so the second must not wait for the first.
+  podManagementPolicy: Parallel
+  minReadySeconds: 5
+  selector:
+    matchLabels: {app: store}
+  template:
+    metadata:
+      labels: {app: store}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 60
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {app: store}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      containers:
+        - name: store
+          # Your image, with store-axum and raftcore in its PATH.
+          image: store:1
+          command: [store-axum, $(STORE_ID)]
+          env:
+            - name: STORE_ID
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.labels['apps.kubernetes.io/pod-index']
+            - name: STORE_MEMBERS
+              value: 1=store-1.store-peers:7100,2=store-2.store-peers:7100,3=store-3.store-peers:7100
+            # The pod's own name may not resolve yet, or still to its last address.
+            - {name: STORE_LISTEN, value: "0.0.0.0:7100"}
+            - {name: STORE_HTTP, value: "0.0.0.0:8100"}
+            - {name: STORE_FOLDER, value: /data/store}
+            - {name: STORE_TLS, value: /tls}
+          ports:
+            - {name: raft, containerPort: 7100}
+            - {name: http, containerPort: 8100}
+          readinessProbe:
+            exec:
+              command: [raftcore, ready, /data/store]
+            periodSeconds: 5
+            timeoutSeconds: 15
+          # A missing quorum does not fail it. Ten minutes leave time to restore a large state, and
+          # to look at a member that has stopped.
+          livenessProbe:
+            exec:
+              command: [raftcore, alive, /data/store]
+            periodSeconds: 30
+            timeoutSeconds: 15
+            failureThreshold: 20
+          lifecycle:
+            # It delays the stop, and cannot prevent it. The budget does that for evictions.
+            preStop:
+              exec:
+                command: [raftcore, wait-safe-to-stop, /data/store, --timeout, "30"]
+          resources:
+            requests: {cpu: 250m, memory: 256Mi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /data}
+            # Without subPath, so that renewed certificates arrive.
+            - {name: tls, mountPath: /tls, readOnly: true}
+      volumes:
+        - name: tls
+          secret: {secretName: store-tls, defaultMode: 288}  # 0440
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 1Gi}

@@ -1,0 +1,47 @@
+//! The settings of a member: its id from the argument, the others from the environment.
+//!
+//! | variable | meaning | default for member N |
+//! |---|---|---|
+//! | `STORE_MEMBERS` | the founders, as `1=db1:7100,2=db2:7100` | three on the loopback |
+//! | `STORE_LISTEN` | where it listens for members | its address among the founders |
+//! | `STORE_HTTP` | where it listens for clients | port 8100 + N of the loopback |
+//! | `STORE_FOLDER` | the folder of the host | `store-N` |
+//! | `STORE_TLS` | a folder with the files that `raftcore certs` makes | no TLS |
+
+use std::env;
+use std::path::PathBuf;
+
+use raftcore_host::{Options, Tls};
+
+const LOCAL_MEMBERS: &str = "1=127.0.0.1:7101,2=127.0.0.1:7102,3=127.0.0.1:7103";
+
+pub(crate) struct Settings {
+    pub(crate) folder: PathBuf,
+    pub(crate) options: Options,
+    pub(crate) http: String,
+}
+
+impl Settings {
+    pub(crate) fn read() -> Result<Self, String> {
+        let id = env::args().nth(1).and_then(|id| id.parse::<u8>().ok());
+        let id = u64::from(id.ok_or("usage: store-axum ID, such as 1, 2 or 3")?);
+        let members = env::var("STORE_MEMBERS").unwrap_or_else(|_| LOCAL_MEMBERS.to_owned());
+        let members: Result<Vec<_>, _> = members.split(',').map(member).collect();
+        let mut options = Options::new(id, members?);
+        options.listen = env::var("STORE_LISTEN").ok();
+        options.tls = env::var_os("STORE_TLS").map(PathBuf::from).map(|folder| Tls {
+            authority: folder.join("authority.pem"),
+            certificate: folder.join(format!("host-{id}.pem")),
+            key: folder.join(format!("host-{id}.key")),
+        });
+        let folder = env::var_os("STORE_FOLDER").unwrap_or_else(|| format!("store-{id}").into());
+        let http = env::var("STORE_HTTP").unwrap_or_else(|_| format!("127.0.0.1:{}", 8100 + id));
+        Ok(Self { folder: folder.into(), options, http })
+    }
+}
+
+fn member(text: &str) -> Result<(u64, &str), String> {
+    let parts = text.split_once('=');
+    let member = parts.and_then(|(id, address)| Some((id.trim().parse().ok()?, address)));
+    member.ok_or_else(|| format!("STORE_MEMBERS: write ID=NAME:PORT instead of {text:?}"))
+}

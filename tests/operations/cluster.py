@@ -1,0 +1,234 @@
+"""Hosts of `ledger.rs` with TLS, their clients, and the check of every acknowledged write."""
+
+import itertools
+import os
+import shutil
+import socket
+import threading
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from support import PATIENCE_SECONDS, ROOT, Case, Process, wait_for
+
+LEDGER = ROOT / "target/debug/examples/ledger"
+WRITERS = 3
+
+
+@dataclass(frozen=True)
+class Write:
+    """A write that was acknowledged."""
+
+    result: str
+    """INDEX:KEY, as it is in the state."""
+    entry: int
+    """Its entry in the log, or a later one."""
+
+    @property
+    def index(self) -> int:
+        return int(self.result.partition(":")[0])
+
+
+def ask(host: int, line: str) -> list[str]:
+    """The words of a host's answer. The first is "ok" or the kind of an error."""
+    try:
+        client = socket.create_connection(("127.0.0.1", 8100 + host), PATIENCE_SECONDS)
+    except OSError:
+        return ["NotAccepted"]
+    with client, client.makefile() as answers:
+        try:
+            client.sendall(f"{line}\n".encode())
+            answer = answers.readline()
+        except OSError:
+            answer = ""
+    return answer.split() if answer.endswith("\n") else ["OutcomeUnknown"]
+
+
+class Cluster(Case):
+    def setUp(self) -> None:
+        super().setUp()
+        self.certificates = self.folder / "certificates"
+        self.addresses: dict[int, str] = {}
+        self.founders: tuple[int, ...] = ()
+        self.running: dict[int, Process] = {}
+        self.keys = itertools.count()
+        self.acknowledged: list[Write] = []
+        self.refused: set[str] = set()
+        self.skipped: set[int] = set()
+
+    # ---- hosts
+
+    def data(self, host: int) -> Path:
+        return self.folder / f"data-{host}"
+
+    def plan(self, *hosts: int, network: str = "127.0.1") -> None:
+        """Makes these hosts the founders, with addresses and certificates."""
+        self.founders = hosts
+        self.addresses |= {host: f"{network}.{host}:7100" for host in hosts}
+        verb = "add" if self.certificates.exists() else "init"
+        names = (f"{host}={network}.{host}" for host in hosts)
+        self.must("raftcore", "certs", verb, self.certificates, *names)
+        self.copy_certificates(*hosts)
+
+    def found(self, *hosts: int, program: str = "old") -> None:
+        self.plan(*hosts)
+        self.start(*hosts, program=program, first_start="found")
+        self.ready(*hosts)
+        self.write(5)
+
+    def copy_certificates(self, *hosts: int) -> None:
+        for host in hosts:
+            folder = self.folder / f"tls-{host}"
+            folder.mkdir(exist_ok=True)
+            for name in ("authority.pem", f"host-{host}.pem", f"host-{host}.key"):
+                Path(shutil.copy(self.certificates / name, folder / "new")).replace(folder / name)
+
+    def members(self) -> list[str]:
+        return [f"{host}={self.addresses[host]}" for host in self.founders]
+
+    def start(self, *hosts: int, program: str = "old", first_start: str = "auto") -> None:
+        for host in hosts:
+            members = ",".join(self.members())
+            tls, clients = self.folder / f"tls-{host}", f"127.0.0.1:{8100 + host}"
+            command = (LEDGER, host, self.data(host), tls, clients, members, program)
+            env = dict(os.environ) | {"LEDGER_FIRST_START": first_start}
+            self.running[host] = self.spawn(f"host-{host}", command, env)
+
+    def stop(self, *hosts: int) -> None:
+        processes = [self.running.pop(host) for host in hosts]
+        for process in processes:
+            assert process.stdin
+            process.stdin.close()
+        for process in processes:
+            process.wait(PATIENCE_SECONDS)
+
+    def destroy(self, *hosts: int) -> None:
+        """Kills hosts, and removes their folders."""
+        for host in hosts:
+            self.running[host].kill()
+        self.stop(*hosts)
+        for host in hosts:
+            shutil.rmtree(self.data(host))
+
+    def ready(self, *hosts: int) -> None:
+        for host in hosts:
+            self.tool("ready", self.data(host), "--wait")
+
+    def roll(self, *hosts: int, program: str) -> None:
+        """Restarts one host after the other."""
+        for host in hosts:
+            self.tool("wait-safe-to-stop", self.data(host))
+            self.stop(host)
+            self.start(host, program=program)
+            self.ready(host)
+
+    def add(self, host: int, at: int) -> None:
+        def attempt() -> bool:
+            self.tool("members", "add", self.data(at), host, self.addresses[host], "--wait")
+            return self.execute("raftcore", "ready", self.data(host), "--wait").returncode == 0
+
+        # An addition changes nothing while the leader still takes the old member for alive.
+        wait_for(f"host {host} to join", attempt)
+
+    def replace_disk(self, host: int, at: int, program: str = "old") -> None:
+        self.destroy(host)
+        self.start(host, program=program)
+        self.add(host, at)
+
+    def status(self, host: int) -> Any:
+        [group] = self.json("status", self.data(host))["groups"]
+        return group
+
+    def log(self, host: int) -> str:
+        return (self.folder / f"host-{host}.log").read_text()
+
+    def wait_for_log(self, text: str, *hosts: int) -> int:
+        """Returns one of the hosts that has logged this text."""
+        return wait_for(text, lambda: next((it for it in hosts if text in self.log(it)), None))
+
+    def fail_a_command(self) -> int:
+        """Sends the command that fails. Returns a host that has stopped at it."""
+
+        def attempt() -> int | None:
+            failed = next((it for it in self.running if "planted bug" in self.log(it)), None)
+            if not failed:
+                ask(min(self.running), "fail")
+            return failed
+
+        return wait_for("the command to fail", attempt)
+
+    def skip(self, host: int) -> None:
+        """Looks at the command at which a host has stopped, and skips it."""
+        index = self.json("log", "show", self.data(host))["index"]
+        self.assertEqual(self.tool("log", "show", self.data(host), "--raw"), "fail")
+        self.tool("log", "skip", self.data(host), index, "--yes")
+        self.skipped.add(index)
+
+    # ---- clients
+
+    def write_once(self, padding: int = 0) -> list[str]:
+        number, hosts = next(self.keys), list(self.running) or [1]
+        key = f"key-{number}" + "x" * padding
+        answer = ask(hosts[number % len(hosts)], f"add {key}")
+        if answer[0] == "ok":
+            self.acknowledged.append(Write(answer[2], int(answer[1])))
+        elif answer[0] != "OutcomeUnknown":
+            self.refused.add(key)
+        return answer
+
+    def write(self, count: int) -> list[Write]:
+        """Writes until so many writes are acknowledged. Returns them, and those of the load."""
+        before = len(self.acknowledged)
+        for _ in range(count):
+            wait_for("a write", lambda: self.write_once()[0] == "ok")
+        return self.acknowledged[before:]
+
+    @contextmanager
+    def load(self) -> Iterator[None]:
+        """Clients write to all running hosts. At the end no write is in flight."""
+        ends = threading.Event()
+
+        def keep_writing() -> None:
+            while not ends.wait(0.05):
+                self.write_once()
+
+        with ThreadPoolExecutor(WRITERS) as pool:
+            writers = [pool.submit(keep_writing) for _ in range(WRITERS)]
+            try:
+                yield
+            finally:
+                ends.set()
+            for writer in writers:
+                writer.result()
+
+    def state(self, host: int) -> list[str]:
+        def attempt() -> list[str] | None:
+            answer = ask(host, "list")
+            return answer if answer[0] == "ok" else None
+
+        return wait_for(f"a read on host {host}", attempt)[2:]
+
+    def check(self) -> None:
+        """Each running host has each acknowledged write once, in its place, and no refused one."""
+        self.write(3 * len(self.running))
+        expected = {write.result for write in list(self.acknowledged)}
+        states = [self.state(host) for host in self.running]
+        for state in states:
+            self.assertEqual(expected - set(state), set(), "acknowledged writes are lost")
+            indexes, keys = zip(*(entry.lower().split(":") for entry in state), strict=True)
+            self.assertEqual(len(set(keys)), len(keys), "a write was applied twice")
+            self.assertEqual(self.refused & set(keys), set(), "refused writes were applied")
+            numbers = range(1, len(state) + len(self.skipped) + 1)
+            self.assertEqual(list(map(int, indexes)), [n for n in numbers if n not in self.skipped])
+            self.assertEqual(state[: len(states[0])], states[0], "the members differ")
+
+    def accept_loss(self, host: int, was_announced: Callable[[Write], bool]) -> list[Write]:
+        """Forgets and returns the acknowledged writes that are gone, if the tool has said so."""
+        state = set(self.state(host))
+        lost = [write for write in self.acknowledged if write.result not in state]
+        self.assertEqual([it for it in lost if not was_announced(it)], [], "lost without notice")
+        self.acknowledged = [write for write in self.acknowledged if write.result in state]
+        return lost

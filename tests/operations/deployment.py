@@ -1,0 +1,207 @@
+"""The files of examples/deploy: their checkers, and their commands with the real example.
+
+Neither systemd nor Kubernetes runs here. The tests read the files, and play their part.
+"""
+
+import http.client
+import os
+import re
+import shlex
+from pathlib import Path
+from string import Template
+from typing import Any
+
+import yaml  # type: ignore[import-untyped, import-not-found, unused-ignore]
+
+from pods import DOMAIN, Network
+from support import PATIENCE_SECONDS, REFUSED, ROOT, Case, Process, wait_for
+
+DEPLOY = ROOT / "examples/deploy"
+HOSTS = (1, 2, 3)
+
+
+def request(address: str, method: str, path: str, body: str = "") -> str:
+    """Repeats a request until it succeeds."""
+
+    def attempt() -> str | None:
+        connection = http.client.HTTPConnection(address, timeout=PATIENCE_SECONDS)
+        try:
+            connection.request(method, path, body)
+            response = connection.getresponse()
+            return response.read().decode() if response.status == http.HTTPStatus.OK else None
+        except (OSError, http.client.HTTPException):
+            return None
+        finally:
+            connection.close()
+
+    return wait_for(f"{method} {path} at {address}", attempt)
+
+
+class Alerts(Case):
+    def test_each_alert_is_tested_and_documented(self) -> None:
+        self.must("promtool", "check", "rules", DEPLOY / "alerts.yml")
+        self.must("promtool", "test", "rules", DEPLOY / "alerts_test.yml")
+        alerts = set(re.findall(r"alert: (\w+)", (DEPLOY / "alerts.yml").read_text()))
+        tests = yaml.safe_load((DEPLOY / "alerts_test.yml").read_text())["tests"]
+        cases = [case for test in tests for case in test["alert_rule_test"]]
+        for fires in (True, False):
+            tested = {case["alertname"] for case in cases if ("exp_alerts" in case) == fires}
+            self.assertEqual(tested, alerts)
+        page = (ROOT / "docs/src/host-monitoring.md").read_text()
+        self.assertEqual(set(re.findall(r"\bRaftcore[A-Z]\w+", page)), alerts)
+
+
+class Systemd(Case):
+    unit = (DEPLOY / "store.service").read_text()
+
+    def test_systemd_accepts_the_unit(self) -> None:
+        unit = self.folder / "store.service"
+        unit.write_text(self.unit.replace("/usr/local/bin", str(ROOT / "target/debug")))
+        done = self.execute("systemd-analyze", "verify", "--man=no", unit)
+        # An unknown key is only a warning. Warnings about the machine's own units do not count.
+        self.assertEqual(done.returncode, 0)
+        self.assertNotIn(unit.name, done.stdout + done.stderr)
+
+    def command(self, key: str, env: dict[str, str]) -> list[str]:
+        [line] = re.findall(rf"(?m)^{key}=-?/usr/local/bin/(.*)", self.unit)
+        return [Template(word).substitute(env) for word in shlex.split(line)]
+
+    def environment(self, host: int) -> dict[str, str]:
+        [fixed] = re.findall(r"(?m)^Environment=(.*)", self.unit)
+        fixed = fixed.replace("/var/lib/store", f"{self.folder}/{host}")
+        fixed = fixed.replace("/etc/store", str(self.folder))
+        lines = re.findall(r"(?m)^\w+=.*", (DEPLOY / "store.env").read_text()) + fixed.split()
+        return dict(os.environ) | dict(it.split("=", 1) for it in lines) | {"STORE_ID": str(host)}
+
+    def test_the_commands_of_the_unit_restart_a_member(self) -> None:
+        network = Network(self)
+        network.names.records = {f"db{host}.example.com": f"10.77.0.1{host}" for host in HOSTS}
+        machines = {host: network.add_pod(f"10.77.0.1{host}") for host in HOSTS}
+        names = (f"{host}=db{host}.example.com" for host in HOSTS)
+        self.must("raftcore", "certs", "init", self.folder / "tls", *names)
+
+        def words(host: int, key: str) -> list[str]:
+            return machines[host] + self.command(key, self.environment(host))
+
+        def start(host: int) -> Process:
+            return self.spawn(f"store-{host}", words(host, "ExecStart"), self.environment(host))
+
+        def succeeds(host: int, key: str) -> None:
+            wait_for(key, lambda: self.execute(*words(host, key)).returncode == 0)
+
+        processes = {host: start(host) for host in HOSTS}
+        succeeds(1, "ExecStartPost")
+        succeeds(1, "ExecStop")
+        processes[1].terminate()
+        self.assertEqual(processes[1].wait(PATIENCE_SECONDS), 0)
+        start(1)
+        succeeds(1, "ExecStartPost")
+
+
+class Kubernetes(Case):
+    def setUp(self) -> None:
+        super().setUp()
+        objects = yaml.safe_load_all((DEPLOY / "kubernetes.yml").read_text())
+        self.objects = {(it["kind"], it["metadata"]["name"]): it["spec"] for it in objects}
+        self.set = self.objects["StatefulSet", "store"]
+        [self.container] = self.set["template"]["spec"]["containers"]
+        self.pods: dict[int, tuple[list[str], Process]] = {}
+
+    def test_the_manifest_follows_the_schemas(self) -> None:
+        for version in ("1.32", "1.37"):
+            done = self.execute(
+                "kubernetes-validate", "--strict", "-k", version, DEPLOY / "kubernetes.yml"
+            )
+            self.assertEqual((done.returncode, done.stdout.count(" passed ")), (0, 4), done)
+        labels = self.set["template"]["metadata"]["labels"]
+        for spec in self.objects.values():
+            self.assertEqual(spec["selector"].get("matchLabels", spec["selector"]), labels)
+        self.assertTrue(
+            self.objects["Service", self.set["serviceName"]]["publishNotReadyAddresses"]
+        )
+        first = self.set["ordinals"]["start"]
+        self.assertEqual(tuple(range(first, first + self.set["replicas"])), HOSTS)
+
+    def name(self, host: int) -> str:
+        return f"store-{host}.{self.set['serviceName']}"
+
+    def in_pod(self, host: int, text: str) -> str:
+        """A word of the manifest as the pod sees it, with the test's folders for the volumes."""
+        volumes = {"data": self.folder / f"data-{host}", "tls": self.folder / "tls"}
+        for mount in self.container["volumeMounts"]:
+            if Path(text).is_relative_to(mount["mountPath"]):
+                return str(volumes[mount["name"]] / Path(text).relative_to(mount["mountPath"]))
+        return text.replace("$(STORE_ID)", str(host))
+
+    def start(self, host: int, inside: list[str]) -> None:
+        variables = {it["name"]: it.get("value", str(host)) for it in self.container["env"]}
+        env = dict(os.environ) | {name: self.in_pod(host, it) for name, it in variables.items()}
+        command = [self.in_pod(host, word) for word in self.container["command"]]
+        self.pods[host] = (inside, self.spawn(f"store-{host}", inside + command, env))
+
+    def probe(self, host: int, handler: Any) -> int:
+        command = [self.in_pod(host, word) for word in handler["exec"]["command"]]
+        return self.execute(*self.pods[host][0], *command).returncode
+
+    def wait_for_probe(self, name: str) -> None:
+        handler = self.container[name]
+        wait_for(name, lambda: all(self.probe(host, handler) == 0 for host in HOSTS))
+
+    def test_names_resolve_late_and_all_addresses_change(self) -> None:
+        network = Network(self)
+        names = network.names
+        addresses = {number: f"10.77.0.1{number}" for number in range(1, 5)}
+        pods = {number: network.add_pod(address) for number, address in addresses.items()}
+        certificates = (f"{host}={self.name(host)}" for host in HOSTS)
+        self.must("raftcore", "certs", "init", self.folder / "tls", *certificates)
+
+        def publish(shift: int) -> None:
+            names.records = {f"{self.name(it)}.{DOMAIN}": addresses[it + shift] for it in HOSTS}
+
+        # No name exists at the first start. The pods live, and are not ready.
+        for host in HOSTS:
+            self.start(host, pods[host])
+        wait_for("lookups", lambda: {f"{self.name(it)}.{DOMAIN}" for it in (2, 3)} <= names.unknown)
+        self.wait_for_probe("livenessProbe")
+        self.assertEqual(self.probe(1, self.container["readinessProbe"]), REFUSED)
+        # The names come, and each lookup takes longer than an election timeout.
+        names.delay = 1.2
+        publish(0)
+        self.wait_for_probe("readinessProbe")
+        request(f"{addresses[1]}:8100", "PUT", "/keys/a", "before")
+        self.check_metrics([f"{addresses[host]}:8100" for host in HOSTS])
+
+        # All pods are killed and get other addresses. Two old ones now lead to the wrong member.
+        names.delay = 0
+        for host in HOSTS:
+            self.pods[host][1].kill()
+            self.pods[host][1].wait()
+        for host in HOSTS:
+            self.start(host, pods[host + 1])
+        logs = [self.folder / f"store-{host}.log" for host in HOSTS]
+        wait_for("a wrong peer", lambda: any("not valid for" in it.read_text() for it in logs))
+        publish(1)
+        self.wait_for_probe("readinessProbe")
+        for host in HOSTS:
+            self.assertEqual(request(f"{addresses[host + 1]}:8100", "GET", "/keys/a"), "before")
+
+        # One pod is deleted, and comes back at another address while the others run.
+        wait_for("preStop", lambda: self.probe(3, self.container["lifecycle"]["preStop"]) == 0)
+        self.pods[3][1].terminate()
+        self.assertEqual(self.pods[3][1].wait(PATIENCE_SECONDS), 0)
+        request(f"{addresses[2]}:8100", "PUT", "/keys/a", "after")
+        self.start(3, pods[1])
+        names.records[f"{self.name(3)}.{DOMAIN}"] = addresses[1]
+        self.wait_for_probe("readinessProbe")
+        self.assertEqual(request(f"{addresses[1]}:8100", "GET", "/keys/a"), "after")
+
+    def check_metrics(self, addresses: list[str]) -> None:
+        """promtool accepts what the members serve, and that has all that the alerts use."""
+        texts = [request(address, "GET", "/metrics") for address in addresses]
+        for text in texts:
+            self.must("promtool", "check", "metrics", stdin=text)
+        served = set(re.findall(r"(?m)^\w+", "".join(texts)))
+        used = set(re.findall(r"raftcore_host_\w+", (DEPLOY / "alerts.yml").read_text()))
+        self.assertEqual(used - served, set())
+        [left] = re.findall(r'remaining_seconds{file="certificate"} (\d+)', texts[0])
+        self.assertAlmostEqual(int(left) / 86400, 365, delta=1)

@@ -1,0 +1,160 @@
+//! The service that the tests of operations run: a list of keys, with two versions and three bugs.
+//!
+//! `ledger ID FOLDER TLS-FOLDER CLIENT-ADDRESS MEMBERS PROGRAM`. A client sends lines, and gets a
+//! line for each: `add KEY`, `fail`, or `list`. The service has no call for operators: everything
+//! else must be done with the tool. It closes the host when its standard input ends. The variable
+//! `LEDGER_FIRST_START` may be `found` or `join`.
+
+use std::error::Error;
+use std::io::{self, BufRead, BufReader, Read, Write};
+use std::net::{TcpListener, TcpStream};
+use std::path::Path;
+use std::time::Duration;
+use std::{env, thread};
+
+use raftcore_host::{ApplyError, At, FirstStart, Group, Host, Options, StateMachine, Tls};
+
+/// The releases of the service that the tests pretend to have.
+#[derive(Clone, Copy, PartialEq)]
+enum Program {
+    /// Knows version 1 only.
+    Old,
+    /// In version 2 it writes keys in capitals, and snapshots with a header.
+    New,
+    /// As `Old`, but the command `fail` works.
+    Tolerant,
+    /// As `Old`, but it stores other keys than the other members.
+    Drifting,
+}
+
+const HEADER: &str = "version 2\n";
+
+struct Ledger {
+    program: Program,
+    version: u32,
+    /// `INDEX:KEY` and a space for each command.
+    entries: String,
+}
+
+impl StateMachine for Ledger {
+    fn machine_version(&self) -> u32 {
+        if self.program == Program::New { 2 } else { 1 }
+    }
+
+    fn on_version(&mut self, version: u32) -> io::Result<()> {
+        self.version = version;
+        Ok(())
+    }
+
+    fn apply(&mut self, command: &[u8], at: At) -> Result<Vec<u8>, ApplyError> {
+        let command = String::from_utf8_lossy(command);
+        let key = command.strip_prefix("add ").unwrap_or(&command);
+        let key = match self.program {
+            Program::New if self.version >= 2 => key.to_uppercase(),
+            Program::Drifting => format!("{key}?"),
+            _ => key.to_owned(),
+        };
+        let entry = format!("{}:{key}", at.index);
+        self.entries.extend([&entry, " "]);
+        // It fails after a change, which a skip must undo.
+        if command == "fail" && self.program != Program::Tolerant {
+            return Err(ApplyError::Failed("the planted bug".to_owned()));
+        }
+        Ok(entry.into())
+    }
+
+    fn read(&self, _: &[u8]) -> Vec<u8> {
+        self.entries.clone().into()
+    }
+
+    fn save(&self, out: &mut dyn Write) -> io::Result<()> {
+        write!(out, "{}{}", if self.version >= 2 { HEADER } else { "" }, self.entries)
+    }
+
+    fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
+        let text = io::read_to_string(from)?;
+        if text.starts_with(HEADER) != (self.version >= 2) {
+            return Err(io::Error::other(format!(
+                "the snapshot is not of version {}",
+                self.version
+            )));
+        }
+        text.trim_start_matches(HEADER).clone_into(&mut self.entries);
+        Ok(())
+    }
+}
+
+/// Answers `ok APPLIED RESULT`, or the kind and the text of an error. The entry of a command is
+/// `APPLIED` or an earlier one.
+fn serve(group: &Group, mut client: &TcpStream) -> io::Result<()> {
+    for line in BufReader::new(client).lines() {
+        let result = match &*line? {
+            "list" => group.read(""),
+            // The tests repeat it until it has arrived.
+            "fail" => group.propose_once("fail", "fail"),
+            command => group.propose(command),
+        };
+        let answer = match result {
+            Ok(it) => format!("ok {} {}\n", group.status().applied, String::from_utf8_lossy(&it)),
+            Err(error) => format!("{:?} {:?}\n", error.kind, error.reason),
+        };
+        client.write_all(answer.as_bytes())?;
+    }
+    Ok(())
+}
+
+fn options(id: u64, members: &str, tls: &Path) -> Result<Options, Box<dyn Error>> {
+    let mut options = Options::new::<String>(id, []);
+    for member in members.split(',') {
+        let (host, address) = member.split_once('=').ok_or("a member is HOST=ADDRESS")?;
+        options.members.insert(host.parse()?, address.to_owned());
+    }
+    options.tls = Some(Tls {
+        authority: tls.join("authority.pem"),
+        certificate: tls.join(format!("host-{id}.pem")),
+        key: tls.join(format!("host-{id}.key")),
+    });
+    options.first_start = match env::var("LEDGER_FIRST_START").as_deref() {
+        Ok("found") => FirstStart::Found,
+        Ok("join") => FirstStart::Join,
+        _ => FirstStart::Auto,
+    };
+    options.timeout = Duration::from_secs(3);
+    // Restarts and new members then meet snapshots.
+    options.snapshot_entries = 100;
+    (options.log.segment_bytes, options.log.reserve_bytes) = (1 << 16, 1 << 18);
+    options.on_event = Some(std::sync::Arc::new(|event| eprintln!("{event}")));
+    Ok(options)
+}
+
+fn run() -> Result<(), Box<dyn Error>> {
+    let arguments: Vec<String> = env::args().skip(1).collect();
+    let [id, folder, tls, clients, members, program] = &arguments[..] else {
+        return Err("usage: ledger ID FOLDER TLS-FOLDER CLIENT-ADDRESS MEMBERS PROGRAM".into());
+    };
+    let program = match &**program {
+        "old" => Program::Old,
+        "new" => Program::New,
+        "tolerant" => Program::Tolerant,
+        "drifting" => Program::Drifting,
+        _ => return Err("the programs are old, new, tolerant and drifting".into()),
+    };
+    let host = Host::open(folder, &options(id.parse()?, members, tls.as_ref())?)?;
+    let group = host.group(1, Box::new(Ledger { program, version: 1, entries: String::new() }))?;
+    let listener = TcpListener::bind(clients)?;
+    thread::spawn(move || {
+        for client in listener.incoming().flatten() {
+            let group = group.clone();
+            thread::spawn(move || serve(&group, &client));
+        }
+    });
+    io::copy(&mut io::stdin(), &mut io::sink())?;
+    Ok(host.try_close()?)
+}
+
+fn main() {
+    if let Err(error) = run() {
+        eprintln!("{error}");
+        std::process::exit(1);
+    }
+}
