@@ -72,10 +72,10 @@ kv-go: lib ## build the key-value service in Go, as target/kv-go/kv-go
 	eval "$$(bindings/go/run env)" && cd examples/core/kv-go && go vet ./... && \
 		go build -tags raftcore_static -o $(CURDIR)/$(KV_GO) .
 
-lib: ## build the C library, shared and static
+lib: ## build the C library, shared and static, and the tool raftcore
 	tools/build
 
-install: lib ## install the C library: PREFIX=/usr/local LIBDIR=PREFIX/lib DESTDIR=
+install: lib ## install the C library and the tool: PREFIX=/usr/local LIBDIR=PREFIX/lib DESTDIR=
 	tools/install
 
 uninstall: ## remove what install put there: the same variables

@@ -45,11 +45,19 @@ fn _numbered_names(py: Python<'_>) -> PyResult<Bound<'_, PyDict>> {
     Ok(names)
 }
 
+/// Runs the tool `raftcore`, and returns its exit code.
+#[pyfunction]
+fn _run_tool(py: Python<'_>, words: Vec<std::ffi::OsString>) -> u8 {
+    py.detach(|| raftcore_cli::run(words))
+}
+
 /// The native part of raftcore. Import from raftcore itself.
 #[pymodule(gil_used = false)]
 mod _raftcore {
     #[pymodule_export]
     use crate::_numbered_names;
+    #[pymodule_export]
+    use crate::_run_tool;
     #[pymodule_export]
     use crate::conf_change::{AppliedConfChange, ConfChange, ConfChangeSingle, ConfChangeV2};
     #[pymodule_export]

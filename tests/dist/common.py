@@ -51,6 +51,12 @@ def expect(wanted: str, got: str) -> None:
         raise Failed(f"expected {wanted!r}, got {got!r}")
 
 
+def try_tool(tool: Path, folder: Path) -> None:
+    """The tool makes certificates, and fails for a folder without a host."""
+    expect("host-1.pem", run(tool, "certs", "init", "authority", "1=db1", folder=folder))
+    expect("no host has used", run(tool, "status", "authority", folder=folder, fails=True))
+
+
 def code_of_page(page: str, language: str, number: int = 0) -> str:
     """A code block of the guide, as a reader copies it."""
     blocks: list[str] = re.findall(rf"^```{language}\n(.*?)^```$", (ROOT / page).read_text(),

@@ -1,4 +1,4 @@
-"""Debian packages of the C library: libraftcore0, libraftcore-dev and raftcore-log."""
+"""Debian packages: libraftcore0, libraftcore-dev, raftcore and raftcore-log."""
 
 import gzip
 import hashlib
@@ -25,13 +25,17 @@ def write(release: Release) -> None:
     root = source / "debian/all"
     release.install(root, PREFIX="/usr", LIBDIR=f"/{lib}")
     (source / "debian/control").write_text("Source: raftcore\n\nPackage: any\nArchitecture: any\n")
-    for page in (root / "usr/share/man/man3").iterdir():
+    for page in sorted(root.glob("usr/share/man/*/*")):
         page.with_name(f"{page.name}.gz").write_bytes(gzip.compress(page.read_bytes(), mtime=0))
         page.unlink()
 
     shared = root / lib / f"libraftcore.so.{VERSION}"
     shared.chmod(0o644)
-    run("strip", "--strip-unneeded", shared, root / "usr/bin/raftcore-log")
+    run("strip", "--strip-unneeded", shared, *(root / "usr/bin").iterdir())
+    # Debian's zsh looks there.
+    (root / "usr/share/zsh/site-functions").rename(root / "usr/share/zsh/vendor-completions")
+    tool = take(root, "raftcore", "usr/bin/raftcore",
+                *(f"usr/share/{name}" for name in ("man/man1", "bash-completion", "fish", "zsh")))
     library = take(root, LIBRARY, *(f"{lib}/libraftcore.so.{end}" for end in (MAJOR, VERSION)))
     command = take(root, "raftcore-log", "usr/bin")
     development = take(root, "libraftcore-dev", "usr")
@@ -40,6 +44,9 @@ def write(release: Release) -> None:
         "Description": "Raft consensus, shared library",
     }, {"shlibs": f"libraftcore {MAJOR} {LIBRARY} (>= {VERSION})\n",
         "triggers": "activate-noawait ldconfig\n"})
+    pack(release, tool, {
+        "Section": "admin", "Multi-Arch": "foreign", "Depends": dependencies(source, tool),
+        "Description": "Raft consensus, tool for operating hosts"})
     pack(release, command, {
         "Section": "database", "Multi-Arch": "foreign", "Depends": dependencies(source, command),
         "Description": "Raft consensus, command for stored logs"})

@@ -249,8 +249,8 @@ class Tests:
 
     def check(self) -> Result:
         """Types of the library and of the tests that a real machine runs."""
-        self.build("raftcore-ffi", "-p", "raftcore-log", "-p", "raftcore-host", "--all-targets",
-                   command="check")
+        self.build("raftcore-ffi", "-p", "raftcore-log", "-p", "raftcore-host", "-p",
+                   "raftcore-cli", "--all-targets", command="check")
         for language, folder, flags in (("cc", "c", C_FLAGS), ("c++", "cpp", CPP_FLAGS)):
             for source in C_TESTS.glob(f"{folder}/*.{folder}"):
                 check([*self.platform.compiler(language), *flags, *STRICT, "-c", source, "-o",

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use raftcore_host::control::{Call, Contact, FILE, Request, SECRET_BYTES};
 
-use crate::support::{Site, TIMEOUT};
+use crate::support::{Site, TIMEOUT, silent_port, wait_for};
 
 /// A client of host 1 that has sent nothing, and the secret that it should send.
 fn connect(site: &Site) -> (UnixStream, String) {
@@ -66,13 +66,14 @@ fn clients_that_are_silent_or_gone_keep_neither_the_tool_out_nor_the_host_open()
     let mut site = Site::started(1);
     let strangers: Vec<_> = (0..20).map(|_| connect(&site).0).collect();
     assert_eq!((&strangers[0]).read(&mut [0]).unwrap(), 0);
-    site.until("members add 1 2 127.0.0.1:1");
+    let (_port, address) = silent_port();
+    site.until(&format!("members add 1 2 {address}"));
 
     // Host 2 never votes, so each of these that is served waits until its client is gone.
     let (call, timeout) = (Call::WaitUntilVoter(2), Duration::from_secs(3600));
     let request = Request { call, groups: vec![1], timeout };
     let mut waiting = Vec::new();
-    crate::support::wait_for("the limit", || {
+    wait_for("the limit", || {
         waiting.extend((0..16).map(|_| session(&site)));
         waiting.iter_mut().rev().take(16).for_each(|stream| drop(request.write(stream)));
         site.run("status 1").errors.contains("too many tools").then_some(())

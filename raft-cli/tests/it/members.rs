@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::support::{Ran, Site};
+use crate::support::{Ran, Site, silent_port};
 
 /// The hosts in the first group.
 fn hosts(ran: &Ran) -> Vec<u64> {
@@ -37,7 +37,8 @@ fn a_cluster_grows_moves_its_leader_and_shrinks() {
 #[test]
 fn a_host_that_is_in_some_groups_is_added_to_the_others_only_on_request() {
     let site = Site::started(2);
-    let add = "members add 1 2 127.0.0.1:1 --learner";
+    let (_port, address) = silent_port();
+    let add = &format!("members add 1 2 {address} --learner");
     site.until(&format!("{add} --group 1"));
     site.until_it("members list 1", |ran| ran.text().contains("learner"));
     site.expect(5, add).says("also adds it to group 2");

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::{self, Read, Write};
+use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -144,7 +145,8 @@ impl Site {
     /// Runs a command that must end with this code.
     #[track_caller]
     pub(crate) fn expect(&self, code: i32, line: &str) -> Ran {
-        let ran = self.run(line);
+        // A busy machine can keep a host from accepting the tool in time. Nothing is done then.
+        let ran = self.until_it(line, |ran| !ran.errors.contains("paused or overloaded"));
         assert_eq!(ran.code, code, "raftcore {line}");
         ran
     }
@@ -199,6 +201,13 @@ impl Ran {
     pub(crate) fn says(&self, words: &str) {
         assert!(self.text().contains(words) || self.errors.contains(words), "no \"{words}\"");
     }
+}
+
+/// A port at which nobody answers, and its address.
+pub(crate) fn silent_port() -> (TcpListener, String) {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap().to_string();
+    (listener, address)
 }
 
 pub(crate) fn wait_for<T>(what: &str, mut attempt: impl FnMut() -> Option<T>) -> T {

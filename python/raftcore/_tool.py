@@ -1,0 +1,14 @@
+"""The command `raftcore`, which is part of the native module."""
+
+import signal
+import sys
+
+from ._raftcore import _run_tool
+
+
+def main() -> int:
+    """Run the command."""
+    # Python's own handler of Ctrl-C would wait until the native code returns.
+    if signal.getsignal(signal.SIGINT) is signal.default_int_handler:
+        signal.signal(signal.SIGINT, signal.SIG_DFL)
+    return _run_tool(["raftcore", *sys.argv[1:]])
