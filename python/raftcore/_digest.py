@@ -7,7 +7,6 @@ hashes. Members with different releases compare these digests, so the form must 
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterator
 from enum import Enum
 from pathlib import PurePath
 from typing import Any
@@ -141,4 +140,4 @@ def _state_of(value: Any) -> object:
         return fields
     # This is the state that `copy.copy` would copy.
     parts: list[Any] = list(value.__reduce_ex__(4))
-    return [[*part] if isinstance(part, Iterator) else part for part in parts]
+    return [list(part) if hasattr(part, "__next__") else part for part in parts]
