@@ -173,7 +173,9 @@ impl Work {
     /// Whether it usually takes microseconds, so that another thread would cost more than it does.
     pub(super) const fn is_quick(&self) -> bool {
         match self {
-            Self::Call { task, .. } => !matches!(task, Task::Save(_) | Task::Restore { .. }),
+            Self::Call { task, .. } => {
+                !matches!(task, Task::Save(_) | Task::Digest { .. } | Task::Restore { .. })
+            }
             _ => matches!(self, Self::Drop { .. }),
         }
     }

@@ -2,7 +2,7 @@
 
 use std::io::{self, Read, Write};
 
-use raftcore_host::{ApplyError, At, ErrorKind, StateMachine, repair};
+use raftcore_host::{ApplyError, At, ErrorKind, StateMachine, recover_lost_quorum, repair};
 use raftcore_log::Folder;
 
 use crate::operator::{IN_VAIN, for_each_case};
@@ -176,4 +176,44 @@ fn a_command_that_a_corrected_program_has_applied_can_no_longer_be_skipped() {
     let folder = Folder::open(cluster.path(1), &cluster.options(1).log).unwrap();
     assert_eq!(repair::failed_command(&folder, 1), Ok(None));
     assert!(repair::skip_command(&folder, 1, 2).is_err());
+}
+
+#[test]
+fn a_recovery_that_loses_the_skipped_command_skips_no_other() {
+    let mut cluster = founded::<3>(Default::default());
+    cluster.stop(3);
+    let stopped = fail(&cluster, 1);
+    cluster.stop(3 - stopped);
+    // Host 3 learns the skip, but finds no leader that would give it the command.
+    restart_corrected(&mut cluster, 3);
+    wait_for("the skip", || {
+        cluster.group(stopped).skip_command(2).unwrap();
+        cluster.group(3).status().skipped_commands == [2]
+    });
+    cluster.hosts.clear();
+    recover_lost_quorum(&[&cluster.path(3)]).unwrap();
+    restart_corrected(&mut cluster, 3);
+    cluster.write(3, "b");
+    restart_corrected(&mut cluster, 3);
+    assert_eq!(cluster.list(3), "a1 b2");
+    assert!(cluster.group(3).status().skipped_commands.is_empty());
+}
+
+#[test]
+fn a_host_that_has_deleted_a_group_with_a_skip_is_added_again() {
+    let mut cluster = founded::<3>(Default::default());
+    cluster.stop(3);
+    let stopped = fail(&cluster, 1);
+    cluster.group(stopped).skip_command(2).unwrap();
+    wait_for("the skip", || cluster.group(3 - stopped).status().skipped_commands == [2]);
+    cluster.hosts.clear();
+    restart_corrected(&mut cluster, 3);
+    cluster.group(3).delete().unwrap();
+    for host in [3, 1, 2] {
+        restart_corrected(&mut cluster, host);
+    }
+    cluster.wait_for_event("host 3 no longer has the group's data");
+    cluster.add(1, 3);
+    cluster.write(3, "b");
+    assert_eq!(cluster.list(3), "a1 b3");
 }

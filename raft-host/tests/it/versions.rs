@@ -41,7 +41,10 @@ impl StateMachine for Versioned {
         if self.noise == "fail" {
             return Err(io::Error::other("on purpose"));
         }
-        write!(out, "{}|{}|{}", self.version, self.commands, self.noise)
+        // A database is copied as it was committed.
+        let stored = self.database.as_ref().and_then(|database| database.lock().unwrap().clone());
+        let commands = stored.map_or_else(|| self.commands.clone(), |(commands, _)| commands);
+        write!(out, "{}|{commands}|{}", self.version, self.noise)
     }
 
     fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
@@ -168,6 +171,24 @@ fn verify_names_the_member_whose_state_differs() {
         let found = cluster.group(host).verify().unwrap();
         assert_eq!((found.index, found.differing, found.silent), (3, vec![2], vec![]));
     }
+}
+
+#[test]
+fn verify_hashes_a_committed_database_while_commands_go_on() {
+    let durable = |_| Versioned { database: Some(Database::default()), ..program(1) };
+    let cluster = founded([1, 2, 3].map(durable));
+    cluster.group(1).snapshot().unwrap();
+    write(cluster.group(1), ["b", "c"]);
+    let calls = [1, 1, 2, 3].map(|host| {
+        let group = cluster.group(host);
+        (group.verify_async(), group.propose_once_async(format!("id {host}"), "d"))
+    });
+    for (verification, command) in calls {
+        let found = verification.wait().unwrap();
+        assert_eq!((found.differing, found.silent), (vec![], vec![]));
+        command.wait().unwrap();
+    }
+    assert_eq!(cluster.list(2), "a1 b1 c1 d1 d1 d1");
 }
 
 #[test]

@@ -70,11 +70,19 @@ impl Repairs {
                 "a group skips {MAX_SKIPPED} commands at most: correct the program"
             )));
         }
-        let mut record = Vec::new();
-        put_skipped(&mut record, &all);
-        storage.write_records(&[(SKIPPED, &record)])?;
-        storage.folder().sync()?;
+        Self::write_skipped(storage, &all)?;
+        // A full disk keeps the write for a later sync, but the member goes on without the skip.
+        storage.folder().sync().inspect_err(|_| _ = Self::write_skipped(storage, skipped))?;
         Ok(all)
+    }
+
+    pub(crate) fn write_skipped(
+        storage: &GroupStorage,
+        skipped: &[u64],
+    ) -> Result<(), raftcore_log::Error> {
+        let mut record = Vec::new();
+        put_skipped(&mut record, skipped);
+        storage.write_records(&[(SKIPPED, &record)])
     }
 }
 

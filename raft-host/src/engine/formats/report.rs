@@ -11,7 +11,7 @@ pub(crate) struct Report {
     pub(crate) nonce: u64,
     /// The latest version that its state machine supports.
     pub(crate) machine_version: u32,
-    /// The last entry that it has applied.
+    /// The last entry that it has applied, and for which it makes no digest for this inquiry.
     pub(crate) applied: u64,
     pub(crate) is_stopped: bool,
     /// The digest that it has made for this inquiry.

@@ -215,6 +215,13 @@ impl Applicant {
         }
     }
 
+    /// The same for a leader that skips commands: it sends no message until it has an answer.
+    pub(super) fn on_skips(&self, sender: Endpoint, tag: GroupTag, context: &mut Context) {
+        for seat in self.records.tombstones.iter().filter(|seat| seat.identity == tag.identity) {
+            context.peers.send_to_group(sender, tag, GroupFrame::Left { member: seat.member });
+        }
+    }
+
     /// Stores the seat and starts. The first sync of the node makes the seat durable.
     pub(super) fn take_seat(
         &mut self,

@@ -111,6 +111,13 @@ impl Group {
         }
     }
 
+    /// Answers all inquiries, because the host has stopped and gives no more ticks.
+    pub(crate) fn fail_inquiries(&mut self, reason: &str, context: &mut Context) {
+        for inquiry in self.inquiries.drain(..) {
+            context.out.answer(inquiry.caller, Err(Error::stopped(reason)));
+        }
+    }
+
     pub(super) fn continue_inquiries(&mut self, context: &mut Context) {
         for mut inquiry in std::mem::take(&mut self.inquiries) {
             match self.next_step(&mut inquiry, context) {
@@ -220,7 +227,9 @@ impl Inquiry {
         }
         let Some(own) = running.digest(self.nonce) else {
             // An entry that was lost, or that a snapshot has hidden, is replaced by a new one.
-            if !running.calls.proposals.has(Kind::Verify) && !self.is_late(context) {
+            let is_under_way =
+                running.calls.proposals.has(Kind::Verify) || running.is_making_digest(self.nonce);
+            if !is_under_way && !self.is_late(context) {
                 self.nonce = context.random();
                 let command = self.nonce.to_le_bytes().to_vec();
                 let proposal = Proposal::new(None, Kind::Verify, command, self.deadline);

@@ -240,6 +240,9 @@ impl Group {
                     stopped.on_skips(sender.endpoint, (&history, is_answer), context);
                 }
             }
+            (Phase::Joining(applicant), GroupFrame::Skips { .. }) => {
+                applicant.on_skips(sender.endpoint, tag, context);
+            }
             (_, GroupFrame::Inquiry { nonce }) => {
                 self.on_inquiry(sender.endpoint, (tag, nonce), context);
             }

@@ -17,7 +17,7 @@ use crate::error::Error;
 
 #[derive(Default)]
 pub(super) struct Skips {
-    /// Sorted. It only grows, and is durable before others hear of it.
+    /// Sorted. It is durable before others hear of it, and only a recovery makes it shorter.
     commands: Vec<u64>,
     /// The members that have shown their lists, and whether they agree.
     compared: Vec<(MemberId, bool)>,
@@ -51,6 +51,17 @@ impl Skips {
         context.disk.request_sync_for_promise();
         *self = Self::new(all);
         Ok(())
+    }
+
+    /// Forgets the skips of later commands than this one, with the next sync.
+    pub(super) fn drop_after(
+        &mut self,
+        last: u64,
+        storage: &GroupStorage,
+    ) -> Result<(), raftcore_log::Error> {
+        self.commands.retain(|command| *command <= last);
+        self.compared.clear();
+        Repairs::write_skipped(storage, &self.commands)
     }
 
     /// Compares this member's history with another's, and takes over the skips that are new.

@@ -258,6 +258,7 @@ impl Engine {
             for id in self.groups.ids() {
                 let Some(group) = self.groups.touch(id) else { continue };
                 group.end(failure, &mut self.context);
+                group.fail_inquiries(&failure.to_string(), &mut self.context);
                 group.finish_closing(true, &mut self.context);
             }
         }

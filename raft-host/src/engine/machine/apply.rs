@@ -5,12 +5,11 @@ use std::time::Duration;
 
 use raftcore::{Entry, EntryKind, Index, StorageApply};
 
-use super::{Machine, digest};
+use super::Machine;
 use crate::calls::Answer;
 use crate::engine::failure::{Failure, guarded};
 use crate::engine::formats::command::{self, Command, Kind, Part, RequestHeader, SessionHeader};
 use crate::engine::formats::decision::Decision;
-use crate::engine::formats::report::Digest;
 use crate::engine::state::State;
 use crate::engine::state::requests::{self, Requests, Seen};
 use crate::engine::state::sessions::{Known, Outcome, Sessions};
@@ -34,8 +33,8 @@ pub(crate) struct Application {
     /// One for each command, up to a failure. A request about members has an empty one.
     pub(crate) results: Vec<Answer>,
     pub(crate) has_member_requests: bool,
-    /// The digests that were made, each with the number of its inquiry and the cause of a failure.
-    pub(crate) digests: Vec<(u64, Digest, Option<Failure>)>,
+    /// The entry that asks for a digest, and the numbers of its inquiries. It ends the job.
+    pub(crate) to_digest: Option<(Index, Vec<u64>)>,
     /// The entry that could not be applied.
     pub(crate) failure: Option<(Index, Failure)>,
 }
@@ -55,7 +54,7 @@ impl Application {
             requests: std::mem::take(&mut state.requests),
             results: Vec::new(),
             has_member_requests: false,
-            digests: Vec::new(),
+            to_digest: None,
             failure: None,
         }
     }
@@ -82,6 +81,8 @@ impl Application {
                     (self.commands, *place) = (*command - 1, (self.results.len() - first) as u32);
                 }
                 self.failure = Some((entry.index, failure));
+            }
+            if self.has_failed() || self.to_digest.is_some() {
                 break;
             }
         }
@@ -175,7 +176,9 @@ impl Application {
                 Ok(u64::from(self.machine_version).to_le_bytes().to_vec())
             }
             Command::Verify(nonce) => {
-                self.make_digest(nonce, index, machine);
+                if index > self.last_old {
+                    self.to_digest.get_or_insert((index, Vec::new())).1.push(nonce);
+                }
                 Ok(Vec::new())
             }
             Command::OpenSession => Ok(self.sessions.open(index.0).to_le_bytes().to_vec()),
@@ -201,16 +204,6 @@ impl Application {
             let _ = self.apply_one(|at| Ok(machine.on_deadline(at).map(|()| Vec::new())?))?;
         }
         Ok(())
-    }
-
-    /// A state machine that fails here has changed nothing, so the member goes on.
-    fn make_digest(&mut self, nonce: u64, entry: Index, machine: &dyn StateMachine) {
-        if entry > self.last_old {
-            let made = guarded(|| digest::of(machine)).and_then(|made| Ok(made?));
-            let value = made.as_ref().ok().copied();
-            let digest = Digest { entry: entry.0, commands: self.commands, value };
-            self.digests.push((nonce, digest, made.err()));
-        }
     }
 
     /// Applies a command unless its session knows its result.

@@ -51,6 +51,10 @@ pub(crate) enum Task {
         freezes: bool,
     },
     Save(Box<Save>),
+    /// It persists first, because `save` may rely on a committed database.
+    Digest {
+        mark: Vec<u8>,
+    },
     Restore {
         reader: Box<SnapshotReader>,
         mark: Vec<u8>,
@@ -71,6 +75,11 @@ pub(crate) enum Output {
         copy: Option<Frozen>,
     },
     Saved(Saved),
+    /// A state machine that gives no digest has changed nothing, so the member goes on.
+    Digested {
+        is_durable: bool,
+        digest: Box<Result<u128, Failure>>,
+    },
     Restored,
 }
 
@@ -108,6 +117,7 @@ impl Task {
             Self::Read(_) => "read",
             Self::Persist { .. } => "persist",
             Self::Save(_) => "save",
+            Self::Digest { .. } => "state_digest",
             Self::Restore { .. } => "restore",
         }
     }
@@ -186,20 +196,26 @@ impl Machine {
                 batch.run(&*self.program);
                 return Ok(Output::Read);
             }
-            Task::Persist { mark, freezes } => return self.persist(&mark, freezes),
+            Task::Persist { mark, freezes } => {
+                let is_durable = self.persist(&mark)?;
+                return Ok(if freezes {
+                    Output::Frozen { is_durable, copy: self.program.freeze() }
+                } else {
+                    Output::Persisted { is_durable }
+                });
+            }
+            Task::Digest { mark } => {
+                let is_durable = self.persist(&mark)?;
+                let digest = guarded(|| digest::of(&*self.program)).and_then(|made| Ok(made?));
+                return Ok(Output::Digested { is_durable, digest: Box::new(digest) });
+            }
             Task::Save(save) => return Ok(Output::Saved(save.write(|out| self.program.save(out)))),
         };
         self.deadline = self.program.next_deadline();
         Ok(output)
     }
 
-    fn persist(&mut self, mark: &[u8], freezes: bool) -> Result<Output, Failure> {
-        let persisted = self.program.persist(mark);
-        let is_durable = persisted.map_err(|error| Failure::MachineFailed(error.to_string()))?;
-        Ok(if freezes {
-            Output::Frozen { is_durable, copy: self.program.freeze() }
-        } else {
-            Output::Persisted { is_durable }
-        })
+    fn persist(&mut self, mark: &[u8]) -> Result<bool, Failure> {
+        self.program.persist(mark).map_err(|error| Failure::MachineFailed(error.to_string()))
     }
 }

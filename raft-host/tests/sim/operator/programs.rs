@@ -46,7 +46,7 @@ impl World {
         }
     }
 
-    /// A recovery may give the number of a skipped command to another one, which no caller expects.
+    /// After a recovery, a command that was never committed may have the number of a skipped one.
     pub(super) fn propose_failing_command(&mut self, group: usize, host: usize) {
         if self.hosts[host].engine.is_some()
             && !self.plan.has(Feature::Recover)

@@ -1,7 +1,7 @@
 //! Applying committed entries to the members and the configuration, and answering their callers.
 //! A job has given their commands to the state machine before, in `machine::apply`.
 
-use raftcore::{Entry, EntryKind, StorageApply};
+use raftcore::{Entry, EntryKind, Index};
 
 use super::Running;
 use super::log::configuration_after;
@@ -35,14 +35,16 @@ impl Running {
     ) -> Result<(), Failure> {
         let version = self.applied.state.machine_version;
         application.give_back(&mut self.applied.state);
-        self.note_repairs(&mut application, context)?;
+        self.note_failure(&application, context)?;
+        let (last, to_digest) = application.to_digest.take().unwrap_or((Index(u64::MAX), vec![]));
         let Application { batches, results, has_member_requests, mut failure, .. } = application;
         let unknown =
             |(_, it): &(_, Failure)| Error::new(ErrorKind::OutcomeUnknown, it.to_string());
         let unknown = failure.as_ref().map(unknown);
         let mut results = Results { rest: results.into_iter(), has_member_requests, unknown };
-        for StorageApply { entries, reply, .. } in batches {
-            for entry in entries.iter() {
+        let mut unfinished = Vec::new();
+        for batch in batches {
+            for entry in batch.entries.iter().take_while(|entry| entry.index <= last) {
                 // A snapshot may contain the first of them.
                 if entry.index <= self.applied.position.index {
                     continue;
@@ -56,8 +58,15 @@ impl Running {
                 };
                 applied.map_err(|failure| Failure::InEntry(entry.index, Box::new(failure)))?;
             }
-            self.node.storage_response(reply)?;
+            if unfinished.is_empty() && batch.entries.last().is_none_or(|it| it.index <= last) {
+                self.node.storage_response(batch.reply)?;
+            } else {
+                unfinished.push(batch);
+            }
         }
+        self.to_apply.splice(..0, unfinished);
+        self.work.to_digest = to_digest;
+        self.drop_lost_skips(context)?;
         let (applied, commands) = (self.applied.position.index.0, self.applied.state.commands);
         if self.applied.state.machine_version != version {
             context.publish(self.status(context));

@@ -27,6 +27,8 @@ pub(super) struct MachineWork {
     is_halted: bool,
     /// The last entry that was known to be committed at the start.
     last_old: Index,
+    /// The inquiries that wait for a digest of the present state. Nothing is applied until then.
+    pub(super) to_digest: Vec<u64>,
 }
 
 impl MachineWork {
@@ -60,6 +62,13 @@ impl Running {
             && !self.work.is_halted
     }
 
+    /// Whether a digest has interrupted a batch. The node does not know yet that its first entries
+    /// are applied, so no snapshot may drop them.
+    fn is_within_batch(&self) -> bool {
+        let first = self.to_apply.first().and_then(|batch| batch.entries.iter().next());
+        first.is_some_and(|entry| entry.index <= self.applied.position.index)
+    }
+
     fn next_task(&mut self, context: &mut Context) -> Option<Task> {
         if self.work.persist_at.is_some_and(|at| at <= context.now()) {
             return Some(Task::Persist { mark: self.mark(context), freezes: false });
@@ -67,7 +76,13 @@ impl Running {
         if self.work.is_halted {
             return None;
         }
-        if self.is_save_due(context) && context.saves.begin(self.tag.group) {
+        if !self.work.to_digest.is_empty() {
+            return Some(Task::Digest { mark: self.mark(context) });
+        }
+        if self.is_save_due(context)
+            && !self.is_within_batch()
+            && context.saves.begin(self.tag.group)
+        {
             return Some(Task::Persist { mark: self.mark(context), freezes: true });
         }
         if !(self.work.has_read_last && self.may_apply())
@@ -122,6 +137,10 @@ impl Running {
             Output::Frozen { is_durable, copy } => {
                 self.on_persisted(is_durable)?;
                 self.save(copy, context);
+            }
+            Output::Digested { is_durable, digest } => {
+                self.on_persisted(is_durable)?;
+                self.on_digested(*digest, context);
             }
             Output::Saved(saved) => self.on_saved(saved, context)?,
             Output::Restored => {

@@ -251,6 +251,7 @@ impl Running {
             self.node.tick()?;
             self.call_first_election(context)?;
             self.ask_whether_removed(context);
+            self.compare_skips(context);
             self.tick_leader(context)?;
         }
         self.tick_calls(context);

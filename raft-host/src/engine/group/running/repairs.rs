@@ -2,7 +2,7 @@
 
 use raftcore::{Body, Index, Message};
 
-use super::Running;
+use super::{Applied, Running};
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
 use crate::engine::formats::Version;
@@ -47,31 +47,55 @@ impl Running {
         self.digests.iter().find(|(known, _)| *known == nonce).map(|(_, digest)| *digest)
     }
 
+    pub(in crate::engine::group) fn is_making_digest(&self, nonce: u64) -> bool {
+        self.work.to_digest.contains(&nonce)
+    }
+
     pub(in crate::engine::group) fn report(&self, nonce: u64, machine_version: u32) -> Report {
-        let (applied, digest, history) =
-            (self.applied.position.index.0, self.digest(nonce), self.history());
+        let applied = self.applied.position.index.0 - u64::from(self.is_making_digest(nonce));
+        let (digest, history) = (self.digest(nonce), self.history());
         Report { nonce, machine_version, applied, is_stopped: false, digest, history }
     }
 
-    /// Keeps the digests that a job has made, and records or forgets a failed command.
-    pub(super) fn note_repairs(
-        &mut self,
-        application: &mut Application,
-        context: &mut Context,
-    ) -> Result<(), Failure> {
-        for (nonce, digest, failure) in application.digests.drain(..) {
-            if let Some(failure) = failure {
-                context.warn(self.tag.group, format!("the state has no digest: {failure}"));
-            }
+    /// Keeps the digest that a job has made, for the inquiries that have asked for it.
+    pub(super) fn on_digested(&mut self, made: Result<u128, Failure>, context: &mut Context) {
+        let warn = |failure: &Failure| {
+            context.warn(self.tag.group, format!("the state has no digest: {failure}"));
+        };
+        let (entry, commands) = (self.applied.position.index.0, self.applied.state.commands);
+        let digest = Digest { entry, commands, value: made.inspect_err(warn).ok() };
+        for nonce in std::mem::take(&mut self.work.to_digest) {
             self.digests.truncate(KEPT_DIGESTS - 1);
             self.digests.insert(0, (nonce, digest));
         }
+    }
+
+    /// Records the command that has failed in a job, or forgets the one that it has got past.
+    pub(super) fn note_failure(
+        &mut self,
+        application: &Application,
+        context: &mut Context,
+    ) -> Result<(), Failure> {
         if let Some((entry, Failure::InCommand { command, place, cause })) = &application.failure {
             let (command, entry, place) = (*command, *entry, *place);
             Failed { command, entry, place, reason: cause.to_string() }.write(&self.storage)?;
             context.disk.request_sync();
         } else if self.failed.take_if(|command| *command <= self.applied.state.commands).is_some() {
             Failed::delete(&self.storage)?;
+            context.disk.request_sync();
+        }
+        Ok(())
+    }
+
+    /// A recovery may have lost a skipped command, and a new one will get its index. The only voter
+    /// has every command, so it knows that once it has applied its whole log.
+    pub(super) fn drop_lost_skips(&mut self, context: &mut Context) -> Result<(), Failure> {
+        let Applied { position, state, configuration, .. } = &self.applied;
+        if self.skips.commands().last().is_some_and(|command| *command > state.commands)
+            && configuration.voters_of_both().map(MemberId::from).eq([self.own])
+            && position.index == self.node.basic_status().last_index
+        {
+            self.skips.drop_after(state.commands, &self.storage)?;
             context.disk.request_sync();
         }
         Ok(())
@@ -101,12 +125,30 @@ impl Running {
         route: Route,
         context: &mut Context,
     ) -> bool {
+        if self.skips.commands().is_empty() {
+            return true;
+        }
+        // A member may have gone back to that release since it has agreed.
+        if context.peers.directory.link(route).is_some_and(|link| link.version < Version::TWO) {
+            let reason = "runs a release that cannot skip commands, and takes no part: upgrade it";
+            context.warn(self.tag.group, format!("host {} {reason}", route.host));
+            return false;
+        }
         let is_agreed = self.skips.is_agreed_with(member);
         if !is_agreed {
             let question = GroupFrame::Skips { history: self.history(), is_answer: false };
             context.peers.send_to_group(route, self.tag, question);
         }
         is_agreed
+    }
+
+    /// Compares the skips with all voters, so that no election loses its first messages to that.
+    pub(super) fn compare_skips(&mut self, context: &mut Context) {
+        if !self.skips.commands().is_empty() && !self.is_muted(context) {
+            for voter in self.voters().filter(|voter| voter.id != self.own) {
+                self.agrees_on_skips(voter.id, self.route_of(voter), context);
+            }
+        }
     }
 
     pub(super) fn may_send(&self, message: &Message, route: Route, context: &mut Context) -> bool {
