@@ -12,7 +12,7 @@ use raftcore_host::{Answer, ErrorKind, Verification};
 use crate::failure::check;
 use crate::machine::{is_rejected, read_state};
 use crate::network::address_text;
-use crate::operator::Order;
+use crate::operator::{BackupCall, Order};
 use crate::plan::{Feature, Plan};
 use crate::random::Random;
 use crate::referee::Referee;
@@ -54,6 +54,7 @@ enum Call {
     Skip,
     OpenGroup,
     Order(Order),
+    Backup(BackupCall),
     /// Its answer is not checked.
     Other,
 }
@@ -96,6 +97,8 @@ pub(crate) struct Clients {
     pub(crate) now: u64,
     /// The longest time between two calls.
     pub(crate) gap: u64,
+    /// When their last long pause ends.
+    pub(crate) pause_ends: u64,
     /// Whether callers only read. Then no snapshot is made unless a member needs it.
     pub(crate) only_reads: bool,
     /// By host and group: why the group did not open in the present start.
@@ -104,6 +107,8 @@ pub(crate) struct Clients {
     pub(crate) successes: Vec<(usize, Access)>,
     /// The answers that the operator got in this turn.
     pub(crate) outcomes: Vec<(Order, Answer)>,
+    /// The steps of backups that succeeded in this turn.
+    pub(crate) backup_steps: Vec<BackupCall>,
 }
 
 pub(crate) fn add_request(host: usize, address: u64) -> Ask {
@@ -140,10 +145,12 @@ impl Clients {
             timeout: Duration::from_micros(plan.call_timeout()),
             now: 0,
             gap: plan.timeout / 25,
+            pause_ends: 0,
             only_reads: false,
             open_errors: vec![Default::default(); STRANGERS.end],
             successes: Vec::new(),
             outcomes: Vec::new(),
+            backup_steps: Vec::new(),
         }
     }
 
@@ -216,6 +223,16 @@ impl Clients {
             _ => Call::Other,
         };
         self.operate(host, group, call, kind, now + self.timeout);
+    }
+
+    pub(crate) fn back_up(
+        &mut self,
+        host: usize,
+        call: BackupCall,
+        kind: OperationKind,
+        deadline: Duration,
+    ) {
+        self.operate(host, call.group, Call::Backup(call), kind, deadline);
     }
 
     fn read_locally(&mut self, host: usize, group: usize, now: Duration) {
@@ -368,6 +385,7 @@ impl Clients {
             (Call::Skip, Err(error)) => {
                 check!(error.kind != ErrorKind::Rejected, "skip", "nobody can apply it: {error}");
             }
+            (Call::Backup(call), Ok(_)) => self.backup_steps.push(call),
             (Call::CloseGroup, Ok(_)) => self.closed.push(group),
             (Call::Read { floor }, Ok(state)) => {
                 let (count, hash) = read_state(&state);
@@ -405,6 +423,21 @@ impl Clients {
         self.operations[host].clear();
         self.open_errors[host] = Default::default();
         self.calls.retain(|_, (at, ..)| *at != host);
+        self.backup_steps.clear();
+    }
+
+    pub(crate) fn sessions_of(&self, group: usize) -> Vec<u64> {
+        self.sessions.iter().filter(|it| it.0 == group).map(|it| it.1).collect()
+    }
+
+    /// These are the callers of a cluster that was restored from that of `old`.
+    pub(crate) const fn follow(&mut self, old: &Self) {
+        (self.next_command, self.may_sessions_expire) = (old.next_command, old.may_sessions_expire);
+    }
+
+    /// Continues sessions of the old cluster, with numbers that none of their commands had.
+    pub(crate) fn resume_sessions(&mut self, group: usize, sessions: &[u64]) {
+        self.sessions.extend(sessions.iter().map(|&session| (group, session, self.next_command)));
     }
 
     /// A recovery may lose sessions, and give their numbers to new ones.

@@ -85,10 +85,12 @@ pub(crate) enum Feature {
     Verify,
     /// A command fails on every member, and is skipped.
     FailingCommand,
+    /// Takes backups, and after the run restores them into a new cluster.
+    Backup,
 }
 
 /// Each feature, its name, and the percentage of seeds that enable it.
-const FEATURES: [(Feature, &str, u64); 41] = [
+const FEATURES: [(Feature, &str, u64); 42] = [
     (Feature::Wipe, "wipe", 35),
     (Feature::OldCopy, "old-copy", 25),
     (Feature::YoungCopy, "young-copy", 12),
@@ -130,6 +132,7 @@ const FEATURES: [(Feature, &str, u64); 41] = [
     (Feature::Upgrade, "upgrade", 30),
     (Feature::Verify, "verify", 30),
     (Feature::FailingCommand, "failing-command", 15),
+    (Feature::Backup, "backup", 30),
 ];
 
 /// The settings of one run. Times are in microseconds.

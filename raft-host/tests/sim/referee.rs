@@ -137,6 +137,14 @@ impl Referee {
         self.begun.values_mut().for_each(|(floor, _)| *floor = 0);
     }
 
+    /// The referee of a group that is restored with the first writes of this one.
+    pub(crate) fn up_to(&self, count: u64) -> Self {
+        let history = self.history[..count as usize].to_vec();
+        let applied = history.iter().map(|applied| applied.command).collect();
+        let Self { has_true_time, may_lag, .. } = *self;
+        Self { history, applied, floor: 2 * count, has_true_time, may_lag, ..Self::default() }
+    }
+
     pub(crate) const fn is_timer_open(&self) -> bool {
         self.timer_indexes.0 > self.timer_indexes.1
     }

@@ -9,10 +9,13 @@ impl World {
     /// The time until callers act again. Now and then it is long enough for the groups to rest.
     pub(crate) fn pause_of_callers(&mut self) -> u64 {
         let may_idle = self.plan.has(Feature::Idle) && self.now >= self.quiet_until;
-        if may_idle && self.has_faults && self.random.percent(2) {
+        // The check of a second cluster counts its answers.
+        let is_counting = self.operator.has_displaced_host();
+        if may_idle && !is_counting && self.has_faults && self.random.percent(2) {
             let longest = self.random.pick(&[self.plan.timeout, 2 * self.plan.progress_bound()]);
             let pause = self.random.between(0, longest);
             trace!(self, "callers pause for {}", seconds(pause));
+            self.clients.pause_ends = self.now + pause;
             return pause;
         }
         self.random.between(100, self.clients.gap)

@@ -115,11 +115,21 @@ pub(crate) struct World {
 
 impl World {
     pub(crate) fn new(seed: u64, plan: Plan, trace_level: u64) -> Self {
+        Self::starting_at(0, seed, plan, trace_level)
+    }
+
+    /// A world of new hosts with the same plan, which begins now.
+    pub(crate) fn successor(&mut self) -> Self {
+        let (seed, plan) = (self.random.next(), self.plan.clone());
+        Self { events: self.events, ..Self::starting_at(self.now, seed, plan, self.trace_level) }
+    }
+
+    fn starting_at(now: u64, seed: u64, plan: Plan, trace_level: u64) -> Self {
         let mut random = Random::new(seed);
         let hosts: Vec<_> =
             (0..STRANGERS.end).map(|host| SimHost::new(host, &mut random)).collect();
         let mut world = Self {
-            now: 0,
+            now,
             queue: BinaryHeap::new(),
             slots: Vec::new(),
             free_slots: Vec::new(),

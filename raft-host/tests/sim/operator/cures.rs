@@ -35,6 +35,7 @@ impl World {
             }
         }
         self.plan_reopening(host);
+        self.continue_backups(host);
         for (order, answer) in std::mem::take(&mut self.clients.outcomes) {
             self.on_outcome(host, order, &answer);
         }

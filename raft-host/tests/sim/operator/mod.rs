@@ -3,6 +3,7 @@
 //! `limits` says what the operator never does. `cures` has what the guide tells an operator to do
 //! about a mistake, and the other files have the actions.
 
+mod backups;
 mod cures;
 mod folders;
 mod limits;
@@ -15,6 +16,7 @@ use std::collections::BTreeSet;
 
 use raftcore_host::engine::{Ask, CommandKind};
 
+pub(crate) use self::backups::BackupCall;
 pub(crate) use self::folders::FolderState;
 pub(crate) use self::members::Order;
 use crate::failure::check;
@@ -77,6 +79,9 @@ pub(crate) struct Operator {
     /// When the faults end.
     end: u64,
     backups: Vec<folders::Backup>,
+    group_backups: [Vec<backups::GroupBackup>; GROUPS],
+    /// In a cluster that was restored: a term of the old one.
+    restored_from_term: Option<u64>,
     /// The features that happen once in a run and have happened.
     used: Vec<Feature>,
     /// The host whose address the second cluster has.
@@ -92,6 +97,11 @@ pub(crate) struct Operator {
 }
 
 impl Operator {
+    /// Whether the second cluster has the address of a host.
+    pub(crate) const fn has_displaced_host(&self) -> bool {
+        self.displaced.is_some()
+    }
+
     /// Whether this process is a live clone or its original.
     pub(crate) fn is_racing(&self, host: usize) -> bool {
         self.racing.is_some_and(|original| host == original || host == CLONE)
@@ -120,6 +130,10 @@ impl World {
             self.check_time_advances();
         }
         self.check_rest();
+        if self.plan.has(Feature::Backup) && self.operator.restored_from_term.is_none() {
+            self.restore_new_cluster();
+            self.run();
+        }
     }
 
     /// Waits until the groups are founded and have moved to the newest format.
@@ -137,6 +151,7 @@ impl World {
             self.run_for(self.plan.timeout);
         }
         check!(self.all_serve(founders, since), "founding", "the founders do not serve");
+        self.check_restored();
         if self.plan.founders < 3 && self.random.percent(70) {
             (0..GROUPS).for_each(|group| self.grow(group, 3));
         }
@@ -253,6 +268,7 @@ impl World {
             Feature::Upgrade => self.upgrade(group, host),
             Feature::Verify => self.verify(group, host),
             Feature::FailingCommand => self.propose_failing_command(group, host),
+            Feature::Backup => self.begin_backup(group, host),
             // These are settings of the whole run.
             Feature::FounderList
             | Feature::Outage

@@ -112,7 +112,8 @@ impl World {
 
     /// A host is stopped, and a founder of a new cluster gets its id and its address.
     pub(super) fn run_second_cluster(&mut self, host: usize) {
-        if !self.random.percent(40) || !self.once(Feature::SecondCluster) {
+        let has_callers = self.clients.pause_ends <= self.now;
+        if !has_callers || !self.random.percent(40) || !self.once(Feature::SecondCluster) {
             return;
         }
         trace!(self, "operator: a second cluster takes the address of host {}", host + 1);
