@@ -62,7 +62,8 @@ pub fn restore_backup<A: Into<String>>(
     let before = Contents::of(&path);
     let folder = Folder::open(&path, &Options::default()).inspect_err(|error| {
         if error.kind != ErrorKind::Locked && !paths::has_log(&path) {
-            before.put_back(&path);
+            before.remove_new_files(&path);
+            before.remove_new_folders();
         }
     })?;
     // Another process may have made the log between the look and the lock.
@@ -71,12 +72,16 @@ pub fn restore_backup<A: Into<String>>(
     let target = Target { host: HostId(id), members: &members, identity, time: unix_micros() };
     let restored = target.restore(&mut backup, &folder);
     if restored.is_err() && is_new {
-        before.put_back(&path);
+        // The lock keeps others away from the files. Some systems keep a folder with open files.
+        before.remove_new_files(&path);
+        drop(folder);
+        before.remove_new_folders();
     }
     restored.map(|()| Restored { group: backup.header.group.0, index: backup.state.commands })
 }
 
-/// For the simulator: [`restore_backup`] into an open folder, with a given random number and time.
+/// For the tool and the simulator: [`restore_backup`] into an open folder, with a given random
+/// number and time.
 ///
 /// # Errors
 /// As [`restore_backup`].
@@ -135,10 +140,13 @@ impl Contents {
         Self { has_log: paths::has_log(path), names, missing }
     }
 
-    /// Removes what is new, as far as that is possible. The caller has an error to report already.
-    fn put_back(&self, path: &Path) {
+    /// It does what it can: the caller has an error to report already.
+    fn remove_new_files(&self, path: &Path) {
         let Some((now, before)) = names_in(path).zip(self.names.as_ref()) else { return };
         now.difference(before).for_each(|name| _ = fs::remove_file(path.join(name)));
+    }
+
+    fn remove_new_folders(&self) {
         self.missing.iter().for_each(|folder| _ = fs::remove_dir(folder));
     }
 }

@@ -189,7 +189,8 @@ fn read_reports(reports: &[&str]) -> Result<Vec<Survey>, Error> {
                 Some(known) if *known == survey => {}
                 Some(_) => {
                     return Err(Error::misuse(format!(
-                        "two reports of {} differ, so one is outdated or of a copy: {INSPECT_AGAIN}",
+                        "two reports of {} differ, so one is outdated or of a copy: \
+                         {INSPECT_AGAIN}",
                         name(&survey)
                     )));
                 }

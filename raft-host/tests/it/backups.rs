@@ -5,12 +5,13 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use raftcore_host::testing::{Setup, Simulation};
 use raftcore_host::{
     ApplyError, At, ErrorKind, Group, Host, StateMachine, backup_stored_snapshot, check_backup,
 };
 
 use crate::operator::IN_VAIN;
-use crate::support::{Cluster, TIMEOUT, wait_for};
+use crate::support::{Cluster, List, TIMEOUT, wait_for};
 
 pub(crate) fn backup_of(group: &Group) -> Vec<u8> {
     let mut backup = Vec::new();
@@ -183,6 +184,14 @@ fn a_stopped_host_gives_its_last_snapshot() {
     cluster.close(1);
     assert_eq!(stored(&cluster, 1), Ok((1, 1)));
     assert!(stored(&cluster, 2).is_err());
+}
+
+#[test]
+fn a_group_of_the_test_kit_makes_backups() {
+    let simulation = Simulation::new(&Setup::new(1), |_| List::default()).unwrap();
+    simulation.group(1).unwrap().propose("a").unwrap();
+    assert_eq!(simulation.group(2).unwrap().backup(&mut io::sink()), Ok(1));
+    assert_eq!(simulation.group(3).unwrap().backup_async(Box::new(io::sink())).wait(), Ok(1));
 }
 
 impl Cluster {

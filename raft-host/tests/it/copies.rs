@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use raftcore_host::{ErrorKind, Host, recover_lost_quorum};
+use raftcore_host::{ErrorKind, Host, inspect_survivor, recover_lost_quorum, recover_survivor};
 
 use crate::operator::{copy, remove};
 use crate::support::{Cluster, List, free_address, wait_for};
@@ -111,6 +111,21 @@ fn a_refused_copy_whose_group_a_recovery_has_deleted_is_shown_as_lost_and_added_
     cluster.add(1, 2);
     assert_eq!(cluster.list(2), "a b");
     cluster.wait_for_voters(2, &[1, 2, 3]);
+}
+
+#[test]
+fn the_report_of_a_refused_copy_makes_no_quorum_and_its_host_can_be_added_again() {
+    let (mut cluster, backup) = with_old_backup(Cluster::founded(&[1, 2, 3]));
+    cluster.wipe(2);
+    copy(&backup, &cluster.path(2));
+    cluster.start_refused(2);
+    [1, 3].into_iter().for_each(|host| cluster.close(host));
+    let reports = [1, 2].map(|host| inspect_survivor(&cluster.path(host)).unwrap()).concat();
+    let recovered = [1, 2].map(|host| recover_survivor(&cluster.path(host), &[&reports]).unwrap());
+    assert_eq!(recovered.map(|groups| groups.len()), [1, 0]);
+    [1, 2].into_iter().for_each(|host| cluster.start(host));
+    cluster.add(1, 2);
+    assert_eq!(cluster.list(2), "a b");
 }
 
 #[test]
