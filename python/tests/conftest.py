@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import sys
 import threading
-import time
 from pathlib import Path
 
 import hypothesis
@@ -154,8 +153,6 @@ class Jobs(raft.StateMachine):
                 return object()
             case "wait":
                 return self.group.propose("inner")
-            case ["sleep", seconds]:
-                time.sleep(seconds)
             case "at":
                 return (at.index, at.time)
         self.jobs.append(command)

@@ -121,7 +121,7 @@ static inline const char *free_address(int number)
 #if defined(_WIN32)
     closesocket(fd);
 #elif defined(__linux__)
-    /* It stays bound, so the system gives the port to nobody else. A host can still listen there. */
+    /* While it is bound, the system gives the port to nobody else. A host can listen there. */
     CHECK(setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) == 0);
 #else
     close(fd);
