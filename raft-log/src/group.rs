@@ -4,7 +4,7 @@
 //! reaches the same state. The state has the disk locations of the entries, and the entries that
 //! are still in memory. This module does no I/O.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::ops::Range;
 
 use bytes::Bytes;
@@ -93,8 +93,15 @@ impl Found {
     }
 }
 
-/// Sorted by id. The groups are boxed, because a map has much unused space.
-pub(crate) type Groups = BTreeMap<u64, Box<Group>>;
+/// By id. The groups are boxed, because a map has much unused space.
+pub(crate) type Groups = HashMap<u64, Box<Group>>;
+
+/// The map's own order is random. It must not show in a file, a report or an error.
+pub(crate) fn sorted(groups: &Groups) -> Vec<(u64, &Group)> {
+    let mut all: Vec<_> = groups.iter().map(|(id, group)| (*id, &**group)).collect();
+    all.sort_unstable_by_key(|(id, _)| *id);
+    all
+}
 
 /// The state of a group after the last record.
 #[derive(Clone, Debug, Default)]

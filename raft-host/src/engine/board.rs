@@ -1,6 +1,6 @@
 //! The published statuses and counters. The engine writes what has changed, and any thread reads.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ pub(crate) struct Board(Arc<Mutex<Contents>>);
 
 #[derive(Debug, Default)]
 struct Contents {
-    groups: BTreeMap<u64, Entry>,
+    groups: HashMap<u64, Entry>,
     /// It has no groups.
     host: Metrics,
     contacts: Arc<Contacts>,
@@ -96,11 +96,12 @@ impl Board {
 
     pub(crate) fn metrics(&self) -> Metrics {
         let contents = lock(&self.0);
-        let entries: Vec<Entry> = contents.groups.values().cloned().collect();
+        let mut entries: Vec<Entry> = contents.groups.values().cloned().collect();
         let (host, contacts) = (contents.host.clone(), Arc::clone(&contents.contacts));
         let failure = contents.failure.clone();
         // The engine must not wait while the statuses are copied.
         drop(contents);
+        entries.sort_by_cached_key(|entry| entry.status.group);
         let groups = entries.iter().map(|entry| entry.status(&contacts, failure.as_ref()));
         Metrics { groups: groups.collect(), ..host }
     }

@@ -1,6 +1,6 @@
 //! What a turn collects for the program: answers, events, jobs and the published state.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{HashMap, VecDeque};
 use std::time::Duration;
 
 use super::board::{Board, Contacts};
@@ -25,7 +25,7 @@ pub(crate) struct Outbox {
     events: Vec<Event>,
     jobs: Vec<Job>,
     /// The number of jobs that each group waits for.
-    pending_jobs: BTreeMap<GroupId, u32>,
+    pending_jobs: HashMap<GroupId, u32>,
     /// The latest warnings, oldest first, with the time when each was reported.
     host_warnings: VecDeque<(Event, Duration)>,
     group_warnings: VecDeque<(Event, Duration)>,

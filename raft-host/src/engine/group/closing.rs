@@ -47,11 +47,10 @@ impl Group {
 
     /// Whether closing has a step to take that waits for nothing.
     pub(super) fn can_continue_closing(&self, context: &Context) -> bool {
-        let is_free = !context.out.has_jobs(self.id);
         self.closing.is_some()
             && match &self.phase {
                 Phase::Running(running) => running.is_halted() && running.has_persisted(),
-                Phase::Ended(ended) => is_free && !ended.is_closed,
+                Phase::Ended(ended) => !context.out.has_jobs(self.id) && !ended.is_closed,
                 _ => true,
             }
     }

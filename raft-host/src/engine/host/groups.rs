@@ -1,6 +1,6 @@
 //! The groups of a host, and which of them have something to do. The others cost no time.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
 use crate::engine::context::Context;
@@ -22,8 +22,9 @@ struct Slot {
 
 #[derive(Default)]
 pub(super) struct Groups {
-    /// The slots are boxed, because a map has much unused space.
-    all: BTreeMap<GroupId, Box<Slot>>,
+    /// The slots are boxed, because a map has much unused space. Its order is random, so no
+    /// decision may depend on it.
+    all: HashMap<GroupId, Box<Slot>>,
     /// The groups that the stages of this turn visit.
     active: Vec<GroupId>,
     /// The groups that get ticks, and those of them that have not had the current one.
@@ -40,7 +41,9 @@ impl Groups {
     }
 
     pub(super) fn ids(&self) -> Vec<GroupId> {
-        self.all.keys().copied().collect()
+        let mut ids: Vec<GroupId> = self.all.keys().copied().collect();
+        ids.sort_unstable();
+        ids
     }
 
     /// The groups that get ticks. The others have nothing in flight.
