@@ -6,6 +6,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use crate::engine::buffers::KEPT_ITEMS;
 use crate::engine::{Operation, Request};
 use crate::error::{Error, ErrorKind};
 
@@ -179,6 +180,7 @@ impl Calls {
         let mut inner = lock(&self.inner);
         let due = std::mem::take(&mut inner.due_operations).min(inner.operations.len());
         out.extend(inner.operations.drain(..due));
+        inner.operations.shrink_to(KEPT_ITEMS);
     }
 
     /// Returns whether the engine's thread may sleep. If so, the next call wakes it.

@@ -58,10 +58,19 @@ impl Entry {
 }
 
 impl Board {
-    pub(super) fn set_status(&self, status: Status, published: Duration) {
+    /// Returns the status that it replaces, unless a reader is copying that.
+    pub(super) fn set_status(&self, status: Status, published: Duration) -> Option<Status> {
         let Status { group, applied, commands, .. } = status;
+        let mut contents = lock(&self.0);
+        if let Some(entry) = contents.groups.get_mut(&group)
+            && let Some(old) = Arc::get_mut(&mut entry.status)
+        {
+            (entry.published, entry.applied, entry.commands) = (published, applied, commands);
+            return Some(std::mem::replace(old, status));
+        }
         let entry = Entry { status: Arc::new(status), published, applied, commands };
-        lock(&self.0).groups.insert(group, entry);
+        contents.groups.insert(group, entry);
+        None
     }
 
     pub(super) fn set_applied(&self, group: u64, applied: u64, commands: u64) {

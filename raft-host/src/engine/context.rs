@@ -4,6 +4,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use raftcore::Ready;
+
 use super::disk::Disk;
 use super::formats::frame::Frame;
 use super::ids::{Endpoint, GroupId, HostId, mix};
@@ -42,6 +44,8 @@ pub(crate) struct Context {
     /// Whether the host hands over all groups, because it is being closed.
     pub(crate) is_closing: bool,
     pub(crate) out: Outbox,
+    /// The buffers that the nodes borrow in turn. They stay in the processor's cache.
+    pub(crate) spare_ready: Option<Ready>,
     /// Frames that wait for the next sync.
     pub(crate) after_sync: Vec<(Endpoint, Frame)>,
     /// Whether the directory of peers must be made again from the groups' members.

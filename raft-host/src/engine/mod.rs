@@ -18,6 +18,7 @@ mod ids;
 mod formats;
 
 mod board;
+pub(crate) mod buffers;
 mod disk;
 mod state;
 mod turns;

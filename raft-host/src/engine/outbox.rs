@@ -4,6 +4,7 @@ use std::collections::{HashMap, VecDeque};
 use std::time::Duration;
 
 use super::board::{Board, Contacts};
+use super::buffers::KEPT_ITEMS;
 use super::environment::Environment;
 use super::ids::{Caller, GroupId};
 use super::jobs::{Done, Job, Work};
@@ -11,7 +12,7 @@ use crate::calls::Answer;
 use crate::error::ErrorKind;
 use crate::event::Event;
 use crate::metrics::Metrics;
-use crate::status::Status;
+use crate::status::{MemberStatus, Status};
 
 /// A warning about a fault that lasts is repeated after this time.
 const REPEAT_WARNING_AFTER: Duration = Duration::from_secs(60);
@@ -36,6 +37,8 @@ pub(crate) struct Outbox {
     pub(crate) stopwatch: Duration,
     pub(crate) board: Board,
     has_board_changed: bool,
+    /// The members of a status that was replaced. The next status uses their memory.
+    spare_members: Vec<MemberStatus>,
 }
 
 impl Outbox {
@@ -95,7 +98,21 @@ impl Outbox {
 
     pub(crate) fn publish(&mut self, status: Status, now: Duration) {
         self.has_board_changed = true;
-        self.board.set_status(status, now);
+        if let Some(old) = self.board.set_status(status, now) {
+            self.spare_members = old.members;
+        }
+    }
+
+    pub(crate) fn take_spare_members(&mut self) -> Vec<MemberStatus> {
+        std::mem::take(&mut self.spare_members)
+    }
+
+    /// Frees the memory that a burst has left.
+    pub(crate) fn shrink(&mut self) {
+        self.answers.shrink_to(KEPT_ITEMS);
+        self.events.shrink_to(KEPT_ITEMS);
+        self.jobs.shrink_to(KEPT_ITEMS);
+        self.pending_jobs.shrink_to(KEPT_ITEMS);
     }
 
     /// Publishes the last applied entry and command, before their callers get the answers.

@@ -18,6 +18,7 @@ use super::driver::Driver;
 use super::task::{Lane, Purpose, Task};
 use crate::calls::lock;
 use crate::engine::Done;
+use crate::engine::buffers::KEPT_ITEMS;
 use crate::event::Event;
 
 /// Limit for the threads of the pool. One of them drives the engine.
@@ -113,6 +114,8 @@ impl State {
     fn take_driver(&mut self) -> Option<Box<Driver>> {
         let mut driver = self.parked.take()?;
         self.results.drain(..).for_each(|done| driver.on_done(done));
+        self.results.shrink_to(KEPT_ITEMS);
+        self.inline.shrink_to(KEPT_ITEMS);
         Some(driver)
     }
 

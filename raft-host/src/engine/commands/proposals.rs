@@ -64,6 +64,8 @@ impl Proposal {
 /// Commands that were proposed together.
 #[derive(Debug)]
 struct InFlight {
+    /// The number of the first call.
+    first: u64,
     term: u64,
     calls: Vec<Proposal>,
     /// What was sent to the leader; empty if that is this host.
@@ -88,8 +90,8 @@ pub(crate) struct Proposals {
     next: u64,
     queue: VecDeque<Proposal>,
     queued_bytes: usize,
-    /// By the number of the first call.
-    in_flight: BTreeMap<u64, InFlight>,
+    /// Sorted by their first calls.
+    in_flight: VecDeque<InFlight>,
     in_flight_bytes: usize,
     /// On the leader: what came from other hosts in this turn and is not proposed yet.
     forwarded: Vec<Forwarded>,
@@ -116,7 +118,7 @@ impl Proposals {
             next: 1,
             queue: VecDeque::new(),
             queued_bytes: 0,
-            in_flight: BTreeMap::new(),
+            in_flight: VecDeque::new(),
             in_flight_bytes: 0,
             forwarded: Vec::new(),
             seen: BTreeMap::new(),
@@ -135,13 +137,14 @@ impl Proposals {
         self.queued_bytes + self.in_flight_bytes
     }
 
-    fn add_flight(&mut self, first: u64, flight: InFlight) {
+    fn add_flight(&mut self, flight: InFlight) {
         self.in_flight_bytes += flight.calls.iter().map(Proposal::bytes).sum::<usize>();
-        self.in_flight.insert(first, flight);
+        self.in_flight.push_back(flight);
     }
 
     fn remove_flight(&mut self, first: u64) -> Option<InFlight> {
-        let flight = self.in_flight.remove(&first)?;
+        let place = self.in_flight.binary_search_by_key(&first, |flight| flight.first).ok()?;
+        let flight = self.in_flight.remove(place)?;
         self.in_flight_bytes -= flight.calls.iter().map(Proposal::bytes).sum::<usize>();
         Some(flight)
     }
@@ -156,7 +159,7 @@ impl Proposals {
         let is_about_members = |proposal: &Proposal| {
             matches!(proposal.kind, Kind::AddMember | Kind::AddLearner | Kind::RemoveMember)
         };
-        let mut in_flight = self.in_flight.values().flat_map(|flight| &flight.calls);
+        let mut in_flight = self.in_flight.iter().flat_map(|flight| &flight.calls);
         self.queue.front().is_some_and(|next| {
             let is_overtaking = is_about_members(next)
                 && in_flight.any(|earlier| is_about_members(earlier) && earlier.caller.is_some());
@@ -166,7 +169,7 @@ impl Proposals {
 
     /// Whether a command of this kind is on its way.
     pub(crate) fn has(&self, kind: Kind) -> bool {
-        let in_flight = self.in_flight.values().flat_map(|flight| &flight.calls);
+        let in_flight = self.in_flight.iter().flat_map(|flight| &flight.calls);
         self.queue.iter().chain(in_flight).any(|proposal| proposal.kind == kind)
     }
 
@@ -226,8 +229,8 @@ impl Proposals {
     /// A batch was appended to the log of the leader, which is this host.
     pub(crate) fn on_appended(&mut self, batch: Batch, term: u64, since: Duration) {
         if let Some(first) = batch.first {
-            let in_flight = InFlight { term, calls: batch.calls, part: Bytes::new(), since };
-            self.add_flight(first, in_flight);
+            let in_flight = InFlight { first, term, calls: batch.calls, part: Bytes::new(), since };
+            self.add_flight(in_flight);
         }
     }
 
@@ -253,15 +256,15 @@ impl Proposals {
         }
         let (first, part, calls) = self.next_part(Vec::with_capacity(self.next_bytes()));
         let part = Bytes::from(part);
-        let in_flight = InFlight { term, calls, part: part.clone(), since };
-        self.add_flight(first, in_flight);
+        let in_flight = InFlight { first, term, calls, part: part.clone(), since };
+        self.add_flight(in_flight);
         Some(part)
     }
 
     /// What was forwarded to the leader of this term and is not decided: to be sent again, in this
     /// order, when there is a new connection to it.
     pub(crate) fn to_send_again(&self, term: u64) -> impl Iterator<Item = Bytes> + '_ {
-        let undecided = self.in_flight.values().filter(move |flight| flight.term == term);
+        let undecided = self.in_flight.iter().filter(move |flight| flight.term == term);
         undecided.map(|flight| flight.part.clone())
     }
 
@@ -305,7 +308,7 @@ impl Proposals {
         answer: &Answer,
         out: &mut Outbox,
     ) {
-        for proposal in self.in_flight.values_mut().flat_map(|flight| &mut flight.calls) {
+        for proposal in self.in_flight.iter_mut().flat_map(|flight| &mut flight.calls) {
             if proposal.kind == kind && proposal.command == command {
                 out.answer(proposal.caller.take(), answer.clone());
             }
@@ -327,8 +330,8 @@ impl Proposals {
     }
 
     fn take_in_flight(&mut self, is_taken: impl Fn(&InFlight) -> bool) -> Vec<InFlight> {
-        let taken = self.in_flight.iter().filter(|(_, flight)| is_taken(flight));
-        let taken: Vec<u64> = taken.map(|(&first, _)| first).collect();
+        let taken = self.in_flight.iter().filter(|flight| is_taken(flight));
+        let taken: Vec<u64> = taken.map(|flight| flight.first).collect();
         taken.into_iter().filter_map(|first| self.remove_flight(first)).collect()
     }
 
@@ -370,7 +373,7 @@ impl Proposals {
             }
             !is_late
         });
-        for proposal in self.in_flight.values_mut().flat_map(|flight| &mut flight.calls) {
+        for proposal in self.in_flight.iter_mut().flat_map(|flight| &mut flight.calls) {
             if proposal.caller.is_some() && proposal.deadline <= now {
                 out.answer(proposal.caller.take(), Err(explain(ErrorKind::OutcomeUnknown)));
             }

@@ -176,6 +176,7 @@ impl Engine {
             led: BTreeSet::new(),
             is_closing: false,
             out: Default::default(),
+            spare_ready: None,
             after_sync: Vec::new(),
             have_members_changed: false,
             seed,

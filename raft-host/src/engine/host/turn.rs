@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::Engine;
 use super::groups::GROUPS_PER_TURN;
 use crate::engine::board::Contacts;
+use crate::engine::buffers::KEPT_ITEMS;
 use crate::engine::commands::clock;
 use crate::engine::context::Context;
 use crate::engine::environment::Environment;
@@ -215,7 +216,11 @@ impl Engine {
                 self.context.disk.request_sync();
             }
         }
+        self.inputs.done.shrink_to(KEPT_ITEMS);
+        self.inputs.requests.shrink_to(KEPT_ITEMS);
+        self.inputs.operations.shrink_to(KEPT_ITEMS);
         let Context { out, disk, peers, .. } = &mut self.context;
+        out.shrink();
         let metrics = &mut out.metrics;
         metrics.log = disk.folder.metrics();
         metrics.is_space_short = disk.is_space_short;

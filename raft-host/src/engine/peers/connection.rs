@@ -70,6 +70,15 @@ impl Connection {
         }
     }
 
+    /// A buffer never shrinks by itself, and a burst may have made it megabytes long.
+    pub(super) fn free_empty_buffers(&mut self) {
+        for buffer in [&mut self.input, &mut self.output] {
+            if buffer.is_empty() {
+                *buffer = BytesMut::new();
+            }
+        }
+    }
+
     pub(super) const fn remote(&self) -> Option<&Remote> {
         match &self.phase {
             Phase::Dialing | Phase::AwaitsHello => None,

@@ -154,6 +154,7 @@ impl Peers {
             }
             if now >= connection.next_ping {
                 connection.next_ping = now + self.election_timeout / PINGS_PER_ELECTION;
+                connection.free_empty_buffers();
                 Frame::Ping { time: Some(time), leads }.put(&mut connection.output);
             }
         }

@@ -55,7 +55,6 @@ use crate::engine::peers::directory::Listing;
 use crate::engine::snapshots::schedule::Schedule;
 use crate::engine::state::State;
 use crate::engine::state::members::Member;
-use crate::status::Status;
 use lead::Leadership;
 use log::NodeLog;
 use machine::MachineWork;
@@ -255,9 +254,8 @@ impl Running {
             self.tick_leader(context)?;
         }
         self.tick_calls(context);
-        let status = self.status(context);
-        self.release_memory(&status);
-        context.publish(status);
+        let needless = self.publish_again(context);
+        self.release_memory(needless);
         Ok(())
     }
 
@@ -313,16 +311,14 @@ impl Running {
         }
     }
 
-    /// Frees the entries that no member needs, and the buffers that a group at rest does not.
-    fn release_memory(&mut self, status: &Status) {
-        let lag = status.members.iter().filter_map(|member| member.lag).max().unwrap_or(0);
-        self.storage.release_memory(Index(status.applied.min(status.last.saturating_sub(lag))));
+    /// Frees the entries up to this one, and the buffers that a group at rest does not need.
+    fn release_memory(&mut self, needless: Index) {
+        self.storage.release_memory(needless);
         self.calls.proposals.shrink();
         self.calls.reads.shrink();
         self.calls.waits.shrink_to_fit();
         self.to_apply.shrink_to_fit();
         self.replication.shrink();
-        drop(self.node.give_back());
     }
 
     /// Ends the node. If this member was removed, its own calls for that have succeeded.

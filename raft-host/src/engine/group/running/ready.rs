@@ -4,6 +4,7 @@
 use raftcore::{Body, Entry, Membership, Message, Ready, Reply, StorageError};
 
 use super::Running;
+use crate::engine::buffers::move_all;
 use crate::engine::commands::Until;
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
@@ -38,9 +39,13 @@ impl Replication {
 impl Running {
     /// Takes all Readies.
     pub(crate) fn drain(&mut self, context: &mut Context) -> Result<(), Failure> {
-        while let Some(mut ready) = self.next_ready()? {
-            self.handle(&mut ready, context)?;
-            self.node.lend(ready);
+        if self.node.has_ready() {
+            context.spare_ready.take().into_iter().for_each(|spare| self.node.lend(spare));
+            while let Some(mut ready) = self.next_ready()? {
+                self.handle(&mut ready, context)?;
+                self.node.lend(ready);
+            }
+            context.spare_ready = self.node.give_back();
         }
         if self.node.storage().needs_fetch.take() && !self.replication.is_fetching {
             self.replication.is_fetching = true;
@@ -119,7 +124,7 @@ impl Running {
         let Some(mut append) = ready.append.take() else { return Ok(()) };
         self.storage.write_append(&append)?;
         self.replication.has_new_snapshot |= append.snapshot.is_some();
-        self.replication.replies.append(&mut append.replies);
+        move_all(&mut append.replies, &mut self.replication.replies);
         if append.must_sync {
             self.request_sync(context);
         }

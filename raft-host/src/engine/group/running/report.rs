@@ -1,6 +1,6 @@
 //! What the program learns of a group: its status and events.
 
-use raftcore::Term;
+use raftcore::{Index, Term};
 
 use super::Running;
 use crate::engine::context::Context;
@@ -22,36 +22,57 @@ pub(super) struct Reported {
 
 impl Running {
     pub(in crate::engine::group) fn status(&self, context: &Context) -> Status {
-        let node = self.node.status();
-        let status_of = |member: &Member| {
+        self.status_in(Vec::new(), context)
+    }
+
+    /// Publishes the status, in the memory of an old one. Returns the last entry that is applied,
+    /// and that no member lacks.
+    pub(super) fn publish_again(&self, context: &mut Context) -> Index {
+        let members = context.out.take_spare_members();
+        let status = self.status_in(members, context);
+        let lag = status.members.iter().filter_map(|member| member.lag).max().unwrap_or(0);
+        let needless = Index(status.applied.min(status.last.saturating_sub(lag)));
+        context.publish(status);
+        needless
+    }
+
+    /// The status, which uses the memory of these members.
+    fn status_in(&self, mut members: Vec<MemberStatus>, context: &Context) -> Status {
+        let last = self.node.last_position().index;
+        // The node's status is a copy of much, and only a leader's has progress.
+        let progress = if self.is_leader() { self.node.status().progress } else { Vec::new() };
+        let table = self.applied.state.members.iter();
+        members.resize_with(table.len(), MemberStatus::default);
+        members.shrink_to_fit();
+        for (shown, member) in members.iter_mut().zip(table) {
             let (route, is_lost) = (self.route_of(member), self.is_lost(member, context));
-            let peer = node.progress.iter().find(|peer| MemberId::from(peer.id) == member.id);
+            let peer = progress.iter().find(|peer| MemberId::from(peer.id) == member.id);
             let link = context.peers.directory.link(route);
-            MemberStatus {
+            let mut address = std::mem::take(&mut shown.address);
+            member.address.as_deref().unwrap_or_default().clone_into(&mut address);
+            *shown = MemberStatus {
                 host: member.host.0,
                 member: member.id.0,
-                address: member.address.clone().unwrap_or_default(),
+                address,
                 is_voter: self.is_shown_as_voter(member),
                 is_lost,
-                lag: peer
-                    .filter(|_| !is_lost)
-                    .map(|peer| node.last_index.since(peer.progress.match_index())),
+                lag: peer.filter(|_| !is_lost).map(|peer| last.since(peer.progress.match_index())),
                 last_contact: link.map(|link| context.now().saturating_sub(link.last_heard)),
                 never_votes: member.never_votes,
                 metadata: member.metadata.to_vec(),
-            }
-        };
+            };
+        }
         Status {
             group: self.tag.group.0,
             host: context.host().0,
             member: self.own.0,
             leader: self.leader().map(|leader| leader.host.0),
             term: self.term(),
-            commit: node.hard_state.commit.0,
+            commit: self.node.hard_state().commit.0,
             applied: self.applied.position.index.0,
-            last: node.last_index.0,
+            last: last.0,
             commands: self.applied.state.commands,
-            members: self.applied.state.members.iter().map(status_of).collect(),
+            members,
             is_ready: self.readiness.is_caught_up
                 && self.leader().is_some()
                 && !self.work.is_restoring,
