@@ -297,7 +297,8 @@ impl Running {
 
     /// A removed member hears no leader, and may have missed the notice.
     fn ask_whether_removed(&mut self, context: &mut Context) {
-        if self.is_leader() || context.now() < self.timers.query_after {
+        let is_due = context.now() >= self.timers.query_after && self.rest.has_missed_heartbeats();
+        if self.is_leader() || !is_due {
             return;
         }
         self.timers.query_after = context.now() + context.election_timeout();

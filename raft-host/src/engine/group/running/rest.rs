@@ -32,6 +32,16 @@ pub(super) struct Rest {
     pub(super) is_resting: bool,
     /// At rest: since when. Otherwise: when the leader last had work, or a follower last heard it.
     pub(super) since: Duration,
+    /// On a follower: the ticks since it last heard the leader.
+    silent_ticks: u32,
+}
+
+impl Rest {
+    /// Whether a follower has had enough ticks to miss its leader. The time alone does not say so:
+    /// with very many groups, ticks and heartbeats are late, and asking would keep all awake.
+    pub(super) const fn has_missed_heartbeats(&self) -> bool {
+        self.silent_ticks >= QUIET_TICKS
+    }
 }
 
 impl Running {
@@ -54,7 +64,7 @@ impl Running {
             Body::PreVote(_) if !self.is_leader() && !self.is_led_by(from) => {}
             Body::Append(_) | Body::Heartbeat(_) | Body::Snapshot(_) => {
                 self.wake(context);
-                self.rest.since = context.now();
+                (self.rest.since, self.rest.silent_ticks) = (context.now(), 0);
             }
             _ => self.wake(context),
         }
@@ -87,7 +97,7 @@ impl Running {
             && node.last_index == Index(index);
         let is_from_leader = self.member_at(sender).is_some_and(|member| self.is_led_by(member));
         if agrees && is_from_leader && !self.is_leader() && !self.rest.is_resting {
-            self.rest = Rest { is_resting: true, since: context.now() };
+            self.rest = Rest { is_resting: true, since: context.now(), silent_ticks: 0 };
         }
     }
 
@@ -105,10 +115,10 @@ impl Running {
     /// A follower that is awake asks a quiet leader for heartbeats. A learner calls no election, so
     /// it must give up a silent leader by itself.
     fn miss_leader(&mut self, context: &mut Context) {
+        self.rest.silent_ticks = self.rest.silent_ticks.saturating_add(1);
         let quiet = context.now().saturating_sub(self.rest.since);
-        let Some(leader) = self.leader().filter(|_| quiet >= context.tick() * QUIET_TICKS) else {
-            return;
-        };
+        let is_missing = quiet >= context.tick() * QUIET_TICKS && self.rest.has_missed_heartbeats();
+        let Some(leader) = self.leader().filter(|_| is_missing) else { return };
         if context.peers.directory.is_live(leader) {
             context.peers.send_to_group(leader, self.tag, GroupFrame::Wake);
         }
@@ -195,7 +205,7 @@ impl Running {
         for (route, _) in self.others() {
             context.peers.send_to_group(route, self.tag, rest.clone());
         }
-        self.rest = Rest { is_resting: true, since: context.now() };
+        self.rest = Rest { is_resting: true, since: context.now(), silent_ticks: 0 };
         self.forget_agreed_time();
     }
 
