@@ -83,7 +83,8 @@ impl Environment for System {
     }
 
     fn answer(&mut self, answers: &mut Vec<(u64, Answer)>) {
-        self.link.calls.answer(answers, |reply| self.tasks.push(reply.into()));
+        let count = answers.len();
+        self.link.calls.answer(answers, |reply| Task::add_reply(&mut self.tasks, reply, count));
     }
 
     fn run(&mut self, job: Job) {

@@ -105,7 +105,7 @@ impl State {
     fn enqueue(&mut self, task: Task) {
         let id = task.lane;
         let lane = self.lanes.entry(id).or_default();
-        lane.tasks.push_back(task);
+        task.split_into(&mut lane.tasks);
         if !std::mem::replace(&mut lane.is_scheduled, true) {
             if id.is_for_machine() { self.ready.push_back(id) } else { self.ready.push_front(id) }
         }

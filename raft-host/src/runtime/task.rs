@@ -1,10 +1,14 @@
-//! A piece of the program's code that the pool runs: a job with a state machine, or a callback.
+//! A piece of the program's code that the pool runs: a job with a state machine, or callbacks.
 
+use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use super::Link;
 use crate::calls::{Reply, lock};
 use crate::engine::{Done, Job};
+
+/// Limit for the callbacks of one task.
+const MAX_REPLIES: usize = 256;
 
 /// Tasks that run one at a time, in order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -35,9 +39,15 @@ pub(super) struct Task {
 }
 
 enum Work {
-    /// A job is large, and every answer is a task that is moved several times.
+    /// A job is large, and a task is moved several times.
     Job(Box<Job>),
-    Reply(Reply),
+    /// Answers that came together. One task for each would cost as much as a quick read.
+    Replies(Vec<Reply>),
+}
+
+fn lane_of(reply: &Reply) -> Lane {
+    let purpose = if reply.is_for_pending() { Purpose::Wake } else { Purpose::Callback };
+    Lane { group: reply.group(), purpose }
 }
 
 impl From<Job> for Task {
@@ -49,23 +59,48 @@ impl From<Job> for Task {
 
 impl From<Reply> for Task {
     fn from(reply: Reply) -> Self {
-        let purpose = if reply.is_for_pending() { Purpose::Wake } else { Purpose::Callback };
-        Self { lane: Lane { group: reply.group(), purpose }, work: Work::Reply(reply) }
+        Self { lane: lane_of(&reply), work: Work::Replies(vec![reply]) }
     }
 }
 
 impl Task {
+    /// Adds one of `count` replies to a list of tasks: to the last one, if that has its lane.
+    pub(super) fn add_reply(tasks: &mut Vec<Self>, reply: Reply, count: usize) {
+        match tasks.last_mut() {
+            Some(Self { lane, work: Work::Replies(replies) })
+                if *lane == lane_of(&reply) && replies.len() < MAX_REPLIES =>
+            {
+                // After a few, the others are probably of this lane too.
+                if replies.len() == 4 {
+                    replies.reserve_exact(count.min(MAX_REPLIES).saturating_sub(4));
+                }
+                replies.push(reply);
+            }
+            _ => tasks.push(reply.into()),
+        }
+    }
+
+    /// Makes a task of each callback, so that each is timed by itself.
+    pub(super) fn split_into(self, tasks: &mut VecDeque<Self>) {
+        match self.work {
+            Work::Replies(replies) if replies.len() > 1 => {
+                tasks.extend(replies.into_iter().map(Self::from));
+            }
+            _ => tasks.push_back(self),
+        }
+    }
+
     /// The method of the state machine that it calls, if any.
     pub(super) fn name(&self) -> &'static str {
         match &self.work {
             Work::Job(job) => job.method().unwrap_or_default(),
-            Work::Reply(_) => "",
+            Work::Replies(_) => "",
         }
     }
 
     pub(super) fn run(self, link: &Link) -> Option<Done> {
         match self.work {
-            Work::Reply(reply) => reply.deliver(),
+            Work::Replies(replies) => replies.into_iter().for_each(Reply::deliver),
             Work::Job(job) if !link.is_closing() || job.is_last_persist() => {
                 let began = job.is_apply().then(|| link.now());
                 let done = job.run();

@@ -10,6 +10,7 @@ use std::time::Duration;
 use raftcore::{Context, Index, ReadState};
 
 use super::CALL_BYTES;
+use crate::engine::buffers::move_all;
 use crate::engine::formats::command::Origin;
 use crate::engine::machine::read::{Query, ReadBatch, Reader};
 use crate::engine::outbox::Outbox;
@@ -135,7 +136,9 @@ impl Reads {
     /// The read request was sent.
     pub(crate) fn on_asked(&mut self, now: Duration) {
         if !self.queue.is_empty() {
-            let queries = std::mem::take(&mut self.queue);
+            // The next round is usually as long.
+            let next = Vec::with_capacity(self.queue.len());
+            let queries = std::mem::replace(&mut self.queue, next);
             self.rounds.push_back(Round { request: self.next_request, index: None, queries });
         }
         self.next_request += 1;
@@ -159,10 +162,12 @@ impl Reads {
     pub(crate) fn on_applied(&mut self, applied: Index, commands: u64, out: &mut Outbox) {
         let is_due = |round: &Round| round.index.is_some_and(|index| index <= applied);
         while let Some(place) = self.rounds.iter().position(is_due) {
-            for query in self.rounds.remove(place).into_iter().flat_map(|round| round.queries) {
+            let Some(Round { mut queries, .. }) = self.rounds.remove(place) else { break };
+            for query in queries.extract_if(.., |query| matches!(query.reader, Reader::Index)) {
                 self.bytes -= bytes_of(&query);
                 self.make_due(query, commands, out);
             }
+            move_all(&mut queries, &mut self.due);
         }
         while let Some(first) = self.local.first_entry().filter(|it| it.key().0 <= commands) {
             let query = first.remove();
@@ -238,7 +243,9 @@ impl Reads {
 
     /// Frees the buffers that no read needs.
     pub(crate) fn shrink(&mut self) {
+        self.queue.shrink_to_fit();
         self.rounds.shrink_to_fit();
+        self.due.shrink_to_fit();
         if self.local.is_empty() {
             self.local = BTreeMap::new();
         }
