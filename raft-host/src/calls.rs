@@ -3,11 +3,11 @@
 
 use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use crate::engine::buffers::KEPT_ITEMS;
-use crate::engine::{Operation, Request};
+use crate::engine::{Ask, Operation, OperationKind, Request};
 use crate::error::{Error, ErrorKind};
 
 /// The answer to a call.
@@ -65,10 +65,22 @@ pub(crate) enum Call {
     Operation(Operation),
 }
 
+impl Call {
+    const fn is_write(&self) -> bool {
+        matches!(
+            self,
+            Self::Request(Request { what: Ask::Propose(..), .. })
+                | Self::Operation(Operation { kind: OperationKind::ProposeOnce { .. }, .. })
+        )
+    }
+}
+
 /// The calls of a host.
 #[derive(Default)]
 pub(crate) struct Calls {
     inner: Mutex<Inner>,
+    /// Notified when no write is expected any more.
+    has_writes: Condvar,
 }
 
 #[derive(Default)]
@@ -82,6 +94,11 @@ struct Inner {
     due_operations: usize,
     /// Whether the engine's thread sleeps and must be woken.
     is_asleep: bool,
+    /// The writes that were answered since the last [`Calls::wait_for_writes`], and how many of
+    /// them no new write has followed yet.
+    answered_writes: usize,
+    expected_writes: usize,
+    waits_for_writes: bool,
     closed: Option<Error>,
 }
 
@@ -89,6 +106,7 @@ struct Inner {
 struct Slot {
     /// The generation of the slot. It is the upper half of a call's number.
     uses: u32,
+    is_write: bool,
     deadline: Duration,
     receiver: Option<Receiver>,
 }
@@ -125,6 +143,8 @@ impl Inner {
         let place = call as u32;
         let slot = self.slots.get_mut(place as usize)?;
         let receiver = slot.receiver.take_if(|_| u64::from(slot.uses) == call >> 32)?;
+        self.answered_writes += usize::from(slot.is_write);
+        self.expected_writes += usize::from(slot.is_write);
         self.free.push(place);
         Some(receiver)
     }
@@ -148,7 +168,7 @@ impl Calls {
         }
         let inner = &mut *inner;
         let place = inner.free.pop().unwrap_or_else(|| {
-            inner.slots.push(Slot { uses: 0, deadline, receiver: None });
+            inner.slots.push(Slot { uses: 0, is_write: false, deadline, receiver: None });
             inner.slots.len() as u32 - 1
         });
         let slot = &mut inner.slots[place as usize];
@@ -157,7 +177,15 @@ impl Calls {
         slot.deadline = deadline;
         slot.receiver = Some(receiver);
         let call = u64::from(slot.uses) << 32 | u64::from(place);
-        match request(call) {
+        let request = request(call);
+        slot.is_write = request.is_write();
+        if slot.is_write && inner.expected_writes > 0 {
+            inner.expected_writes -= 1;
+            if inner.expected_writes == 0 && inner.waits_for_writes {
+                self.has_writes.notify_one();
+            }
+        }
+        match request {
             Call::Request(request) => inner.requests.push(request),
             Call::Operation(operation) => {
                 let requests_before = inner.requests.len();
@@ -188,6 +216,22 @@ impl Calls {
         let mut inner = lock(&self.inner);
         inner.is_asleep = inner.requests.is_empty() && inner.operations.is_empty();
         inner.is_asleep
+    }
+
+    /// If at least `min` writes were answered since the last call, waits until as many new ones
+    /// have begun. Returns whether they came within the limit; `None` if it had no need to wait.
+    pub(crate) fn wait_for_writes(&self, min: usize, limit: Duration) -> Option<bool> {
+        let mut inner = lock(&self.inner);
+        let must_wait = inner.answered_writes >= min && inner.expected_writes > 0;
+        if must_wait && !limit.is_zero() {
+            inner.waits_for_writes = true;
+            let waited =
+                self.has_writes.wait_timeout_while(inner, limit, |it| it.expected_writes > 0);
+            inner = waited.unwrap_or_else(PoisonError::into_inner).0;
+        }
+        let have_come = inner.expected_writes == 0;
+        (inner.answered_writes, inner.expected_writes, inner.waits_for_writes) = (0, 0, false);
+        must_wait.then_some(have_come)
     }
 
     /// Pairs answers with their callbacks. It skips the calls that have an answer already.
@@ -236,7 +280,6 @@ impl Calls {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::engine::Ask;
     use crate::pending::Pending;
 
     #[test]

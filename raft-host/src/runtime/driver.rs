@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use super::Link;
 use super::environment::System;
+use super::group_commit::GroupCommit;
 use super::task::Task;
 use crate::engine::{Done, Engine};
 use crate::error::Error;
@@ -14,11 +15,12 @@ use crate::error::Error;
 pub(super) struct Driver {
     engine: Engine,
     system: System,
+    group_commit: GroupCommit,
 }
 
 impl Driver {
-    pub(super) const fn new(engine: Engine, system: System) -> Self {
-        Self { engine, system }
+    pub(super) fn new(engine: Engine, system: System) -> Self {
+        Self { engine, system, group_commit: GroupCommit::default() }
     }
 
     pub(super) fn on_done(&mut self, done: Done) {
@@ -53,8 +55,11 @@ fn run(slot: &mut Option<Box<Driver>>, link: &Arc<Link>) -> io::Result<()> {
     let mut until = Duration::ZERO;
     while let Some(driver) = slot.as_mut().filter(|_| !link.is_closing()) {
         driver.system.wait(&mut driver.engine, until)?;
-        for stage in Engine::STAGES {
+        for (number, stage) in Engine::STAGES.into_iter().enumerate() {
             let Some(driver) = slot else { return Ok(()) };
+            if number == Engine::PROPOSING_STAGE {
+                driver.group_commit.wait(&link.calls, driver.engine.last_sync());
+            }
             stage(&mut driver.engine, &mut driver.system);
             run_tasks(slot, link);
         }

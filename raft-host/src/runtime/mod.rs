@@ -8,6 +8,7 @@ mod control;
 mod driver;
 mod environment;
 mod events;
+mod group_commit;
 mod link;
 mod listener;
 mod log_warnings;

@@ -48,6 +48,7 @@ pub struct Engine {
     incoming: Incoming,
     inputs: Inputs,
     deadlines: Deadlines,
+    last_sync: Duration,
     /// The hosts whose clock differs from this one's, and since when.
     skewed: BTreeMap<HostId, Duration>,
     closing: Option<Closing>,
@@ -189,6 +190,7 @@ impl Engine {
             incoming: Incoming::default(),
             inputs: Inputs::default(),
             deadlines: Deadlines { founding_wait, ..Deadlines::default() },
+            last_sync: Duration::ZERO,
             skewed: BTreeMap::new(),
             closing: None,
             stopped: None,

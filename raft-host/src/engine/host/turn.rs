@@ -25,6 +25,14 @@ impl Engine {
     pub(crate) const STAGES: [fn(&mut Self, &mut dyn Environment); 3] =
         [Self::receive, Self::replicate, Self::finish];
 
+    /// The stage that puts new commands into entries.
+    pub(crate) const PROPOSING_STAGE: usize = 1;
+
+    /// How long the last sync took.
+    pub(crate) const fn last_sync(&self) -> Duration {
+        self.last_sync
+    }
+
     /// Processes all inputs since the last turn.
     pub fn turn(&mut self, env: &mut dyn Environment) {
         for stage in Self::STAGES {
@@ -147,7 +155,8 @@ impl Engine {
                 self.on_log_error(error);
                 return false;
             }
-            self.context.out.metrics.sync_times.observe(env.now().saturating_sub(began));
+            self.last_sync = env.now().saturating_sub(began);
+            self.context.out.metrics.sync_times.observe(self.last_sync);
             let Context { peers, disk, after_sync, .. } = &mut self.context;
             peers.on_synced(disk.incarnation());
             // The list is long only while many groups are founded, so its memory is not kept.

@@ -1,0 +1,98 @@
+//! A short wait for the next writes of the callers that have just got their answers.
+//!
+//! A callback makes its next call before the turn goes on. A caller on another thread, such as a
+//! goroutine or an asynchronous task, comes a little later. Without a wait, the first of them would
+//! get an entry and a sync of their own, and a batch would break into ever more parts.
+
+use std::time::Duration;
+
+use crate::calls::Calls;
+
+/// Fewer answers are not worth a wait.
+const MIN_WRITES: usize = 16;
+/// The wait ends after the time of so many syncs, which is about what a second batch would cost.
+const SYNCS: u32 = 3;
+const MAX_WAIT: Duration = Duration::from_millis(1);
+/// Limit for the waits that are left out after one was in vain.
+const MAX_PAUSE: u32 = 255;
+
+/// Callers that do not come back cost little: each wait in vain doubles the pause before the next.
+#[derive(Default)]
+pub(super) struct GroupCommit {
+    /// How many waits are still to be left out, and how many after the next one in vain.
+    pause: u32,
+    next_pause: u32,
+}
+
+impl GroupCommit {
+    pub(super) fn wait(&mut self, calls: &Calls, last_sync: Duration) {
+        let limit = if self.pause > 0 { Duration::ZERO } else { MAX_WAIT.min(last_sync * SYNCS) };
+        if let Some(have_come) = calls.wait_for_writes(MIN_WRITES, limit) {
+            self.on_waited(have_come);
+        }
+    }
+
+    fn on_waited(&mut self, have_come: bool) {
+        if self.pause > 0 {
+            self.pause -= 1;
+        } else if have_come {
+            self.next_pause = 0;
+        } else {
+            (self.pause, self.next_pause) =
+                (self.next_pause, MAX_PAUSE.min(2 * self.next_pause + 1));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::calls::Call;
+    use crate::engine::{Ask, CommandKind, Request};
+
+    fn write(calls: &Calls, count: usize) {
+        let (deadline, what) = (Duration::MAX, || Ask::Propose(CommandKind::Plain, Vec::new()));
+        for _ in 0..count {
+            let request = |call| Call::Request(Request { group: 1, call, deadline, what: what() });
+            calls.start(1, deadline, Box::new(drop), request);
+        }
+    }
+
+    fn answer_writes(calls: &Calls, count: usize) {
+        write(calls, count);
+        let mut requests = Vec::new();
+        calls.take_requests(&mut requests);
+        calls.answer(&mut requests.iter().map(|it| (it.call, Ok(Vec::new()))).collect(), drop);
+    }
+
+    #[test]
+    fn the_wait_ends_when_all_callers_are_back() {
+        let calls = Calls::default();
+        answer_writes(&calls, MIN_WRITES);
+        std::thread::scope(|scope| {
+            scope.spawn(|| write(&calls, MIN_WRITES));
+            assert_ne!(calls.wait_for_writes(MIN_WRITES, Duration::from_secs(600)), Some(false));
+            let mut requests = Vec::new();
+            calls.take_requests(&mut requests);
+            assert_eq!(requests.len(), MIN_WRITES);
+        });
+    }
+
+    #[test]
+    fn a_few_answers_cause_no_wait() {
+        let calls = Calls::default();
+        answer_writes(&calls, MIN_WRITES - 1);
+        assert_eq!(calls.wait_for_writes(MIN_WRITES, MAX_WAIT), None);
+    }
+
+    #[test]
+    fn callers_that_never_come_back_are_rarely_waited_for() {
+        let (calls, mut group_commit, mut waits) = (Calls::default(), GroupCommit::default(), 0);
+        for _ in 0..1000 {
+            answer_writes(&calls, MIN_WRITES);
+            waits += u32::from(group_commit.pause == 0);
+            group_commit.wait(&calls, Duration::from_micros(1));
+        }
+        assert_eq!(waits, 11);
+    }
+}
