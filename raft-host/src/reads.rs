@@ -4,7 +4,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex};
 
 use crate::calls::{Answer, Callback, check_may_wait, lock};
-use crate::engine::{OperationKind, Reader, panic_text};
+use crate::engine::{Ask, OperationKind, Reader, panic_text};
 use crate::error::Error;
 use crate::group::{Group, converting, number};
 use crate::pending::Pending;
@@ -26,8 +26,12 @@ impl Group {
 
     /// As [`read`](Self::read). The answer goes to a callback, on a thread of the host.
     pub fn read_with(&self, query: impl Into<Vec<u8>>, callback: Callback) {
-        let reader = Reader::Query(query.into());
-        self.start(OperationKind::Read { reader, min_index: self.min_index }, callback);
+        let (query, min_index) = (query.into(), self.min_index);
+        if min_index.is_none() {
+            // A request costs less than an operation.
+            return self.ask(Ask::Read(query), callback);
+        }
+        self.start(OperationKind::Read { reader: Reader::Query(query), min_index }, callback);
     }
 
     /// As [`read`](Self::read), with a function in place of a query. It runs on a thread of the
