@@ -4,12 +4,13 @@
 //! reaches the same state. The state has the disk locations of the entries, and the entries that
 //! are still in memory. This module does no I/O.
 
-use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 
 use bytes::Bytes;
 use raftcore::{ConfState, Entries, Entry, HardState, Index, Position, StorageError, Term};
 
+use crate::id_map::IdMap;
 use crate::record::{self, Record, RunRecord, StoredSnapshot};
 
 /// Entries that lie closer together than this are read back together, and have one [`Run`].
@@ -94,9 +95,9 @@ impl Found {
 }
 
 /// By id. The groups are boxed, because a map has much unused space.
-pub(crate) type Groups = HashMap<u64, Box<Group>>;
+pub(crate) type Groups = IdMap<u64, Box<Group>>;
 
-/// The map's own order is random. It must not show in a file, a report or an error.
+/// The map's own order is arbitrary. It must not show in a file, a report or an error.
 pub(crate) fn sorted(groups: &Groups) -> Vec<(u64, &Group)> {
     let mut all: Vec<_> = groups.iter().map(|(id, group)| (*id, &**group)).collect();
     all.sort_unstable_by_key(|(id, _)| *id);

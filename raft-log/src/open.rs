@@ -182,7 +182,7 @@ impl Log {
     /// Reads the files with these numbers, of which there is at least one.
     fn read(disk: &dyn Disk, numbers: &[u64]) -> Result<Self, Error> {
         let mut log = Self {
-            groups: Groups::new(),
+            groups: Groups::default(),
             segments: VecDeque::new(),
             reserve: VecDeque::new(),
             next_batch: 0,

@@ -1,8 +1,10 @@
 //! The published statuses and counters. The engine writes what has changed, and any thread reads.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
+
+use raftcore_log::IdMap;
 
 use crate::calls::lock;
 use crate::metrics::Metrics;
@@ -13,7 +15,7 @@ pub(crate) struct Board(Arc<Mutex<Contents>>);
 
 #[derive(Debug, Default)]
 struct Contents {
-    groups: HashMap<u64, Entry>,
+    groups: IdMap<u64, Entry>,
     /// It has no groups.
     host: Metrics,
     contacts: Arc<Contacts>,

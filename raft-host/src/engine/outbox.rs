@@ -1,7 +1,9 @@
 //! What a turn collects for the program: answers, events, jobs and the published state.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::VecDeque;
 use std::time::Duration;
+
+use raftcore_log::IdMap;
 
 use super::board::{Board, Contacts};
 use super::buffers::KEPT_ITEMS;
@@ -26,7 +28,7 @@ pub(crate) struct Outbox {
     events: Vec<Event>,
     jobs: Vec<Job>,
     /// The number of jobs that each group waits for.
-    pending_jobs: HashMap<GroupId, u32>,
+    pending_jobs: IdMap<GroupId, u32>,
     /// The latest warnings, oldest first, with the time when each was reported.
     host_warnings: VecDeque<(Event, Duration)>,
     group_warnings: VecDeque<(Event, Duration)>,

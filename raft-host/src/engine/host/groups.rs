@@ -1,7 +1,9 @@
 //! The groups of a host, and which of them have something to do. The others cost no time.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 use std::time::Duration;
+
+use raftcore_log::IdMap;
 
 use crate::engine::context::Context;
 use crate::engine::group::Group;
@@ -22,9 +24,9 @@ struct Slot {
 
 #[derive(Default)]
 pub(super) struct Groups {
-    /// The slots are boxed, because a map has much unused space. Its order is random, so no
+    /// The slots are boxed, because a map has much unused space. Its order is arbitrary, so no
     /// decision may depend on it.
-    all: HashMap<GroupId, Box<Slot>>,
+    all: IdMap<GroupId, Box<Slot>>,
     /// The groups that the stages of this turn visit.
     active: Vec<GroupId>,
     /// The groups that get ticks, and those of them that have not had the current one.

@@ -1,0 +1,48 @@
+//! A hash map for the ids of groups. Each write looks its group up dozens of times, and the
+//! standard hasher would take a tenth of its instructions. Only the program chooses the keys.
+
+use std::collections::HashMap;
+use std::hash::{BuildHasherDefault, Hasher};
+
+/// Its order is arbitrary.
+pub type IdMap<K, V> = HashMap<K, V, BuildHasherDefault<IdHasher>>;
+
+/// Hashes a number.
+#[derive(Clone, Copy, Default, Debug)]
+pub struct IdHasher(u64);
+
+impl Hasher for IdHasher {
+    #[inline]
+    fn write_u64(&mut self, id: u64) {
+        // Both halves of the product count, so ids that differ only in high bits are spread too.
+        let product = u128::from(self.0 ^ id) * 0x9e37_79b9_7f4a_7c15;
+        self.0 = product as u64 ^ (product >> 64) as u64;
+    }
+
+    fn write(&mut self, bytes: &[u8]) {
+        bytes.iter().for_each(|byte| self.write_u64(u64::from(*byte)));
+    }
+
+    #[inline]
+    fn finish(&self) -> u64 {
+        self.0
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+    use std::hash::BuildHasher;
+
+    use super::*;
+
+    #[test]
+    fn ids_with_any_stride_are_spread_over_the_buckets() {
+        let hasher = BuildHasherDefault::<IdHasher>::default();
+        for shift in 0..=54 {
+            let bucket = |id: u64| hasher.hash_one(id << shift) % 1024;
+            let buckets: BTreeSet<u64> = (0..1024).map(bucket).collect();
+            assert!(buckets.len() >= 128, "{} buckets at a shift of {shift}", buckets.len());
+        }
+    }
+}
