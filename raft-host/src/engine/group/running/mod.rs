@@ -297,8 +297,8 @@ impl Running {
 
     /// A removed member hears no leader, and may have missed the notice.
     fn ask_whether_removed(&mut self, context: &mut Context) {
-        let is_due = context.now() >= self.timers.query_after && self.rest.has_missed_heartbeats();
-        if self.is_leader() || !is_due {
+        let is_led = self.node.soft_state().leader.is_some() && !self.rest.has_missed_heartbeats();
+        if self.is_leader() || is_led || context.now() < self.timers.query_after {
             return;
         }
         self.timers.query_after = context.now() + context.election_timeout();
