@@ -166,7 +166,7 @@ mod tests {
             groups.insert(random(), Survivor { seat, term: Term(random()), last, voters });
         }
         let (host, folder) = (Some(random()).filter(|host| host % 5 > 0), random().into());
-        Survey { host, folder, starts: random(), is_old_copy: seed % 3 == 0, groups }
+        Survey { host, folder, starts: random(), is_old_copy: seed.is_multiple_of(3), groups }
     }
 
     #[test]
