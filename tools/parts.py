@@ -111,6 +111,7 @@ PARTS = [
          f"{ALONE} {KILLS} --rounds 10 --tls {TLS_FILES} {QUEUES}",
          "tests/examples/python_services.py",
          "tests/linearizability/hosts/run", after="build", load=Load.WAITING),
+    part("operations", 20, "tests/operations/run", load=Load.WAITING),
     part("growth", 30, *(f"KV_BINARY={service} python3 tests/demo/growth.py"
                          for service in (f"$PWD/{KV_C}", f"$PWD/{KV_GO}", f"'{KV_PYTHON}'")),
          after="build", load=Load.WAITING),

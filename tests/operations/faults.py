@@ -71,6 +71,10 @@ class Faults(Cluster):
             was_run = any(is_instance(command, pattern.split()) for command in self.commands)
             self.assertTrue(was_run, f"the test has not run `{pattern}`")
 
+    def waits_for(self, host: int) -> object:
+        groups = self.json("status", self.data(host))["groups"]
+        return groups and groups[0].get("waits_for")
+
     def test_missing_founder(self) -> None:
         self.plan(1, 2, 3)
         self.start(1, 2)
@@ -175,11 +179,16 @@ class Faults(Cluster):
         self.cured()
 
     def test_lost_quorum(self) -> None:
-        self.found(1, 2, 3, 4, 5)
+        # Handshakes are slow in a debug build. On a busy machine, too many at once all time out.
+        self.plan(1, 2, 3, 4)
+        self.start(1, 2, 3, first_start="found")
+        wait_for("three hosts", lambda: all(self.waits_for(host) == [4] for host in (1, 2, 3)))
+        self.start(4, first_start="found")
+        self.ready(1, 2, 3, 4)
         self.stop(1)
         self.write(5)
         self.check()
-        self.destroy(3, 4, 5)
+        self.destroy(3, 4)
         self.see("ready", self.data(2), code=REFUSED)
         self.stop(2)
         for host in (1, 2):
