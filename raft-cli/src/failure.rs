@@ -60,10 +60,19 @@ impl Failure {
         };
         // The library's words for this kind would be read as being about the tool's process.
         if error.kind == ErrorKind::CannotContinue {
-            return Self::new(code, format!("the host cannot continue: {}", error.reason));
+            return Self::new(
+                code,
+                format!("the host cannot continue: {}", for_tool(&error.reason)),
+            );
         }
-        Self::new(code, error.to_string())
+        Self::new(code, for_tool(&error.to_string()))
     }
+}
+
+/// A text of the library, with the tool's command in place of the call that it recommends.
+pub(crate) fn for_tool(text: &str) -> String {
+    text.replace("call add_member", "run add_member")
+        .replace("add_member", "`raftcore members add`")
 }
 
 /// The error of a call that the tool itself has made, on a folder or a backup.

@@ -38,7 +38,10 @@ pub fn run(words: Vec<OsString>) -> u8 {
     let output = match arguments::command().try_get_matches_from(words) {
         Ok(matches) => dispatch(&matches),
         Err(error) if !error.use_stderr() => Ok(Output::raw(error.to_string().into())),
-        Err(error) if is_json => Err(Failure::usage(error.to_string().trim_end())),
+        Err(error) if is_json => {
+            let words: Vec<_> = error.to_string().split_whitespace().map(str::to_owned).collect();
+            Err(Failure::usage(words.join(" ").trim_start_matches("error: ")))
+        }
         Err(error) => {
             error.to_string().lines().for_each(terminal::tell);
             return Code::Usage as u8;

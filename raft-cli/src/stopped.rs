@@ -7,7 +7,7 @@ use std::io::{self, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use raftcore_log::{Disk, DiskFile, Folder, Options, Report};
+use raftcore_log::{Disk, DiskFile, ErrorKind, Folder, Options, Report};
 
 use crate::failure::{Failure, Result};
 use crate::output::named;
@@ -30,7 +30,7 @@ impl Stopped {
     pub(crate) fn report(&self, reads_snapshots: bool) -> Result<Report> {
         let _progress = Progress::start("reading the log", 0);
         let report = raftcore_log::inspect_disk(&ReadOnly(self.path.clone()), reads_snapshots);
-        let mut report = report.map_err(|error| self.explain(Failure::at(&self.path, error)))?;
+        let mut report = report.map_err(|error| self.unreadable(&error))?;
         self.check_wanted(&report.groups.iter().map(|group| group.id).collect::<Vec<_>>())?;
         report.groups.retain(|group| self.is_wanted(group.id));
         Ok(report)
@@ -40,7 +40,7 @@ impl Stopped {
     pub(crate) fn read(&self) -> Result<Folder> {
         let _progress = Progress::start("reading the log", 0);
         let opened = Folder::open_on(Arc::new(ReadOnly(self.path.clone())), &Options::default());
-        let folder = opened.map_err(|error| self.explain(Failure::at(&self.path, error)))?;
+        let folder = opened.map_err(|error| self.unreadable(&error))?;
         self.check_wanted(&folder.groups())?;
         Ok(folder)
     }
@@ -57,8 +57,14 @@ impl Stopped {
         Ok(&self.path)
     }
 
-    /// A host that has started meanwhile makes the files look damaged.
-    pub(crate) fn explain(&self, failure: Failure) -> Failure {
+    fn unreadable(&self, error: &raftcore_log::Error) -> Failure {
+        let mut failure = Failure::at(&self.path, error);
+        if matches!(error.kind, ErrorKind::Damaged | ErrorKind::MissingFile) {
+            failure.message += ". Check the hardware, and keep a copy of the folder. If the other \
+                members have a leader, start this host on an empty folder, and run `raftcore \
+                members add` on one of them. If they are lost, too, use `raftcore restore`";
+        }
+        // A host that has started meanwhile makes the files look damaged.
         check_unused(&self.path).err().unwrap_or(failure)
     }
 

@@ -148,10 +148,10 @@ pub use crate::recover::{
     recover_survivor,
 };
 #[doc(hidden)]
-pub use crate::recover::{inspect_survivor_on, plan_recovery_on};
-#[doc(hidden)]
-pub use crate::restore::restore_backup_on;
+pub use crate::recover::{inspect_survivor_on, plan_recovery_on, reporting_hosts};
 pub use crate::restore::{Restored, restore_backup};
+#[doc(hidden)]
+pub use crate::restore::{check_restored_members, restore_backup_on};
 pub use crate::runtime::Tls;
 pub use crate::session::Session;
 pub use crate::state_machine::{ApplyError, At, Frozen, StateMachine};

@@ -99,6 +99,15 @@ pub fn restore_backup_on(
     Ok(Restored { group: backup.header.group.0, index: backup.state.commands })
 }
 
+/// For the tool: checks `id` and `members` as [`restore_backup`] does.
+///
+/// # Errors
+/// [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) when they are wrong.
+#[doc(hidden)]
+pub fn check_restored_members(id: u64, members: &[(u64, String)]) -> Result<(), Error> {
+    checked_members(id, members.iter().cloned()).map(drop)
+}
+
 fn checked_members<A: Into<String>>(
     id: u64,
     given: impl IntoIterator<Item = (u64, A)>,

@@ -61,6 +61,10 @@ class Faults(Cluster):
         wait_for(f"the texts {texts}", have_appeared)
         self.has_seen = True
 
+    def wait_for_status(self, text: str, host: int) -> None:
+        """The status itself has the text, and not only a log."""
+        wait_for(f"{text} in the status", lambda: text in self.tool("status", self.data(host)))
+
     def cured(self) -> None:
         """The cluster works and has lost nothing, and the test has done what its row says."""
         self.check()
@@ -215,6 +219,21 @@ class Faults(Cluster):
         self.must("raftcore", "restore", "--check", "--from", good)
         self.must("raftcore", "restore", self.data(1), "--from", good, *target)
         self.start(1)
+        self.cured()
+
+    def test_old_hosts_still_run_after_a_restore(self) -> None:
+        self.found(1, 2, 3)
+        backup = self.folder / "ledger.backup"
+        self.tool("backup", self.data(1), "--to", backup)
+        self.destroy(1)
+        members = (f"--member={member}" for member in self.members())
+        self.must("raftcore", "restore", self.data(1), "--from", backup, "--id", 1, *members, "-y")
+        self.start(1)
+        self.see("status", self.data(1))
+        self.wait_for_status("another cluster", 1)
+        self.destroy(2, 3)
+        self.start(2, 3)
+        self.ready(1, 2, 3)
         self.cured()
 
     def test_failing_command(self) -> None:

@@ -92,10 +92,7 @@ pub(crate) fn switch(arguments: &Arguments<'_>) -> Result<Output> {
                 return Err(Failure::at(&next, format!("it does not belong to {TRUSTED}")));
             }
             // The old key is gone afterwards, so the others must be known to be there.
-            store
-                .hosts
-                .keys()
-                .try_for_each(|id| read_key(&store.host_file(*id, "key")).map(drop))?;
+            store.hosts.keys().try_for_each(|id| store.host(*id).map(drop))?;
             let renamed = fs::rename(next, signing).and_then(|()| files::sync_folder(&path));
             renamed.map_err(|error| Failure::at(&path, error))?;
             store = Store::open(&path)?;
@@ -109,14 +106,17 @@ pub(crate) fn switch(arguments: &Arguments<'_>) -> Result<Output> {
 
 pub(crate) fn finish(arguments: &Arguments<'_>) -> Result<Output> {
     let store = open_for_writing(arguments)?;
+    if store.stage() == Stage::Settled {
+        let line = "No renewal is under way, and nothing was changed. If you have just finished \
+                    one, copy authority.pem to all hosts.";
+        return Ok(describe(&store.path)?.line(line));
+    }
     if store.stage() == Stage::Begun || !store.outdated().is_empty() {
         return Err(Failure::failed("the old authority has signed certificates: `switch` first"));
     }
-    if store.stage() == Stage::Switched {
-        let risk = "A host that still has a certificate of the old authority will be refused.";
-        confirm(arguments, &[risk.to_owned()])?;
-        files::write(&store.path.join(TRUSTED), &store.signer.pem, PUBLIC)?;
-    }
+    let risk = "A host that still has a certificate of the old authority will be refused.";
+    confirm(arguments, &[risk.to_owned()])?;
+    files::write(&store.path.join(TRUSTED), &store.signer.pem, PUBLIC)?;
     Ok(describe(&store.path)?.line("Copy authority.pem to all hosts. That ends the renewal."))
 }
 

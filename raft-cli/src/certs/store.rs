@@ -78,8 +78,24 @@ impl Store {
         self.path.join(format!("host-{id}.{extension}"))
     }
 
+    /// The certificate of a host, and the key that belongs to it.
+    pub(super) fn host(&self, id: u64) -> Result<(&Certificate, KeyPair)> {
+        let unknown = || Failure::failed(format!("host {id} has no certificate: use `certs add`"));
+        let (certificate, path) =
+            (self.hosts.get(&id).ok_or_else(unknown)?, self.host_file(id, "key"));
+        let key = read_key(&path)?;
+        if !certificate.has_key(&key) {
+            return Err(Failure::at(&path, "it is not the key of the host's certificate"));
+        }
+        Ok((certificate, key))
+    }
+
     /// Signs a certificate for a host's key, and returns it.
     pub(super) fn sign(&self, host: (u64, &[String]), key: &KeyPair, days: u16) -> Result<String> {
+        if self.signer.expires <= time::OffsetDateTime::now_utc().unix_timestamp() {
+            let cause = "the authority has expired: renew it with `raftcore certs authority begin`";
+            return Err(Failure::at(&self.path, cause));
+        }
         let text = x509::host(host, key, &self.key, days)?;
         let signed = Certificate::parse_all(&text).unwrap_or_default();
         if signed.iter().any(|it| it.issuer == self.signer.subject) {
@@ -94,13 +110,7 @@ impl Store {
     pub(super) fn renew(&self, hosts: &BTreeMap<u64, Vec<String>>, days: u16) -> Result<()> {
         let mut texts = Vec::new();
         for (&id, names) in hosts {
-            let (path, old) = (self.host_file(id, "key"), self.hosts.get(&id));
-            let unknown =
-                || Failure::failed(format!("host {id} has no certificate: use `certs add`"));
-            let (old, key) = (old.ok_or_else(unknown)?, read_key(&path)?);
-            if !old.has_key(&key) {
-                return Err(Failure::at(&path, "it is not the key of the host's certificate"));
-            }
+            let (old, key) = self.host(id)?;
             let names = if names.is_empty() { &old.names } else { names };
             texts.push((self.host_file(id, "pem"), self.sign((id, names), &key, days)?));
         }
@@ -133,5 +143,20 @@ fn read_certificates(path: &Path) -> Result<Vec<Certificate>> {
 impl From<rcgen::Error> for Failure {
     fn from(error: rcgen::Error) -> Self {
         Self::failed(format!("the certificate cannot be made: {error}"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_expired_authority_signs_nothing() {
+        let (key, own) = (KeyPair::generate().unwrap(), KeyPair::generate().unwrap());
+        let trusted = Certificate::parse_all(&x509::authority(&key, 0).unwrap()).unwrap();
+        let signer = trusted[0].clone();
+        let store = Store { path: PathBuf::new(), trusted, signer, key, hosts: BTreeMap::new() };
+        let failure = store.sign((1, &["db1".to_owned()]), &own, 1).unwrap_err();
+        assert!(failure.message.contains("the authority has expired"));
     }
 }

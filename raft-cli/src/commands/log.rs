@@ -14,6 +14,8 @@ use crate::terminal::confirm;
 
 /// How much of a command is shown as text.
 const SHOWN_BYTES: usize = 2000;
+/// How the values begin that the Python package encodes.
+const PYTHON_MARK: &[u8] = b"\xc1py1";
 
 pub(crate) fn list(arguments: &Arguments<'_>) -> Result<Output> {
     let running = match Target::find(arguments)? {
@@ -102,11 +104,15 @@ impl Failed {
         let Self { group, index, reason, command } = self;
         let shown = command[..command.len().min(SHOWN_BYTES)].escape_ascii();
         let rest = if command.len() > SHOWN_BYTES { "... (`log show --raw` has all)" } else { "" };
-        vec![
+        let mut lines = vec![
             format!("Group {group} has stopped at command {index}."),
             format!("Reason: {reason}"),
             format!("Command of {} bytes: {shown}{rest}", command.len()),
-        ]
+        ];
+        if command.starts_with(PYTHON_MARK) {
+            lines.push("Python has encoded it. The group's `failed_command()` decodes it.".into());
+        }
+        lines
     }
 }
 
@@ -132,6 +138,9 @@ pub(crate) fn skip(arguments: &Arguments<'_>) -> Result<Output> {
     };
     let (group, mut lines) = (failed.group, failed.lines());
     lines.push(format!("Command {index} will be lost: no member will ever apply it."));
+    let undoes = "If an earlier program has applied this command, skipping it undoes an \
+                  acknowledged write: go back to that program instead.";
+    lines.push(undoes.to_owned());
     match &target {
         Target::Running(running) => {
             confirm(arguments, &lines)?;
@@ -175,4 +184,18 @@ fn skipped_before(target: &Target, index: u64) -> Result<Output> {
 fn skipped(group: u64, index: u64) -> Output {
     Output::new(json!({ "group": group, "index": index }))
         .line(format!("Group {group} skips command {index}. Restart the hosts that have stopped."))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Failed;
+
+    #[test]
+    fn only_a_command_from_python_gets_the_hint_how_to_decode_it() {
+        for (command, has_hint) in [(&b"\xc1py1\xa1a"[..], true), (b"py1", false)] {
+            let failed =
+                Failed { group: 1, index: 1, reason: String::new(), command: command.into() };
+            assert_eq!(failed.lines().concat().contains("failed_command()"), has_hint);
+        }
+    }
 }

@@ -1,18 +1,26 @@
 //! `snapshot`, `upgrade` and `verify`.
 
+use std::collections::BTreeMap;
+
 use raftcore_host::control::Call;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::arguments::Arguments;
 use crate::failure::{Failure, Result};
 use crate::output::{Output, cell, items, named};
-use crate::running::Results;
+use crate::running::id_of;
 use crate::target::Target;
 use crate::terminal::confirm;
 
 pub(crate) fn snapshot(arguments: &Arguments<'_>) -> Result<Output> {
     let running = Target::running(arguments)?;
-    Ok(with_table(&running.call("saving", &Call::Snapshot, &running.ids()?), "index"))
+    let results = running.call("saving", &Call::Snapshot, &running.ids()?);
+    let output = results.output(Some("index"));
+    if results.done.is_empty() {
+        return Ok(output);
+    }
+    let rows = results.done.iter().map(|(group, index)| [group.to_string(), cell(index)]);
+    Ok(output.table(["group", "index"], rows))
 }
 
 pub(crate) fn upgrade(arguments: &Arguments<'_>) -> Result<Output> {
@@ -20,15 +28,25 @@ pub(crate) fn upgrade(arguments: &Arguments<'_>) -> Result<Output> {
     let groups = running.ids()?;
     let raises = format!("This raises {} to this program's version.", named("group", &groups));
     confirm(arguments, &[raises, "No member can go back to an older program afterwards.".into()])?;
-    Ok(with_table(&running.call("upgrading", &Call::Upgrade, &groups), "version"))
-}
-
-fn with_table(results: &Results, field: &str) -> Output {
-    let (output, rows) = (results.output(Some(field)), results.done.iter());
-    if results.done.is_empty() {
-        return output;
+    let mut results = running.call("upgrading", &Call::Upgrade, &groups);
+    let mut changes = BTreeMap::<_, Vec<u64>>::new();
+    for (group, result) in &mut results.done {
+        let before = running.groups().iter().find(|it| id_of(it) == *group);
+        let from = before.and_then(|it| it["machine_version"].as_u64()).unwrap_or(0);
+        let to = result.as_u64().unwrap_or(0);
+        changes.entry((from, to)).or_default().push(*group);
+        *result = json!({ "previous_version": from, "version": to });
     }
-    output.table(["group", field], rows.map(|(group, result)| [group.to_string(), cell(result)]))
+    let lines = changes.iter().map(|((from, to), groups)| {
+        let groups = named("group", groups);
+        if from == to {
+            let cause = "this host's program supports no later one";
+            format!("The version of {groups} stays at {to}: {cause}.")
+        } else {
+            format!("The version of {groups} was raised from {from} to {to}.")
+        }
+    });
+    Ok(results.output(None).lines(lines))
 }
 
 pub(crate) fn verify(arguments: &Arguments<'_>) -> Result<Output> {
@@ -39,8 +57,12 @@ pub(crate) fn verify(arguments: &Arguments<'_>) -> Result<Output> {
         let (group, hosts) = lists.into_iter().find(|(_, hosts)| !hosts.is_empty())?;
         Some(format!("{} in group {group}", named("host", hosts)))
     };
-    let differing = find("differing").map(|hosts| {
-        format!("the state differs on {hosts}: correct the program, then replace that disk")
+    let undecided = results.done.iter().find_map(|(group, found)| {
+        without_majority(running.groups().iter().find(|it| id_of(it) == *group)?, found)
+    });
+    let differing = undecided.or_else(|| {
+        let cure = "correct the program, then replace that disk";
+        find("differing").map(|hosts| format!("the state differs on {hosts}: {cure}"))
     });
     let silent = find("silent").map(|hosts| {
         format!("no digest came from {hosts}: repeat this when it runs, or with a longer --timeout")
@@ -56,4 +78,51 @@ pub(crate) fn verify(arguments: &Arguments<'_>) -> Result<Output> {
     let verdict = failure.is_none().then(|| "All members have the same state.".to_owned());
     let output = results.output(None).table(header, results.done.iter().map(row));
     Ok(output.lines(verdict).failing(failure))
+}
+
+/// The message for states that differ while no majority of the voters agrees. To replace a disk
+/// then could destroy the quorum, or the only right state.
+fn without_majority(group: &Value, found: &Value) -> Option<String> {
+    let (differing, silent) = (items(&found["differing"]), items(&found["silent"]));
+    let voters = items(&group["members"]).iter().filter(|member| member["is_voter"] == true);
+    let (others, agreeing): (Vec<_>, Vec<_>) = voters
+        .map(|member| &member["host"])
+        .partition(|host| differing.contains(host) || silent.contains(host));
+    if differing.is_empty() || agreeing.len() > others.len() {
+        return None;
+    }
+    let cure = if silent.is_empty() {
+        "Correct the program, and restore a new cluster from a backup of the host whose state is \
+         right"
+            .to_owned()
+    } else {
+        format!("Start {}, and repeat this", named("silent host", silent))
+    };
+    let (hosts, id) = (named("host", differing), id_of(group));
+    Some(format!(
+        "the state differs on {hosts} in group {id}, and no majority agrees: replace nothing yet. \
+         {cure}"
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_disk_is_to_be_replaced_only_if_a_majority_agrees() {
+        let message = |voters: u64, differing: &[u64], silent: &[u64]| {
+            let member = |host| json!({ "host": host, "is_voter": host <= voters });
+            let group = json!({ "group": 1, "members": (1..=7).map(member).collect::<Value>() });
+            without_majority(&group, &json!({ "differing": differing, "silent": silent }))
+        };
+        let tie = message(3, &[1, 3], &[2]).unwrap();
+        assert!(
+            tie.ends_with("replace nothing yet. Start silent host 2, and repeat this"),
+            "{tie}"
+        );
+        assert!(message(5, &[1], &[2, 3]).is_some());
+        assert_eq!([message(3, &[1], &[]), message(5, &[1], &[2])], [None, None]);
+        assert_eq!(message(3, &[], &[2, 3]), None);
+    }
 }

@@ -3,8 +3,9 @@
 use raftcore_host::control::Call;
 use serde_json::{Value, json};
 
+use super::status::state;
 use crate::arguments::Arguments;
-use crate::failure::Result;
+use crate::failure::{Failure, Result};
 use crate::output::{Output, cell, items, named, table};
 use crate::running::Running;
 use crate::target::Target;
@@ -14,7 +15,13 @@ pub(crate) fn list(arguments: &Arguments<'_>) -> Result<Output> {
     let running = Target::running(arguments)?;
     let entry = |group: &Value| json!({ "group": group["group"], "members": group["members"] });
     let groups: Value = running.groups().iter().map(entry).collect();
-    Ok(Output::new(json!({ "groups": groups })).lines(member_table(running.groups())))
+    let unknown = running.groups().iter().filter(|group| items(&group["members"]).is_empty());
+    let remark =
+        |it: &Value| format!("Group {} has no members here yet: {}.", it["group"], state(it));
+    let remarks: Vec<String> = unknown.map(remark).collect();
+    let has_rows = remarks.len() < running.groups().len();
+    let rows = if has_rows { member_table(running.groups()) } else { Vec::new() };
+    Ok(Output::new(json!({ "groups": groups })).lines(rows).lines(remarks))
 }
 
 pub(super) fn member_table(groups: &[Value]) -> Vec<String> {
@@ -81,7 +88,11 @@ pub(crate) fn add(arguments: &Arguments<'_>) -> Result<Output> {
 pub(crate) fn remove(arguments: &Arguments<'_>) -> Result<Output> {
     let (host, running) = (arguments.value("HOST"), Target::running(arguments)?);
     let groups = groups_with(&running, arguments, &[host])?;
-    confirm(arguments, &[leaves(host, &groups)])?;
+    if has_any(&running, &[host]) {
+        confirm(arguments, &[leaves(host, &groups)])?;
+    } else {
+        refuse_unless_confirmed(arguments, host)?;
+    }
     let results = running.call("removing the host", &Call::RemoveMember(host), &groups);
     Ok(results.report(None, &format!("Host {host} was removed from")))
 }
@@ -91,12 +102,26 @@ pub(crate) fn replace(arguments: &Arguments<'_>) -> Result<Output> {
     let running = Target::running(arguments)?;
     // A replacement that was interrupted may have removed the old host already.
     let groups = groups_with(&running, arguments, &[old, new])?;
-    if old != new {
+    if !has_any(&running, &[old, new]) {
+        refuse_unless_confirmed(arguments, old)?;
+    } else if old != new {
         confirm(arguments, &[leaves(old, &groups), format!("Host {new} takes its place.")])?;
     }
     let call = Call::ReplaceMember(old, new, arguments.value("ADDRESS"));
     let results = running.call("replacing the host", &call, &groups);
     Ok(results.report(None, &format!("Host {new} has replaced host {old} in")))
+}
+
+fn has_any(running: &Running, hosts: &[u64]) -> bool {
+    running.groups().iter().any(|group| hosts.iter().any(|host| has_member(group, *host)))
+}
+
+/// For a host that the status lacks. That may be a moment old, so with `--yes` the groups decide.
+fn refuse_unless_confirmed(arguments: &Arguments<'_>, host: u64) -> Result<()> {
+    if arguments.flag("yes") {
+        return Ok(());
+    }
+    Err(Failure::failed(format!("host {host} is no member: `raftcore members list` shows them")))
 }
 
 fn leaves(host: u64, groups: &[u64]) -> String {

@@ -6,6 +6,7 @@ use std::io::{self, BufReader, IsTerminal, Read, Seek};
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
+use raftcore_host::check_restored_members;
 use raftcore_host::{BackupInfo, Restored, check_backup, restore_backup, restore_backup_on};
 use raftcore_log::{Folder, Options};
 use serde_json::{Value, json};
@@ -31,6 +32,8 @@ pub(crate) fn restore(arguments: &Arguments<'_>) -> Result<Output> {
         let infos = check(&inputs)?;
         return Ok(Output::new(to_json(&infos)).lines(to_table(&infos)).line("All is intact."));
     }
+    let (host, members) = (arguments.value("id"), arguments.values("member"));
+    check_restored_members(host, &members).map_err(|error| Failure::usage(error.reason))?;
     let folder = arguments.folder();
     check_unused(&folder)?;
     // A stream can be read only once. The library checks it before it changes anything, too.
@@ -38,11 +41,11 @@ pub(crate) fn restore(arguments: &Arguments<'_>) -> Result<Output> {
     let mut lines = if infos.is_empty() { Vec::new() } else { to_table(&infos) };
     lines.push("The new cluster has each group up to the index of its backup.".to_owned());
     lines.push("Later commands are lost, also acknowledged ones.".to_owned());
+    lines.push("Stop all old hosts first: those that run go on acknowledging writes.".to_owned());
     if let Err(failure) = confirm(arguments, &lines) {
         return Ok(Output::new(to_json(&infos)).failing(Some(failure)));
     }
     system::become_owner(&folder)?;
-    let (host, members) = (arguments.value("id"), arguments.values("member"));
     let restored = write(&inputs, &folder, (host, &members))?;
     let groups = restored.iter().map(|it| json!({ "group": it.group, "index": it.index }));
     let ids: Vec<u64> = restored.iter().map(|it| it.group).collect();

@@ -8,9 +8,9 @@ use serde_json::{Value, json};
 
 use super::members::member_table;
 use crate::arguments::Arguments;
-use crate::failure::{Failure, Result};
+use crate::failure::{Failure, Result, for_tool};
 use crate::output::{Output, cell, items, named};
-use crate::running::Running;
+use crate::running::{Running, id_of};
 use crate::stopped::Stopped;
 use crate::target::Target;
 
@@ -79,20 +79,41 @@ fn of_running(running: &Running) -> Output {
     if count == 1 && !items(&groups[0]["members"]).is_empty() {
         output = output.line("").lines(member_table(groups));
     }
-    with_remarks(output, groups)
+    let troubles = troubles(status);
+    with_remarks(output, groups).lines((!troubles.is_empty()).then(String::new)).lines(troubles)
 }
 
 /// Faults of the whole host, which the states of its groups do not explain.
 fn host_remarks(status: &Value) -> impl Iterator<Item = String> {
     let disk = (status["is_space_short"] == true).then(|| "The disk is full: free space.".into());
-    let certificate = match status["certificate_days"].as_i64() {
-        Some(..0) => Some("The certificate has expired: renew it.".to_owned()),
+    let expiry = |what: &str, cure: &str| match status[format!("{what}_days")].as_i64() {
+        Some(..0) => Some(format!("The {what} has expired: {cure}.")),
         Some(days @ 0..RENEW_WITHIN_DAYS) => {
-            Some(format!("The certificate expires in {days} to {} days: renew it.", days + 1))
+            Some(format!("The {what} expires in {days} to {} days: {cure}.", days + 1))
         }
         _ => None,
     };
-    disk.into_iter().chain(certificate)
+    let authority = expiry("authority", "renew it with `raftcore certs authority`");
+    disk.into_iter().chain(expiry("certificate", "renew it")).chain(authority)
+}
+
+/// The connections that are down, and the latest warnings. The cause of a warning may be gone.
+fn troubles(status: &Value) -> Vec<String> {
+    let line = |subject: String, trouble: &Value| {
+        let age = match trouble["seconds_ago"].as_u64().unwrap_or(0) {
+            seconds @ ..120 => format!("{seconds} s"),
+            seconds @ 120..7200 => format!("{} min", seconds / 60),
+            seconds => format!("{} h", seconds / 3600),
+        };
+        format!("{subject}, {age} ago: {}", for_tool(&cell(&trouble["text"])))
+    };
+    let connections = items(&status["connection_errors"]).iter();
+    let connections = connections.map(|it| line(format!("Host {}", it["host"]), it));
+    let warnings = items(&status["warnings"]).iter().map(|it| match id_of(it) {
+        0 => line("Warning".to_owned(), it),
+        group => line(format!("Warning about group {group}"), it),
+    });
+    connections.chain(warnings).collect()
 }
 
 /// A few words on what keeps a group from being ready.
@@ -121,7 +142,7 @@ fn with_remarks(output: Output, groups: &[Value]) -> Output {
 fn remarks(group: &Value) -> Vec<String> {
     let (id, mut remarks) = (&group["group"], Vec::new());
     if let Some(reason) = group["stopped"].as_str() {
-        remarks.push(format!("Group {id} has stopped: {reason}"));
+        remarks.push(format!("Group {id} has stopped: {}", for_tool(reason)));
     }
     if let Some(index) = group["failed_command"].as_u64() {
         remarks.push(format!("Group {id} fails at command {index}: see `raftcore log show`."));
@@ -161,4 +182,28 @@ fn of_stopped(stopped: &Stopped) -> Result<Output> {
         .line("")
         .table(header, groups.iter().map(|group| header.map(|field| cell(&group[field]))));
     Ok(with_remarks(output, &groups))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_certificate_or_an_authority_that_ends_soon_is_reported() {
+        let remarks = |certificate: i64, authority: i64| {
+            let status = json!({ "certificate_days": certificate, "authority_days": authority });
+            host_remarks(&status).collect::<String>()
+        };
+        assert_eq!(remarks(21, 21), "");
+        assert_eq!(remarks(-1, 21), "The certificate has expired: renew it.");
+        assert!(remarks(20, 21).starts_with("The certificate expires in 20 to 21 days"));
+        assert!(remarks(21, -1).starts_with("The authority has expired"));
+    }
+
+    #[test]
+    fn a_warning_has_its_age_and_names_the_command_of_the_tool() {
+        let warning = json!({ "group": 3, "seconds_ago": 200, "text": "call add_member" });
+        let expected = "Warning about group 3, 3 min ago: run `raftcore members add`";
+        assert_eq!(troubles(&json!({ "warnings": [warning] })), [expected]);
+    }
 }

@@ -25,6 +25,10 @@ fn a_folder_of_backups_becomes_a_new_cluster_unless_one_is_damaged() {
     site.expect(1, "restore --check --from all").says("group-3.backup");
     site.expect(1, &format!("restore new --from all {NEW} --yes"));
     fs::write(&last, whole).unwrap();
+    for wrong in ["--id 2 --member 1=a:1 --member 2=b:1", "--id 1 --member 1=nowhere"] {
+        let refused = site.expect(2, &format!("restore new --from all {wrong}"));
+        assert!(!refused.errors.contains("are lost"));
+    }
     site.expect(5, &format!("restore new --from all {NEW}")).says("Later commands are lost");
     assert!(!site.folder.join("new").exists());
 

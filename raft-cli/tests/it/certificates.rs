@@ -72,7 +72,13 @@ fn nothing_is_overwritten_and_steps_keep_their_order() {
     };
     refuses(&[(1, "init ca"), (1, "add ca 2=db2 1=db1"), (1, "renew ca 1 2")]);
     refuses(&[(1, "authority switch ca")]);
+    site.expect(0, "certs authority finish ca").says("No renewal is under way");
     site.expect(0, "certs authority begin ca").says("authority switch");
+    // The old authority's key must not be deleted if the certificates cannot be signed anew.
+    let (key, files) = (site.folder.join("ca/host-1.key"), site.files("ca"));
+    fs::write(&key, &files["authority.key"]).unwrap();
+    refuses(&[(1, "authority switch ca")]);
+    fs::write(&key, &files["host-1.key"]).unwrap();
     refuses(&[(0, "authority begin ca"), (1, "authority finish ca --yes")]);
     let old = fs::read(site.folder.join("ca/host-1.pem")).unwrap();
     site.expect(0, "certs authority switch ca");

@@ -64,6 +64,7 @@ fn verify_names_the_hosts_whose_state_differs() {
     site.write(1, 1, "host");
     let found = site.until_it("verify 1 --json", |ran| ran.each("differing") == [json!([1, 2])]);
     assert_eq!((found.code, &found.json()["error"]["code"]), (1, &json!(1)));
+    found.says("no majority agrees: replace nothing yet");
 }
 
 #[test]
@@ -74,7 +75,13 @@ fn upgrade_asks_and_raises_the_version() {
     site.until("ready 1 --wait");
     site.expect(5, "upgrade 1").says("No member can go back");
     assert_eq!(site.group(1, 1).status().machine_version, 1);
+    // An attempt with an unknown outcome may have raised it.
+    let first = site.run("upgrade 1 --yes");
+    if first.code == 0 {
+        first.says("raised from 1 to 2");
+    }
     assert_eq!(site.until("upgrade 1 --yes --json").each("version"), [2]);
+    site.until_it("upgrade 1 --yes", |ran| ran.text().contains("stays at 2: this host's program"));
 }
 
 #[test]
@@ -82,7 +89,37 @@ fn a_host_that_waits_to_be_added_is_alive_and_not_ready() {
     let mut site = Site::new(1);
     site.start(2);
     site.until("alive 2");
+    site.until_it("members list 2", |ran| ran.text().starts_with("Group 1 has no members here"));
     site.until_it("ready 2 --wait --timeout 0.2", |ran| ran.errors.contains("group 1: no member"));
     site.stop(2);
     site.expect(3, "alive 2").says("does not run");
+}
+
+#[test]
+fn a_host_that_is_no_member_is_refused_without_the_warning() {
+    let site = Site::started(1);
+    for line in ["members remove 1 9", "members replace 1 9 8 127.0.0.1:1"] {
+        for yes in ["", "--yes"] {
+            let line = format!("{line} {yes}");
+            let ran = site.until_it(&line, |ran| ran.errors.contains("host 9 is no member"));
+            assert_eq!(ran.code, 1);
+            assert!(!ran.errors.contains("is lost") && !ran.errors.contains("add_member"));
+        }
+    }
+}
+
+#[test]
+fn status_says_why_a_member_is_not_connected_until_it_is_removed() {
+    let mut site = Site::started(1);
+    let mut options = site.options(2);
+    options.cluster = Some("other".to_owned());
+    site.start_with("2", &options);
+    site.until(&format!("members add 1 2 {}", site.address(2)));
+    site.until_it("status 1", |ran| ran.text().contains("another cluster"));
+    let errors = |ran: &Ran| ran.json()["connection_errors"].clone();
+    site.until_it("status 1 --json", |ran| errors(ran)[0]["host"] == 2);
+    site.until_it("members remove 1 2 --yes", |ran| {
+        ran.code == 0 || ran.errors.contains("no member")
+    });
+    site.until_it("status 1 --json", |ran| errors(ran) == json!([]));
 }

@@ -20,7 +20,9 @@ fn show_and_skip(site: &Site) {
     site.until("log show 1").says(r"fail \x1b[2J\xff");
     assert_eq!(site.until("log show 1 --raw").bytes, b"fail \x1b[2J\xff");
     site.expect(1, "log skip 1 1 --yes").says("has not stopped at command 1");
-    site.expect(5, "log skip 1 2").says("Command 2 will be lost");
+    let asked = site.expect(5, "log skip 1 2");
+    asked.says("Command 2 will be lost");
+    asked.says("undoes an acknowledged write: go back to that program");
     site.until("log skip 1 2 --yes");
     site.until("log skip 1 2 --yes");
 }
@@ -60,14 +62,17 @@ fn a_survivor_continues_alone_after_the_question() {
     fs::write(site.folder.join("report"), &report.bytes).unwrap();
     fs::write(site.folder.join("cut"), &report.bytes[..50]).unwrap();
     site.expect(0, "recover continue 1 report").says("No group of this folder has lost");
-    site.expect(1, "recover continue 1 cut --yes").says("cut short");
+    site.expect(1, "recover continue 1 report cut --yes").says("cut: this report is cut short");
+    fs::write(site.folder.join("own"), site.expect(0, "recover inspect 1").bytes).unwrap();
 
     let before = site.files("1");
     let asked = site.expect(5, "recover continue 1 --json");
+    asked.says("The survivors are: host 1. Every other voter counts as lost.");
     asked.says("even if it was acknowledged");
     assert_eq!(asked.each("action"), ["continue"]);
     assert!(site.files("1") == before);
     site.expect(0, "recover continue 1 --yes").says("continues group 1 alone");
+    site.expect(1, "recover continue 1 own --yes").says("may be recovered already");
     site.start(1);
     site.write(1, 1, "b");
     assert_eq!(site.read(1, 1), "ab");
@@ -94,5 +99,7 @@ fn looking_at_a_stopped_host_changes_nothing_and_finds_damage() {
         *bytes.last_mut().unwrap() ^= 1;
         fs::write(site.folder.join("1").join(name), bytes).unwrap();
     }
-    site.expect(1, "log check 1").says("damaged");
+    let damaged = site.expect(1, "log check 1");
+    damaged.says("damaged");
+    damaged.says("raftcore members add");
 }

@@ -15,6 +15,7 @@ fn wrong_arguments_and_folders_have_their_codes_also_in_json() {
     }
     assert!(!site.expect(2, "\u{1b}[2J").errors.contains('\u{1b}'));
     assert_eq!(site.expect(2, "status --json").json()["error"]["code"], 2);
+    assert!(!site.expect(2, "--json stauts").errors.contains(r"\n"));
     assert_eq!(site.expect(3, "status missing --json").json()["error"]["code"], 3);
     site.expect(3, "recover continue . --yes").says("no host has used this folder");
     assert!(site.files("").is_empty());

@@ -12,7 +12,7 @@ use raftcore_log::{Folder, Options, inspect};
 
 pub use self::survivor::{
     RecoveryAction, RecoveryStep, inspect_survivor, inspect_survivor_on, plan_recovery,
-    plan_recovery_on, recover_survivor,
+    plan_recovery_on, recover_survivor, reporting_hosts,
 };
 use crate::engine::{GroupId, GroupRecords};
 use crate::error::Error;

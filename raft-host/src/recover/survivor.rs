@@ -129,6 +129,16 @@ pub fn plan_recovery_on(folder: &Folder, reports: &[&str]) -> Result<Vec<Recover
     Ok(decisions.iter().filter_map(step).collect())
 }
 
+/// For the tool: the hosts that these reports are of, sorted. A folder of an early release does not
+/// name its host.
+///
+/// # Errors
+/// As [`recover_survivor`].
+#[doc(hidden)]
+pub fn reporting_hosts(reports: &[&str]) -> Result<Vec<Option<u64>>, Error> {
+    Ok(read_reports(reports)?.iter().map(|survey| survey.host).collect())
+}
+
 fn action(decision: &Decision, folder: usize) -> RecoveryAction {
     if decision.leaving.contains(&folder) {
         RecoveryAction::Leave
@@ -160,7 +170,8 @@ impl Plan {
             Error::misuse(format!(
                 "{one} and {other} have different histories of group {group}: they belong to two \
                  clusters, or one was recovered already. Use only reports of one cluster from \
-                 before the recovery. A host can also join a recovered group with an empty folder"
+                 before the recovery, the same ones on every survivor. A host can also join a \
+                 recovered group with an empty folder"
             ))
         })?;
         Ok(Self { surveys, own: place, decisions })
@@ -210,8 +221,9 @@ fn check_current(reports: &[Survey], own: &Survey, opened: &Folder) -> Result<()
         });
         let cause = if report.folder == own.folder && report != own {
             format!(
-                "this folder has changed since. If it was recovered, nothing is left to do here. \
-                 If its host has run, {INSPECT_AGAIN}"
+                "this folder has changed since, and may be recovered already. If it was recovered, \
+                 nothing is left to do here: keep the reports, and use the same ones on the other \
+                 survivors. Only if no survivor was recovered yet, {INSPECT_AGAIN}"
             )
         } else if report.folder != own.folder && has_run_since {
             format!(

@@ -53,6 +53,8 @@ pub(crate) struct Link {
     pub(super) threads: Threads,
     pub(super) pool: Pool,
     pub(super) events: Events,
+    #[cfg(unix)]
+    pub(super) troubles: Mutex<super::control::Troubles>,
     board: Board,
     /// The two metrics that the engine cannot know: it neither runs jobs nor reads certificates.
     pub(super) apply_times: Mutex<Histogram>,
@@ -101,6 +103,8 @@ impl Link {
             threads: Threads::default(),
             pool: Pool::default(),
             events: Events::default(),
+            #[cfg(unix)]
+            troubles: Mutex::default(),
             board,
             apply_times: Mutex::default(),
             expiry: Mutex::default(),
@@ -190,6 +194,11 @@ impl Link {
 
     /// Queues an event for the program.
     pub(super) fn report(&self, event: Event) {
+        #[cfg(unix)]
+        if matches!(event, Event::Warning { .. } | Event::Connection { .. }) {
+            let now = self.now();
+            lock(&self.troubles).note(&event, now);
+        }
         self.events.push(event);
     }
 

@@ -5,6 +5,7 @@
 
 mod contact;
 mod session;
+mod troubles;
 
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, TcpStream};
@@ -23,6 +24,7 @@ use super::closing::Duty;
 use crate::control::{Reply, SECRET_BYTES};
 use crate::error::{Error, ErrorKind};
 use contact::Published;
+pub(super) use troubles::Troubles;
 
 /// Limit for the clients that are served at a time.
 const MAX_SESSIONS: usize = 16;

@@ -8,7 +8,7 @@ use std::time::Duration;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use super::Socket;
-use crate::calls::{Callback, for_pending};
+use crate::calls::{Callback, for_pending, lock};
 use crate::control::{Call, Reply, Request};
 use crate::error::Error;
 use crate::group::Group;
@@ -63,8 +63,19 @@ fn has_ended(socket: &Socket) -> bool {
 }
 
 fn status(link: &Link, wanted: &[u64]) -> String {
-    let Metrics { mut groups, is_space_short, certificate_days, .. } = link.metrics();
-    groups.retain(|status| wanted.is_empty() || wanted.contains(&status.group));
+    let Metrics { mut groups, is_space_short, certificate_days, authority_days, .. } =
+        link.metrics();
+    let is_wanted = |group| wanted.is_empty() || wanted.contains(&group);
+    groups.retain(|status| is_wanted(status.group));
+    // A host that was removed stays unconnected. Before a group has members, any host may be one.
+    let is_needed = |host| {
+        let mut tables = groups.iter().map(|group| &group.members);
+        tables.any(|members| members.is_empty() || members.iter().any(|it| it.host == host))
+    };
+    let (warnings, connection_errors) = {
+        let (now, troubles) = (link.now(), lock(&link.troubles));
+        (troubles.warnings(is_wanted, now), troubles.connections(is_needed, now))
+    };
     let groups: Vec<String> = groups.iter().map(Status::to_json).collect();
     let address = json::string(&link.address);
     json::object(&[
@@ -72,6 +83,9 @@ fn status(link: &Link, wanted: &[u64]) -> String {
         ("address", &address),
         ("is_space_short", &is_space_short),
         ("certificate_days", &json::optional(certificate_days.map(f64::floor))),
+        ("authority_days", &json::optional(authority_days.map(f64::floor))),
+        ("warnings", &warnings),
+        ("connection_errors", &connection_errors),
         ("groups", &json::array(&groups)),
     ])
 }

@@ -1,0 +1,101 @@
+//! The latest warnings and the connections that are down, for `raftcore status`.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+use crate::event::Event;
+use crate::json;
+
+const MAX_WARNINGS: usize = 8;
+/// Limit for the hosts whose connection error is kept. A new one displaces the oldest.
+const MAX_HOSTS: usize = 64;
+/// The rest of a longer text is cut off.
+const MAX_CHARACTERS: usize = 1000;
+
+#[derive(Default)]
+pub(in crate::runtime) struct Troubles {
+    /// With their groups, the oldest first.
+    warnings: VecDeque<(u64, Trouble)>,
+    /// By host.
+    connections: BTreeMap<u64, Trouble>,
+}
+
+struct Trouble {
+    text: String,
+    at: Duration,
+}
+
+impl Trouble {
+    fn new(text: &str, at: Duration) -> Self {
+        Self { text: text.chars().take(MAX_CHARACTERS).collect(), at }
+    }
+
+    fn to_json(&self, (subject, id): (&str, u64), now: Duration) -> String {
+        let (text, age) = (json::string(&self.text), now.saturating_sub(self.at).as_secs());
+        json::object(&[(subject, &id), ("seconds_ago", &age), ("text", &text)])
+    }
+}
+
+impl Troubles {
+    pub(in crate::runtime) fn note(&mut self, event: &Event, now: Duration) {
+        match event {
+            Event::Warning { group, reason } => {
+                let new = Trouble::new(reason, now);
+                self.warnings.retain(|(other, old)| other != group || old.text != new.text);
+                if self.warnings.len() == MAX_WARNINGS {
+                    self.warnings.pop_front();
+                }
+                self.warnings.push_back((*group, new));
+            }
+            Event::Connection { host, error: Some(error) } => {
+                self.connections.insert(*host, Trouble::new(error, now));
+                if self.connections.len() > MAX_HOSTS
+                    && let Some((&oldest, _)) = self.connections.iter().min_by_key(|(_, it)| it.at)
+                {
+                    self.connections.remove(&oldest);
+                }
+            }
+            Event::Connection { host, error: None } => drop(self.connections.remove(host)),
+            _ => {}
+        }
+    }
+
+    /// A JSON array with the warnings about the host and about these groups.
+    pub(super) fn warnings(&self, is_wanted: impl Fn(u64) -> bool, now: Duration) -> String {
+        let wanted = self.warnings.iter().filter(|(group, _)| *group == 0 || is_wanted(*group));
+        let entries = wanted.map(|(group, it)| it.to_json(("group", *group), now));
+        json::array(&entries.collect::<Vec<_>>())
+    }
+
+    /// A JSON array with the errors of those of these hosts that are not connected.
+    pub(super) fn connections(&self, is_wanted: impl Fn(u64) -> bool, now: Duration) -> String {
+        let wanted = self.connections.iter().filter(|(host, _)| is_wanted(**host));
+        let entries = wanted.map(|(host, it)| it.to_json(("host", *host), now));
+        json::array(&entries.collect::<Vec<_>>())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn troubles_are_bounded_and_an_error_ends_with_a_new_connection() {
+        let (mut troubles, at) = (Troubles::default(), Duration::from_secs);
+        for id in 1..=100 {
+            troubles.note(&Event::Warning { group: id, reason: "é".repeat(5000) }, at(id));
+            troubles.note(&Event::Connection { host: id, error: Some("a\n".into()) }, at(id));
+        }
+        assert_eq!(troubles.warnings[0].1.text.chars().count(), MAX_CHARACTERS);
+        for now in [100, 101] {
+            troubles.note(&Event::Warning { group: 0, reason: "b".into() }, at(now));
+        }
+        troubles.note(&Event::Connection { host: 99, error: None }, at(101));
+        let counts = (troubles.warnings.len(), troubles.connections.len());
+        assert_eq!(counts, (MAX_WARNINGS, MAX_HOSTS - 1));
+        let warnings = troubles.warnings(|_| false, at(103));
+        assert_eq!(warnings, r#"[{"group":0,"seconds_ago":2,"text":"b"}]"#);
+        let connections = troubles.connections(|host| host >= 99, at(103));
+        assert_eq!(connections, r#"[{"host":100,"seconds_ago":3,"text":"a\u000a"}]"#);
+    }
+}
