@@ -3,7 +3,7 @@
 .PHONY: help demo queues kv-c kv-go lib install uninstall abi test test-all check conformance scenario sim \
 	soak soak-services explore fuzz sanitize mutants mutants-all coverage picture bench bench-check \
 	bench-baseline flames header reference docs install-deps clean dist test-dist test-platforms \
-	test-etcd semver queue-c queue-cpp queue-go
+	test-etcd test-long semver queue-c queue-cpp queue-go
 
 KV_C := target/kv-c/kv-c
 KV_GO := target/kv-go/kv-go
@@ -84,8 +84,11 @@ uninstall: ## remove what install put there: the same variables
 test: ## what finds most mistakes, in ten minutes on two cores; PART=name runs one part
 	tools/test.py --setup $(PART)
 
-test-all: ## every part: what must pass before a change lands
+test-all: ## every part: about an hour
 	tools/test.py --setup --all
+
+test-long: ## the parts that .ci/run leaves out: sanitizers, packages, long runs of the core
+	tools/test.py --setup --long
 
 test-platforms: ## build and test for Windows, macOS, musl, ARM and others: under 45 minutes
 	tools/setup platforms

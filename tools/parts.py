@@ -129,7 +129,7 @@ PARTS = [
          "benches/bench.py --smoke --only raftcore,raftcore-c", "make --silent bench-check"),
     part("explore", 20, f"{EXPLORE} --proposals 1", f"{EXPLORE} --proposals 0 --crashes 1"),
     part("compat", 20, "tests/compat/run", after="build", load=Load.WAITING),
-    part("scenarios", 20, "tests/scenarios/run", after="build rust", load=Load.WAITING),
+    part("scenarios", 20, "tests/scenarios/run", after="build", load=Load.WAITING),
     part("regression", 20, "tests/regression/run"),
     part("api", 20, "tests/api/run python go", after="build"),
     part("interop", 30, "tests/interop/run"),
@@ -141,3 +141,6 @@ PARTS = [
     part("install", 10, "tests/install/run", after="build"),
     part("examples", 10, *(f"cargo run --locked --quiet --example {name}" for name in EXAMPLES)),
 ]
+
+LONG = ("sim-long", "explore", "raft-rs", "sanitize", "go-sanitizers", "dist")
+"""The parts that `.ci/run` leaves out to stay within 50 minutes. `make test-long` runs them."""

@@ -3,7 +3,8 @@
 
     tools/test.py              what `make test` runs
     tools/test.py --all        every part
-    tools/test.py --rest       what `make test` leaves out
+    tools/test.py --rest       what `make test` leaves out, except the long parts
+    tools/test.py --long       the long parts
     tools/test.py c-api demo   these parts, and those that build what they need
     tools/test.py --jobs 1 …   on one core
     tools/test.py --setup …    first installs what these parts need, with tools/setup
@@ -24,7 +25,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from parts import PARTS, ROOT, Load, Part
+from parts import LONG, PARTS, ROOT, Load, Part
 
 LOGS = ROOT / "target" / "test-logs"
 TAIL_LINES = 60
@@ -148,15 +149,15 @@ def run(parts: list[Part], jobs: int) -> Iterator[tuple[Part, bool]]:
 
 def select(options: argparse.Namespace) -> list[Part]:
     """The parts that are asked for, and those that they need."""
-    if options.names:
-        wanted = set(options.names)
+    if options.names or options.long:
+        wanted = set(options.names or LONG)
         for part in reversed(PARTS):
             if part.name in wanted:
                 wanted |= set(part.after)
         return [part for part in PARTS if part.name in wanted]
     quick = [part for part in PARTS if part.is_quick]
     if options.rest:
-        rest = [part for part in PARTS if not part.is_quick]
+        rest = [part for part in PARTS if not part.is_quick and part.name not in LONG]
         needed = {name for part in rest for name in part.after}
         return [part for part in quick if part.name in needed] + rest
     return PARTS if options.all else quick
@@ -174,6 +175,7 @@ def main() -> int:
     parser.add_argument("names", nargs="*")
     parser.add_argument("--all", action="store_true")
     parser.add_argument("--rest", action="store_true")
+    parser.add_argument("--long", action="store_true")
     parser.add_argument("--setup", action="store_true")
     parser.add_argument("--jobs", type=int, default=2)
     options = parser.parse_args()
