@@ -8,7 +8,6 @@ use raftcore::Index;
 
 use crate::error::{Error, ErrorKind};
 use crate::folder::State;
-use crate::group::sorted;
 use crate::record::{self, BATCH_HEADER, MAX_INDEX};
 use crate::sector::{self, PAYLOAD};
 
@@ -92,7 +91,7 @@ impl State {
         let (number, address, records) = (self.next_batch, self.next_address, payload.len());
         let begins_segment = sector::sectors_for(records) > room;
         if begins_segment {
-            for (id, group) in sorted(&self.groups) {
+            for (&id, group) in &self.groups {
                 group.summary().iter().for_each(|record| record::put(&mut payload, id, record));
             }
             debug_assert!((payload.len() - records) as u64 <= self.summary_bytes);

@@ -15,7 +15,7 @@ use raftcore::{ConfState, Entries, Entry, Index};
 use crate::batch::{Batch, WriteSize};
 use crate::disk::{Disk, DiskFile};
 use crate::error::{Error, ErrorKind};
-use crate::group::{Group, Groups, Run, Wanted, sorted};
+use crate::group::{Group, Groups, Run, Wanted};
 use crate::platform::RealDisk;
 use crate::reclaim::Reclaim;
 use crate::record::{self, Record, StoredSnapshot};
@@ -367,7 +367,7 @@ impl Folder {
     /// The ids of all groups, sorted.
     #[must_use]
     pub fn groups(&self) -> Vec<u64> {
-        sorted(&lock(&self.shared.state).groups).iter().map(|(id, _)| *id).collect()
+        lock(&self.shared.state).groups.keys().copied().collect()
     }
 
     /// Deletes a group and everything about it. It is gone for good after the next sync.

@@ -10,7 +10,6 @@ use std::ops::Range;
 use bytes::Bytes;
 use raftcore::{ConfState, Entries, Entry, HardState, Index, Position, StorageError, Term};
 
-use crate::id_map::IdMap;
 use crate::record::{self, Record, RunRecord, StoredSnapshot};
 
 /// Entries that lie closer together than this are read back together, and have one [`Run`].
@@ -94,15 +93,8 @@ impl Found {
     }
 }
 
-/// By id. The groups are boxed, because a map has much unused space.
-pub(crate) type Groups = IdMap<u64, Box<Group>>;
-
-/// The map's own order is arbitrary. It must not show in a file, a report or an error.
-pub(crate) fn sorted(groups: &Groups) -> Vec<(u64, &Group)> {
-    let mut all: Vec<_> = groups.iter().map(|(id, group)| (*id, &**group)).collect();
-    all.sort_unstable_by_key(|(id, _)| *id);
-    all
-}
+/// Sorted by id. The groups are boxed, because a map has much unused space.
+pub(crate) type Groups = BTreeMap<u64, Box<Group>>;
 
 /// The state of a group after the last record.
 #[derive(Clone, Debug, Default)]

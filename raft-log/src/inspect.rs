@@ -8,7 +8,6 @@ use raftcore::{HardState, Position};
 
 use crate::disk::Disk;
 use crate::error::Error;
-use crate::group::sorted;
 use crate::open::Log;
 use crate::platform::RealDisk;
 use crate::snapshot::{self, SnapshotReader};
@@ -62,7 +61,7 @@ pub fn inspect_disk(disk: &dyn Disk, reads_snapshots: bool) -> Result<Report, Er
     let names = disk.list().map_err(|error| Error::io("", error))?;
     let (identity, log) = Log::verify(disk, &names)?;
     let mut groups = Vec::new();
-    for (id, group) in sorted(&log.groups) {
+    for (&id, group) in &log.groups {
         if let Some(stored) = group.snapshot.as_ref().filter(|_| reads_snapshots) {
             verify_snapshot(disk, stored.file, stored.bytes)
                 .map_err(|error| Error { group: Some(id), ..error })?;

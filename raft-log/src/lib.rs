@@ -59,7 +59,6 @@ mod error;
 mod folder;
 mod fork;
 mod group;
-mod id_map;
 mod identity;
 mod inspect;
 mod open;
@@ -84,8 +83,6 @@ pub use crate::error::{Error, ErrorKind};
 pub use crate::folder::{Folder, LogLine, Metrics, Options};
 #[doc(hidden)]
 pub use crate::fork::CloseOnFork;
-#[doc(hidden)]
-pub use crate::id_map::{IdHasher, IdMap};
 #[doc(hidden)]
 pub use crate::inspect::inspect_disk;
 pub use crate::inspect::{GroupReport, Report, inspect};

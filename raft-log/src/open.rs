@@ -17,7 +17,7 @@ use crate::buffer::AlignedBytes;
 use crate::disk::{Disk, DiskFile};
 use crate::error::{Error, ErrorKind};
 use crate::folder::{Metrics, Options, Segment, Shared, State, lock};
-use crate::group::{Groups, sorted};
+use crate::group::Groups;
 use crate::identity::{IDENTITY, Identity, LastFile, NEW_IDENTITY, cut_short};
 use crate::reclaim::Reclaim;
 use crate::record::{BATCH_HEADER, Record, Records};
@@ -182,7 +182,7 @@ impl Log {
     /// Reads the files with these numbers, of which there is at least one.
     fn read(disk: &dyn Disk, numbers: &[u64]) -> Result<Self, Error> {
         let mut log = Self {
-            groups: Groups::default(),
+            groups: Groups::new(),
             segments: VecDeque::new(),
             reserve: VecDeque::new(),
             next_batch: 0,
@@ -195,7 +195,7 @@ impl Log {
             let file = disk.open(&name).map_err(|error| Error::io(&name, error))?;
             log.read_segment(number, &name, file)?;
         }
-        for (id, group) in sorted(&log.groups) {
+        for (&id, group) in &log.groups {
             if group.missing().is_some() {
                 let name = segment_name(numbers[0].saturating_sub(1));
                 return Err(Error { group: Some(id), ..Error::missing(&name) });
@@ -326,7 +326,7 @@ impl Log {
 
     /// Checks that each snapshot file that a group refers to exists.
     fn check_snapshots(&self, disk: &dyn Disk) -> Result<(), Error> {
-        for (id, group) in sorted(&self.groups) {
+        for (&id, group) in &self.groups {
             let Some(stored) = &group.snapshot else { continue };
             snapshot::check_file(disk, stored)
                 .map_err(|error| Error { group: Some(id), ..error })?;

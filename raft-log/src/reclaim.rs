@@ -12,7 +12,7 @@
 use crate::batch::{Batch, WriteSize};
 use crate::error::Error;
 use crate::folder::{Segment, Shared, State, lock};
-use crate::group::{Run, sorted};
+use crate::group::Run;
 use crate::record;
 use crate::sector::{self, PAYLOAD, SECTOR};
 use crate::snapshot;
@@ -74,9 +74,8 @@ impl State {
     /// The runs that one round copies, sorted by group and index. `room` is the space that is left
     /// if the log can get no new files.
     fn runs_to_copy(&mut self, segment_bytes: u64, room: Option<u64>) -> Vec<(u64, Run)> {
-        let groups = sorted(&self.groups);
-        let runs =
-            || groups.iter().flat_map(|(id, group)| group.runs.iter().map(move |run| (*id, run)));
+        let groups = || self.groups.iter();
+        let runs = || groups().flat_map(|(id, group)| group.runs.iter().map(move |run| (*id, run)));
         let (mut needed, mut work_in) = (0, vec![0; self.segments.len()]);
         for (_, run) in runs() {
             needed += u64::from(run.bytes);

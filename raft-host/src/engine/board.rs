@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use raftcore_log::IdMap;
-
+use super::id_map::IdMap;
 use crate::calls::lock;
 use crate::metrics::Metrics;
 use crate::status::Status;

@@ -13,6 +13,7 @@
 // Each module imports only those above it.
 
 mod failure;
+mod id_map;
 mod ids;
 
 mod formats;

@@ -3,11 +3,10 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use raftcore_log::IdMap;
-
 use super::board::{Board, Contacts};
 use super::buffers::KEPT_ITEMS;
 use super::environment::Environment;
+use super::id_map::IdMap;
 use super::ids::{Caller, GroupId};
 use super::jobs::{Done, Job, Work};
 use crate::calls::Answer;

@@ -3,10 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use raftcore_log::IdMap;
-
 use crate::engine::context::Context;
 use crate::engine::group::Group;
+use crate::engine::id_map::IdMap;
 use crate::engine::ids::GroupId;
 
 /// How many groups get their tick, or are opened, in one turn. Calls get through between turns.
