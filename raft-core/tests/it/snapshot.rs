@@ -199,7 +199,8 @@ fn leader_with_snapshot_without_3() -> (Member, mpsc::Receiver<Event>) {
     let (send, events) = mpsc::channel();
     leader.set_observer(Some(Box::new(move |event| drop(send.send(event.clone())))));
     leader.step(heartbeat_response(3, 1, 1, b"")).unwrap();
-    leader.drain();
+    let sent: Vec<_> = leader.drain().iter().map(|message| message.body.kind()).collect();
+    assert_eq!(sent, [MessageKind::Snapshot]);
     (leader, events)
 }
 
