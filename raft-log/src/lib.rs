@@ -52,6 +52,7 @@
 //! that fails. `process` notices forks, and `fork` keeps descriptors out of the child.
 #![deny(unsafe_code)]
 
+mod background;
 mod batch;
 mod buffer;
 mod disk;

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use memmap2::MmapMut;
 
+use crate::background::Background;
 use crate::buffer::AlignedBytes;
 use crate::disk::{Disk, DiskFile};
 use crate::error::{Error, ErrorKind};
@@ -49,6 +50,7 @@ pub(crate) struct RealDisk {
     is_read_only: bool,
     lock: Option<CloseOnFork<File>>,
     process: OpeningProcess,
+    background: Background,
 }
 
 /// The process that opened a folder. A forked child must not change its parent's log.
@@ -160,7 +162,8 @@ impl RealDisk {
         let directory = retry(|| system::Directory::open(&path)).map_err(failed)?;
         let shown = if given.is_absolute() { given.to_owned() } else { path.clone() };
         let process = OpeningProcess::this();
-        Ok(Self { path, shown, directory, is_read_only, lock: None, process })
+        let background = Background::default();
+        Ok(Self { path, shown, directory, is_read_only, lock: None, process, background })
     }
 
     /// The path of a file. Fails if another folder has taken the place of the open one.
@@ -259,7 +262,7 @@ impl Disk for RealDisk {
 
     fn spawn(&self, work: Box<dyn FnOnce() + Send>) {
         // If no thread can be started, the work is dropped and the log does it itself.
-        let _ = std::thread::Builder::new().name("raftcore-log".to_owned()).spawn(work);
+        self.background.spawn(work);
     }
 }
 

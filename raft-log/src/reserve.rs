@@ -50,8 +50,8 @@ pub(crate) fn confirm_capacity(file: &dyn DiskFile) -> io::Result<()> {
     file.write_synced(last * SECTOR as u64, block)
 }
 
-/// A file that is allocated but not yet filled with zeros. If the folder is closed meanwhile, the
-/// next start removes it.
+/// A file that is allocated but not yet filled with zeros. If the folder is closed meanwhile,
+/// closing waits for the zeros, and the next start removes the file.
 pub(crate) struct Creation {
     file: Arc<dyn DiskFile>,
     allocation: Arc<Allocation>,

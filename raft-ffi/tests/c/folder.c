@@ -36,7 +36,9 @@ static void in_a_child(void (*act)(void))
     CHECK(child >= 0);
     if (child == 0) {
         act();
-        _exit(0);
+        /* Another program: valgrind would report the memory of the parent's threads as lost. */
+        execlp("true", "true", (char *)NULL);
+        _exit(2);
     }
     CHECK(waitpid(child, &status, 0) == child);
     CHECK(WIFEXITED(status) && WEXITSTATUS(status) == 0);
