@@ -1,6 +1,7 @@
 package host
 
 import (
+	"context"
 	"encoding/gob"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -201,5 +203,38 @@ func TestSimulationEndsTheTest(t *testing.T) {
 		if got := fatalOf(test); !strings.Contains(got, wanted) {
 			t.Errorf("%q; wanted %q", got, wanted)
 		}
+	}
+}
+
+// A copy that outlasted the simulation would give its answer to freed memory.
+func TestSimulationFinishesABackupBeforeItsNextCall(t *testing.T) {
+	simulation := simulatePool(t, 1, "")
+	writing, began := context.WithCancel(t.Context())
+	defer began()
+	var writes atomic.Int32
+	backup := simulation.Group(1).BackupAsync(t.Context(), writerFunc(func(b []byte) (int, error) {
+		began()
+		// This only gives a wrong simulation the time to go on.
+		time.Sleep(10 * time.Millisecond)
+		writes.Add(1)
+		return len(b), nil
+	}))
+	select {
+	case <-writing.Done():
+	case <-backup.Done():
+	}
+	simulation.Advance(0)
+	atReturn := writes.Load()
+	returns(t, uint64(0))(backup.Wait(t.Context()))
+	if atReturn != writes.Load() {
+		t.Errorf("%d writes at the return, and %d at the end", atReturn, writes.Load())
+	}
+}
+
+func TestSimulationReportsWhyABatchHasFailedAsAWhole(t *testing.T) {
+	simulation := Simulate(t, SimulationOptions[*quiet]{}, func(uint64) *quiet { return &quiet{} })
+	_, _ = simulation.Group(1).Propose(t.Context(), []byte("late"))
+	if err := simulation.Check(); err == nil || !strings.Contains(err.Error(), "on purpose") {
+		t.Error(err)
 	}
 }

@@ -95,11 +95,16 @@ impl Link {
         Ok(())
     }
 
-    /// Starts the thread that copies a backup.
+    /// Starts the thread that copies a backup. A simulation joins no threads, so its own thread
+    /// makes the copy: otherwise the writer and the callback could outlast it.
     pub(crate) fn spawn_for_backup(
         self: &Arc<Self>,
         work: impl FnOnce(&Arc<Self>) + Send + 'static,
     ) -> io::Result<()> {
+        if self.port.is_some() {
+            work(self);
+            return Ok(());
+        }
         self.threads.reap();
         self.spawn(Duty::Backup, work)
     }

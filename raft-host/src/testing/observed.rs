@@ -124,6 +124,10 @@ impl StateMachine for Observed {
             let outcome = self.observe(Some(command), at, &mut |machine| {
                 let mut one = Vec::new();
                 machine.apply_many(&[(command, at)], &mut one);
+                // A failure of the whole batch follows its results.
+                if let [_, Err(ApplyError::Failed(reason))] = &one[..] {
+                    return Err(ApplyError::Failed(reason.clone()));
+                }
                 let wrong = ApplyError::Failed(format!("{} results for one command", one.len()));
                 one.pop().filter(|_| one.is_empty()).unwrap_or(Err(wrong))
             });
