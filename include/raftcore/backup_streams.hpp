@@ -22,9 +22,11 @@ inline status write_stream(void *it, raftcore_slice data) noexcept
 {
     std::ostream &out = *static_cast<std::ostream *>(it);
     const std::string_view bytes = text(data);
-    return use_stream(
-        [&] { out.write(bytes.data(), static_cast<std::streamsize>(bytes.size())).flush(); },
-        [&] { return !out.good(); });
+    const auto size = static_cast<std::streamsize>(bytes.size());
+    // An exception from a tied stream leaves this one good, with nothing written.
+    bool is_written = false;
+    return use_stream([&] { is_written = out.write(bytes.data(), size).flush().good(); },
+                      [&] { return !is_written; });
 }
 
 /// A raftcore_source_fn for a std::istream.

@@ -302,6 +302,15 @@ static void a_backup_becomes_a_new_cluster_unless_a_stream_fails(const temporary
     first.str(first.str().substr(0, 40));
     FAILS(raftcore::restore_backup(first, folder, 1, alone().members), RAFTCORE_ERR_MISUSE);
 #ifndef RAFTCORE_NO_EXCEPTIONS
+    // A write first flushes the tied stream, whose exception leaves `tied` in a good state.
+    struct : std::streambuf {
+        int sync() override { return -1; }
+    } full;
+    std::ostream log(&full);
+    log.exceptions(std::ios::badbit);
+    std::stringstream tied;
+    tied.tie(&log);
+    CHECK(!jobs.backup(tied).ok() || !tied.str().empty());
     // Such a stream throws at its end, which is no failure.
     second->exceptions(std::ios::failbit | std::ios::badbit);
 #endif
