@@ -262,6 +262,8 @@ func TestASurvivorWithAQuorumStaysAndAWrongReportIsRefused(t *testing.T) {
 	fails(t, err, ErrMisuse, "report 1")
 	_, err = RecoverSurvivor(folder+"\x00other", report)
 	fails(t, err, ErrMisuse, "zero byte")
+	_, err = RecoverLostQuorum(folder + "\x00other")
+	fails(t, err, ErrMisuse, "zero byte")
 	if recovered, err := RecoverSurvivor(folder, report); err != nil || len(recovered) != 0 {
 		t.Errorf("%v, %v", recovered, err)
 	}

@@ -17,6 +17,9 @@ func RecoverLostQuorum(folders []string) ([]Recovered, error) {
 	list := array[*C.char](&memory, len(folders))
 	paths := unsafe.SliceData(list)
 	for i, folder := range folders {
+		if err := checkPath(folder); err != nil {
+			return nil, err
+		}
 		list[i] = memory.text(folder)
 	}
 	return recoveries(func(out **C.raftcore_recoveries, e *C.raftcore_error) C.int32_t {
