@@ -10,7 +10,7 @@ namespace raftcore::detail {
 /// stream also throws at its end.
 template <class Act, class Check> status use_stream(Act act, Check has_failed) noexcept
 {
-    std::string reason = "the stream is in a failed state";
+    std::string reason = "the stream is in a failed state: check that it is open, and the disk";
     catching(act, [&](const char *why) { reason = why; });
     if (!has_failed()) return RAFTCORE_OK;
     raftcore_state_machine_fail(reason.c_str(), nullptr);

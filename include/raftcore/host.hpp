@@ -133,7 +133,8 @@ public:
     /// Opens a group with its state machine, which is released when the group or the host closes.
     result<group> open_group(uint64_t id, std::shared_ptr<state_machine> machine)
     {
-        if (raw() == nullptr || machine == nullptr) return error(RAFTCORE_ERR_NULL);
+        if (raw() == nullptr) return error(RAFTCORE_ERR_NULL, "the host is closed");
+        if (machine == nullptr) return error(RAFTCORE_ERR_NULL);
         auto adapter = std::make_unique<detail::machine_adapter>(std::move(machine));
         const raftcore_state_machine table = detail::machine_adapter::table(adapter.get());
         // C frees it, also when opening fails.
@@ -144,7 +145,7 @@ public:
     /// Opens many groups, all or none, and returns them in the same order. They share their syncs.
     result<std::vector<group>> open_groups(const std::vector<new_group> &wanted)
     {
-        if (raw() == nullptr) return error(RAFTCORE_ERR_NULL);
+        if (raw() == nullptr) return error(RAFTCORE_ERR_NULL, "the host is closed");
         const size_t count = wanted.size();
         std::vector<std::unique_ptr<detail::machine_adapter>> adapters(count);
         std::vector<raftcore_state_machine> tables(count);

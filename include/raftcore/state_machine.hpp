@@ -88,7 +88,8 @@ public:
     ///
     /// Append each result before the next command begins: after an exception, the results so far
     /// go to their callers, and the first command without one is named as the failed one. If all
-    /// have one, the batch has failed as a whole: no result counts, and no command is named.
+    /// have one, the batch has failed as a whole: no result counts, and no command is named,
+    /// unless it has a session or a request id: such a command is a batch of its own.
     virtual void apply_many(const std::vector<committed_command> &commands,
                             std::vector<applied> &results)
     {

@@ -13,7 +13,7 @@ use crate::engine::{GroupIdentity, HostId, Opened, Target};
 use crate::error::Error;
 use crate::opening::check_members;
 use crate::paths;
-use crate::recover::unix_micros;
+use crate::recover::{needs_stopped_host, unix_micros};
 use crate::runtime::random;
 
 /// A group that was restored from a backup.
@@ -60,11 +60,12 @@ pub fn restore_backup<A: Into<String>>(
     let path = paths::folder(folder)?;
     let mut backup = Opened::new(from)?;
     let before = Contents::of(&path);
-    let folder = Folder::open(&path, &Options::default()).inspect_err(|error| {
+    let folder = Folder::open(&path, &Options::default()).map_err(|error| {
         if error.kind != ErrorKind::Locked && !paths::has_log(&path) {
             before.remove_new_files(&path);
             before.remove_new_folders();
         }
+        needs_stopped_host(error)
     })?;
     // Another process may have made the log between the look and the lock.
     let is_new = !before.has_log && folder.groups().is_empty();

@@ -8,7 +8,7 @@ mod survivor;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use raftcore_log::{Folder, Options, inspect};
+use raftcore_log::{ErrorKind, Folder, Options, inspect};
 
 pub use self::survivor::{
     RecoveryAction, RecoveryStep, inspect_survivor, inspect_survivor_on, plan_recovery,
@@ -97,7 +97,22 @@ pub fn recover_lost_quorum(folders: &[&Path]) -> Result<Vec<Recovered>, Error> {
 pub(crate) fn open_existing(path: &Path) -> Result<Folder, Error> {
     let path = paths::folder(path)?;
     let opened = inspect(&path, false).and_then(|_| Folder::open(&path, &Options::default()));
-    Ok(opened?)
+    opened.map_err(|error| {
+        let is_readable = !path.exists() || path.read_dir().is_ok();
+        if is_readable && !paths::has_log(&path) {
+            let cause = "no host has used this folder: give the one that the program opens";
+            return Error::stopped(format!("{}: {cause}", path.display()));
+        }
+        needs_stopped_host(error)
+    })
+}
+
+/// The error of a call that opens the folder of a stopped host.
+pub(crate) fn needs_stopped_host(error: raftcore_log::Error) -> Error {
+    match error.kind {
+        ErrorKind::Locked => Error::stopped(format!("{error}: stop its host first")),
+        _ => error.into(),
+    }
 }
 
 /// The wall clock, in microseconds since 1970.

@@ -169,9 +169,8 @@ impl Plan {
             let [one, other] = folders.map(|place| name(&surveys[place]));
             Error::misuse(format!(
                 "{one} and {other} have different histories of group {group}: they belong to two \
-                 clusters, or one was recovered already. Use only reports of one cluster from \
-                 before the recovery, the same ones on every survivor. A host can also join a \
-                 recovered group with an empty folder"
+                 clusters, or one was recovered already. Use the same reports everywhere, from \
+                 before the recovery, or join with an empty folder"
             ))
         })?;
         Ok(Self { surveys, own: place, decisions })
@@ -220,11 +219,10 @@ fn check_current(reports: &[Survey], own: &Survey, opened: &Folder) -> Result<()
             run.folder.0 == report.folder && run.start > report.starts && !report.is_old_copy
         });
         let cause = if report.folder == own.folder && report != own {
-            format!(
-                "this folder has changed since, and may be recovered already. If it was recovered, \
-                 nothing is left to do here: keep the reports, and use the same ones on the other \
-                 survivors. Only if no survivor was recovered yet, {INSPECT_AGAIN}"
-            )
+            "this folder has changed since, and may be recovered already. If it was recovered, \
+             nothing is left to do here: use the same reports on the others. If none was, inspect \
+             all again"
+                .to_owned()
         } else if report.folder != own.folder && has_run_since {
             format!(
                 "that host has run since, so {INSPECT_AGAIN}. If its folder is an older copy, \

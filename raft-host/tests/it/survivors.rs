@@ -28,6 +28,7 @@ impl Cluster {
         let before = self.report(host);
         let error = recover_survivor(&self.path(host), reports).unwrap_err();
         assert!(error.kind == ErrorKind::Misuse && error.reason.contains(cause), "{error}");
+        assert!(error.to_string().len() < 256, "C would cut this: {error}");
         assert_eq!(plan_recovery(&self.path(host), reports), Err(error));
         assert_eq!(self.report(host), before);
     }
@@ -85,7 +86,10 @@ fn of_any_two_survivors_exactly_one_continues_and_three_of_four_are_a_quorum() {
 #[test]
 fn reports_that_are_cut_changed_outdated_or_of_another_cluster_are_refused() {
     let (mut cluster, mut other) = (Cluster::founded(&[1, 2]), Cluster::founded(&[2]));
-    assert_eq!(inspect_survivor(&cluster.path(1)).unwrap_err().kind, ErrorKind::CannotContinue);
+    let in_use = inspect_survivor(&cluster.path(1)).unwrap_err();
+    assert!(in_use.kind == ErrorKind::CannotContinue && in_use.reason.contains("stop its host"));
+    let parent = inspect_survivor(cluster.path(1).parent().unwrap()).unwrap_err();
+    assert!(parent.reason.contains("no host has used this folder"), "{parent}");
     cluster.close_all();
     other.close_all();
     let outdated = [cluster.report(1), cluster.report(2)];
