@@ -11,6 +11,9 @@ import (
 // command that was acknowledged before this call. On a [Group.Local] handle it needs no quorum, and
 // has what this member has applied. [RestoreBackup] makes a new cluster from it.
 //
+// If w has the method Flush() error, as a [bufio.Writer] does, it is called after each Write.
+// Closing w, and syncing a file, are left to the caller.
+//
 // The member stores a snapshot, and a thread of the host copies it while the group goes on. So
 // Write follows the rules for the methods of a [StateMachine]. Without a deadline,
 // [Options.Timeout] limits only the wait for the quorum. When ctx ends, Backup waits for a Write

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"context"
 	"errors"
 
 	"github.com/raftcore/raftcore/bindings/go/host/internal/capi"
@@ -55,6 +56,15 @@ func misuse(text string) error { return &Error{Kind: ErrMisuse, Text: text} }
 // ended is the error of a call whose context has ended.
 func ended(kind, cause error) error {
 	return &Error{Kind: kind, Text: kind.Error() + ": " + cause.Error(), Cause: cause}
+}
+
+// blameDeadline makes the host's answer to an overdue call wrap the error of the context.
+func blameDeadline(err error) {
+	failed, ok := err.(*Error)
+	if ok && failed.Cause == nil &&
+		(failed.Kind == ErrNotAccepted || failed.Kind == ErrOutcomeUnknown) {
+		failed.Cause = context.DeadlineExceeded
+	}
 }
 
 func kindOf(status int32) error {

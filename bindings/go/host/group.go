@@ -9,8 +9,9 @@ import (
 
 // Group is a replicated state machine. It is closed with its host at the latest.
 //
-// Each call ends with its context. An [Error] then says whether the command may be applied. Each
-// call also has a form that returns a [Pending] at once, and has copied its arguments by then.
+// Each call ends with its context. An [Error] then says whether the command may be applied. After a
+// deadline, a call waits a tenth of its time longer, and 200 ms at most, for the host to say why.
+// Each call also has a form that returns a [Pending] at once, and has copied its arguments by then.
 type Group struct {
 	host     *capi.Host
 	group    *capi.Group
@@ -59,6 +60,10 @@ func (h *Host) Groups(groups ...NewGroup) ([]*Group, error) {
 		opened[i] = &Group{host: h.host, group: handles[i]}
 		if _, ok := (adapter{group.Machine}).program().(Querier); !ok {
 			opened[i].noQuerier = &queryWarning{logger: h.logger, group: group.ID}
+		}
+		if (adapter{group.Machine}).lacksOnVersion() {
+			h.logger.Warn("MachineVersion is ignored, because the state machine is no "+
+				"host.Versioned: give it the method OnVersion(uint32) error", "group", group.ID)
 		}
 	}
 	return opened, nil
@@ -118,7 +123,8 @@ func (g *Group) WaitUntilSafeToStopAsync(ctx context.Context) *Pending[struct{}]
 
 // Close closes the group on this host: it hands leadership over, persists, and releases the state
 // machine. The host stays a member, and can open the group again. Calls that wait end with errors,
-// and later ones fail with [ErrCannotContinue].
+// and later ones fail with [ErrCannotContinue], except [Group.Delete]. Once the group is open
+// again, all calls of this handle fail with [ErrMisuse].
 func (g *Group) Close(ctx context.Context) error {
 	_, err := wait(ctx, g.host, func() *Pending[struct{}] { return g.CloseAsync(ctx) })
 	return err

@@ -39,11 +39,33 @@ func TestTheHandleOfAClosedGroupDoesNotReachItsSuccessor(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = closed.Local(0).Read(t.Context(), nil)
-	fails(t, err, ErrCannotContinue, "closed")
+	fails(t, err, ErrMisuse, "new handle")
 	_, err = closed.Status()
-	fails(t, err, ErrCannotContinue, "closed")
-	fails(t, closed.Delete(t.Context()), ErrCannotContinue, "closed")
+	fails(t, err, ErrMisuse, "new handle")
+	fails(t, closed.Delete(t.Context()), ErrMisuse, "new handle")
 	read(t, group, "a")
+}
+
+func TestAClosedGroupCanOnlyBeDeleted(t *testing.T) {
+	h, group := open(t, t.TempDir(), alone(), &list{})
+	propose(t, group, "a", "0")
+	if err := group.Close(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	_, err := group.Local(0).Read(t.Context(), nil)
+	fails(t, err, ErrCannotContinue, "closed")
+	_, err = group.Status()
+	fails(t, err, ErrCannotContinue, "closed")
+	if err := group.Delete(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	fails(t, group.Delete(t.Context()), ErrCannotContinue, "closed")
+	if group, err = h.Group(1, &list{}); err != nil {
+		t.Fatal(err)
+	}
+	if status, err := group.Status(); err != nil || status.Last != 0 {
+		t.Errorf("%+v, %v", status, err)
+	}
 }
 
 func TestLeadReturnsAfterItsTaskWhenTheContextOrTheHostEnds(t *testing.T) {

@@ -265,6 +265,13 @@ func (a adapter) MachineVersion() uint32 {
 	return 1
 }
 
+// lacksOnVersion says whether the state machine has a version, but is no [Versioned].
+func (a adapter) lacksOnVersion() bool {
+	_, hasVersion := a.program().(interface{ MachineVersion() uint32 })
+	_, isVersioned := a.program().(Versioned)
+	return hasVersion && !isVersioned
+}
+
 func (a adapter) OnVersion(version uint32) error {
 	if versioned, ok := a.program().(Versioned); ok {
 		return versioned.OnVersion(version)

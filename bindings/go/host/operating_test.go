@@ -1,11 +1,13 @@
 package host
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -45,6 +47,37 @@ func backupOfTwoCommands(t *testing.T) []byte {
 	propose(t, group, "b", "1")
 	returns(t, uint64(2))(group.Local(2).BackupAsync(t.Context(), &second).Wait(t.Context()))
 	return second.Bytes()
+}
+
+func TestABackupFlushesABufferedWriter(t *testing.T) {
+	_, group := open(t, t.TempDir(), alone(), &list{})
+	propose(t, group, "a", "0")
+	var backup bytes.Buffer
+	returns(t, uint64(1))(group.Backup(t.Context(), bufio.NewWriter(&backup)))
+	restored, err := RestoreBackup(t.Context(), &backup, t.TempDir(), 1, alone().Members)
+	returns(t, Restored{Group: 1, Index: 1})(restored, err)
+	full := writerFunc(func([]byte) (int, error) { return 0, os.ErrClosed })
+	_, err = group.Backup(t.Context(), bufio.NewWriter(full))
+	fails(t, err, os.ErrClosed, os.ErrClosed.Error())
+}
+
+type halfVersioned struct{ *list }
+
+func (halfVersioned) MachineVersion() uint32 { return 2 }
+
+func TestAVersionWithoutOnVersionIsAWarning(t *testing.T) {
+	var isWarned atomic.Bool
+	options := alone()
+	options.Logger = slog.New(slog.NewTextHandler(writerFunc(func(line []byte) (int, error) {
+		if bytes.Contains(line, []byte("OnVersion")) {
+			isWarned.Store(true)
+		}
+		return len(line), nil
+	}), nil))
+	open(t, t.TempDir(), options, halfVersioned{&list{}})
+	if !isWarned.Load() {
+		t.Error("no warning")
+	}
 }
 
 func TestABackupBecomesANewClusterAndABadOneChangesNothing(t *testing.T) {
@@ -262,6 +295,8 @@ func TestASurvivorWithAQuorumStaysAndAWrongReportIsRefused(t *testing.T) {
 	fails(t, err, ErrMisuse, "report 1")
 	_, err = RecoverSurvivor(folder+"\x00other", report)
 	fails(t, err, ErrMisuse, "zero byte")
+	_, err = InspectSurvivor("")
+	fails(t, err, ErrMisuse, "name a folder")
 	_, err = RecoverLostQuorum(folder + "\x00other")
 	fails(t, err, ErrMisuse, "zero byte")
 	if recovered, err := RecoverSurvivor(folder, report); err != nil || len(recovered) != 0 {

@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"time"
 
 	"github.com/raftcore/raftcore/bindings/go/host/internal/capi"
 )
@@ -60,6 +61,10 @@ func (p *Pending[T]) result(ctx context.Context, isDone bool) (result T, err err
 	return call.Converter().(func(*capi.Answer) (T, error))(call.Answer())
 }
 
+// maxGrace limits how long a call waits for the host's answer after its deadline. The host sees the
+// deadline at its next tick. Only its answer says why the call failed, and whether it was accepted.
+const maxGrace = 200 * time.Millisecond
+
 // wait is the waiting form of every call. Where it could not wait, it does not begin the call.
 // After success, the Pending that start has returned must not be used.
 func wait[T any](ctx context.Context, h *capi.Host, start func() *Pending[T]) (T, error) {
@@ -67,10 +72,26 @@ func wait[T any](ctx context.Context, h *capi.Host, start func() *Pending[T]) (T
 		var none T
 		return none, translate(err)
 	}
+	deadline, hasDeadline := ctx.Deadline()
+	var grace time.Duration
+	if hasDeadline {
+		grace = min(time.Until(deadline)/10, maxGrace)
+	}
 	pending := start()
-	result, err := pending.result(ctx, pending.call().WaitAsOwner(ctx.Done()))
-	if err == nil {
+	isInTime := pending.call().WaitAsOwner(ctx.Done())
+	isOverdue := hasDeadline && !time.Now().Before(deadline)
+	if !isInTime && isOverdue {
+		select {
+		case <-pending.Done():
+		case <-time.After(grace):
+		}
+	}
+	result, err := pending.result(ctx, isInTime || pending.call().IsDone())
+	if err == nil && isInTime {
 		pending.call().Recycle()
+	}
+	if isOverdue {
+		blameDeadline(err)
 	}
 	return result, err
 }

@@ -65,6 +65,26 @@ func TestAWaitThatEndsCanBeRepeated(t *testing.T) {
 	}
 }
 
+// On a busy machine the host's answer may come too late, which spoils the attempt.
+func TestACallThatReachesItsDeadlineSaysWhy(t *testing.T) {
+	options := alone()
+	options.FirstStart = FirstStartJoin
+	_, group := open(t, t.TempDir(), options, &list{})
+	for end := time.Now().Add(time.Minute); time.Now().Before(end); {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		_, err := group.Propose(ctx, []byte("a"))
+		cancel()
+		if !errors.Is(err, context.DeadlineExceeded) {
+			t.Fatal(err)
+		}
+		if errors.Is(err, ErrNotAccepted) && strings.Contains(err.Error(), "member") {
+			return
+		}
+		t.Log(err)
+	}
+	t.Error("no error had the host's answer")
+}
+
 func TestAStateMachineMayBeginACallButNotWaitForIt(t *testing.T) {
 	var group *Group
 	var call *Pending[[]byte]

@@ -81,6 +81,10 @@ func raftcoreHostSink(sink C.uint64_t, data *C.uint8_t, length C.size_t) C.int32
 		if err == nil && n != len(s.block) {
 			return io.ErrShortWrite
 		}
+		// The library does not say which block is the last, and no error may come after the answer.
+		if buffered, ok := s.to.(interface{ Flush() error }); ok && err == nil {
+			return buffered.Flush()
+		}
 		return err
 	})
 }

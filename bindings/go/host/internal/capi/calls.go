@@ -100,7 +100,7 @@ func milliseconds(ctx context.Context) C.uint32_t {
 	if !ok {
 		return 0
 	}
-	left := time.Until(deadline).Milliseconds()
+	left := roundedUp(time.Until(deadline))
 	return C.uint32_t(min(max(left, 1), 1<<31))
 }
 

@@ -185,6 +185,8 @@ type Host struct {
 	slots    slots
 	groups   map[*Group]struct{}
 	sessions map[*Session]struct{}
+	// latest has the newest handle of each group that is not deleted.
+	latest map[uint64]*Group
 	// end closes the library's host, or the simulation that takes its place.
 	end func() error
 }
@@ -192,11 +194,16 @@ type Host struct {
 func newHost() *Host {
 	h := &Host{slots: slots{queue: C.rh_queue_new()}, sessions: map[*Session]struct{}{}}
 	h.groups, h.closed = map[*Group]struct{}{}, make(chan struct{})
+	h.latest = map[uint64]*Group{}
 	return h
 }
 
-// checkPath refuses a path that C would cut.
+// checkPath refuses a path that C would cut, or would get as NULL.
 func checkPath(path string) error {
+	if path == "" {
+		text := "the path of the host's folder is empty: name a folder"
+		return &Error{Status: StatusMisuse, Text: text}
+	}
 	if strings.IndexByte(path, 0) >= 0 {
 		return &Error{Status: StatusMisuse, Text: "a path with a zero byte"}
 	}

@@ -17,11 +17,15 @@ import (
 	"unsafe"
 )
 
-// Group is a raftcore_group, which lives until it or its host is closed.
+// Group is a raftcore_group. It lives until its group is deleted or opened again, or its host is
+// closed: a closed group can still be deleted.
 type Group struct {
 	host *Host
-	// Nil when the group is closed. The host's lock guards it.
+	id   uint64
+	// The host's lock guards the rest. pointer is nil when the handle is freed.
 	pointer *C.raftcore_group
+	// isOutdated says that the group has a newer handle.
+	isClosed, isOutdated bool
 }
 
 // NewGroup has the fields of raftcore_new_group.
@@ -59,34 +63,53 @@ func (h *Host) Open(groups []NewGroup) ([]*Group, error) {
 	defer h.mu.Unlock()
 	opened := make([]*Group, len(groups))
 	for i, pointer := range pointers {
-		opened[i] = &Group{host: h, pointer: pointer}
+		opened[i] = &Group{host: h, id: groups[i].ID, pointer: pointer}
 		h.groups[opened[i]] = struct{}{}
+		if earlier := h.latest[groups[i].ID]; earlier != nil {
+			earlier.isOutdated = true
+			earlier.free()
+		}
+		h.latest[groups[i].ID] = opened[i]
 	}
 	return opened, nil
 }
 
-// release frees the handle of a group if the call has closed it.
-func (g *Group) release(answer *Answer) {
+// onClosed gets the answer of Close.
+func (g *Group) onClosed(answer *Answer) {
+	g.host.mu.Lock()
+	defer g.host.mu.Unlock()
+	g.isClosed = g.isClosed || answer.Err == nil
+}
+
+// onDeleted gets the answer of Delete.
+func (g *Group) onDeleted(answer *Answer) {
 	if answer.Err != nil {
 		return
 	}
 	g.host.mu.Lock()
 	defer g.host.mu.Unlock()
 	g.free()
+	if g.host.latest[g.id] == g {
+		delete(g.host.latest, g.id)
+	}
 }
 
 // free needs the host's lock.
 func (g *Group) free() {
 	C.raftcore_group_destroy(g.pointer)
-	g.pointer = nil
+	g.pointer, g.isClosed = nil, true
 	delete(g.host.groups, g)
 }
 
-// refuseClosed fails as a function of C does.
-func refuseClosed(e *C.raftcore_error) C.int32_t {
+// refuse fails as a function of C does, for a closed group.
+func (g *Group) refuse(e *C.raftcore_error) C.int32_t {
+	text := "the group is closed on this host: open it again\x00"
 	e.status = StatusCannotContinue
-	message := unsafe.Slice((*byte)(unsafe.Pointer(&e.message[0])), len(e.message))
-	copy(message, "the group is closed on this host: open it again\x00")
+	if g.isOutdated {
+		text = "the group was closed and opened again: use its new handle\x00"
+		e.status = StatusMisuse
+	}
+	copy(unsafe.Slice((*byte)(unsafe.Pointer(&e.message[0])), len(e.message)), text)
 	return e.status
 }
 
@@ -97,8 +120,8 @@ func (g *Group) start(ctx context.Context, begin func(*C.rh_slot) C.int32_t) *Ca
 
 func (g *Group) ifOpen(begin func(*C.rh_slot) C.int32_t) func(*C.rh_slot) C.int32_t {
 	return func(slot *C.rh_slot) C.int32_t {
-		if g.pointer == nil {
-			return refuseClosed(&slot.error)
+		if g.isClosed {
+			return g.refuse(&slot.error)
 		}
 		return begin(slot)
 	}
@@ -107,8 +130,8 @@ func (g *Group) ifOpen(begin func(*C.rh_slot) C.int32_t) func(*C.rh_slot) C.int3
 // call is [Host.call] for a call that needs the group's handle.
 func (g *Group) call(act func(e *C.raftcore_error) C.int32_t) error {
 	return g.host.call(func(e *C.raftcore_error) C.int32_t {
-		if g.pointer == nil {
-			return refuseClosed(e)
+		if g.isClosed {
+			return g.refuse(e)
 		}
 		return act(e)
 	})
@@ -230,7 +253,7 @@ func (g *Group) WaitUntilSafeToStop(ctx context.Context) *Call {
 
 // Close closes the group on this host.
 func (g *Group) Close(ctx context.Context) *Call {
-	return g.host.start(ctx, g.release, g.ifOpen(func(slot *C.rh_slot) C.int32_t {
+	return g.host.start(ctx, g.onClosed, g.ifOpen(func(slot *C.rh_slot) C.int32_t {
 		return C.raftcore_group_close_async(g.pointer, milliseconds(ctx),
 			onAnswer, unsafe.Pointer(slot), &slot.error)
 	}))
@@ -238,8 +261,11 @@ func (g *Group) Close(ctx context.Context) *Call {
 
 // Delete closes the group and deletes this host's data of it.
 func (g *Group) Delete(ctx context.Context) *Call {
-	return g.host.start(ctx, g.release, g.ifOpen(func(slot *C.rh_slot) C.int32_t {
+	return g.host.start(ctx, g.onDeleted, func(slot *C.rh_slot) C.int32_t {
+		if g.pointer == nil {
+			return g.refuse(&slot.error)
+		}
 		return C.raftcore_group_delete_async(g.pointer, milliseconds(ctx),
 			onAnswer, unsafe.Pointer(slot), &slot.error)
-	}))
+	})
 }
