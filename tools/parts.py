@@ -76,7 +76,8 @@ PARTS = [
     part("service", 20, f"KV_BINARY=$PWD/{KV_C} {BAD_INPUT}", after="build", quick=True,
          load=Load.WAITING),
     part("check", 20, "make --silent check", quick=True),
-    part("sim", 20, f"{SIM} --seconds 60 --jobs 1 --summary", quick=True, load=Load.TIMED),
+    # The same seeds in each run, so that a failure belongs to the change. `sim-long` has new ones.
+    part("sim", 20, f"{SIM} --seconds 60 --from 1 --jobs 1 --summary", quick=True, load=Load.TIMED),
     part("go", 30, "bindings/go/run quick", after="build", quick=True),
     part("c-api", 30, "cargo build --locked --quiet -p raftcore-ffi",
          "NO_VALGRIND=1 raft-ffi/tests/c/run", quick=True, load=Load.WAITING),

@@ -104,6 +104,7 @@ impl World {
             Action::Campaign { who } => self.ask(who, Input::Campaign, Node::campaign),
             Action::Transfer { who, to } => {
                 let to = self.member(to);
+                self.invariants.storage.on_transfer();
                 self.ask(who, Input::Transfer(to), |node| node.transfer_leader(to));
             }
             Action::ForgetLeader { who } => self.ask(who, Input::ForgetLeader, Node::forget_leader),

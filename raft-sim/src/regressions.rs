@@ -17,4 +17,5 @@ pub const REGRESSIONS: &[(u64, &str)] = &[
     (1_795_246_811_022_996, "only a slow clock can win, and quicker ones that cannot ask first"),
     (1_797_993_970_008_447, "new members wait longer and longer for a snapshot that names them"),
     (1_798_228_472_009_218, "a transfer that was taken back kept a joint configuration"),
+    (1_798_288_388_001_667, "the operator's transfers keep a leader with a hung disk in office"),
 ];
