@@ -88,6 +88,9 @@ _TRANSFER_ELECTIONS = 3
 _LIMIT_ELECTIONS = 10
 _CLOSE_SECONDS = 60.0
 
+# A transport that keeps failing is reported once for each member in so many election timeouts.
+_WARNING_ELECTIONS = 60
+
 Apply = Callable[[Entry], Any]
 Restore = Callable[[Snapshot], Any]
 
@@ -100,7 +103,11 @@ class Storage(Protocol):
     """
 
     def load(self) -> MemoryStorage:
-        """Return what is stored. Called once, before the node starts."""
+        """Return what is stored. Called once, before the node starts.
+
+        `Node.compact` changes only the returned MemoryStorage. Keep it, and in `persist` store its
+        snapshot when that is newer than yours: otherwise your log grows without a limit.
+        """
         ...
 
     def persist(self, ready: Ready) -> None:
@@ -116,7 +123,11 @@ class Transport(Protocol):
     """Sends messages to the other members. Received messages go into `Node.step`."""
 
     def send(self, to: int, messages: Sequence[bytes]) -> None:
-        """Send messages to a member, in order, without waiting. They may get lost."""
+        """Send messages to a member, in order, without waiting. They may get lost.
+
+        After an exception they count as lost, and the node logs a warning and goes on. A call for a
+        new member can come before the program has seen its `MembersChanged`.
+        """
         ...
 
 
@@ -130,7 +141,8 @@ class SnapshotTransport(Transport, Protocol):
         """Begin to send a snapshot to a member, without waiting.
 
         `DurableStorage.open_snapshot(message.snapshot)` has its contents. Call
-        `Node.report_snapshot` when it was delivered or has failed.
+        `Node.report_snapshot` when it was delivered or has failed. After an exception the node
+        reports the failure itself, and logs a warning.
         """
         ...
 
@@ -231,6 +243,8 @@ class Node:
         self._send_snapshot: Callable[[int, Message], None] | None = getattr(
             transport, "send_snapshot", None
         )
+        # The members for which a failure of the transport was logged recently.
+        self._warned: set[int] = set()
         self._apply = apply
         self._restore = restore
         self._tick_seconds = tick_seconds
@@ -463,7 +477,7 @@ class Node:
     def compact(self, index: int, data: Buffer, keep: int = 0) -> Snapshot:
         """Store a snapshot of the state as of `index` and drop the log up to `keep` before it.
 
-        A storage of your own has to compact itself: this changes the log in memory. A
+        It does not call a storage of your own, which has to compact itself: see `Storage.load`. A
         DurableStorage writes the snapshot to the disk meanwhile, so a large state is better written
         in another thread, with `DurableStorage.write_snapshot`.
         """
@@ -541,22 +555,41 @@ class Node:
             return
         outgoing = ready.outgoing_after_sync if after_sync else ready.outgoing
         batches: dict[int, list[bytes]] = {}
+        with_snapshot: set[int] = set()
         for message, (to, data) in zip(messages, outgoing, strict=True):
             if message.kind is not MessageKind.SNAPSHOT:
                 batches.setdefault(to, []).append(data)
             elif self._send_snapshot is not None:
-                self._send_snapshot(to, message)
+                if not self._try_send(self._send_snapshot, to, message):
+                    self._open().report_snapshot(to, SnapshotStatus.FAILED)
             else:
-                # Whether or not it arrives: the next heartbeat response says what the member has.
-                status = SnapshotStatus.FINISHED
                 try:
-                    batches.setdefault(to, []).append(await self._log.encode_snapshot(message))
+                    whole = await self._log.encode_snapshot(message)
                 except FolderError as error:
                     _log.warning("node %d: cannot send a snapshot to %d: %s", self.id, to, error)
-                    status = SnapshotStatus.FAILED
-                self._open().report_snapshot(to, status)
+                    self._open().report_snapshot(to, SnapshotStatus.FAILED)
+                else:
+                    batches.setdefault(to, []).append(whole)
+                    with_snapshot.add(to)
         for to, batch in batches.items():
-            self._transport.send(to, batch)
+            is_sent = self._try_send(self._transport.send, to, batch)
+            if to in with_snapshot:
+                # Whether or not it arrives: the next heartbeat response says what the member has.
+                status = SnapshotStatus.FINISHED if is_sent else SnapshotStatus.FAILED
+                self._open().report_snapshot(to, status)
+
+    def _try_send(self, send: Callable[[int, Any], None], to: int, what: object) -> bool:
+        """Call the transport, and return False if it raises. Raft repeats what is lost."""
+        try:
+            send(to, what)
+        # The call does not wait, so a CancelledError is the transport's, not that of this task.
+        except (Exception, asyncio.CancelledError) as error:
+            if to not in self._warned:
+                self._warned.add(to)
+                text = "node %d: messages to %d are lost, because the transport raised %r"
+                _log.warning(text, self.id, to, error, exc_info=error)
+            return False
+        return True
 
     def _finish(self, ready: Ready) -> None:
         """Return results to callers, now that everything in this Ready is done."""
@@ -649,6 +682,8 @@ class Node:
         if self._raw is None or self._is_closed or self._process != os.getpid():
             return
         self._ticks += 1
+        if self._ticks % (_WARNING_ELECTIONS * self._config.election_timeout_ticks) == 0:
+            self._warned.clear()
         try:
             self._raw.tick()
             self._reads.tick()

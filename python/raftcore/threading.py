@@ -95,9 +95,13 @@ class _Future(Future[_Result]):
 class Node:
     """One member of a group, driven by a thread of its own: see `raftcore.aio.Node`.
 
-    `transport.send` is called in that thread and must not block. `step` may be called in any
-    thread. When `max_pending` calls have no result yet, the next one waits until one of them ends;
-    after ten election timeouts its future raises ProposalDropped.
+    `transport.send` is called in that thread and must not block; if it raises, the messages are
+    lost and a warning is logged. `step` may be called in any thread. When `max_pending` calls have
+    no result yet, the next one waits until one of them ends; after ten election timeouts its future
+    raises ProposalDropped.
+
+    A founder bootstraps its empty storage before it makes this node: it calls `bootstrap` on a
+    RawNode, persists that node's first Ready, and closes it.
     """
 
     def __init__(
