@@ -1,0 +1,260 @@
+"""The guide's transport, storage and loops, taken one step further than their pages go."""
+
+import asyncio
+import contextlib
+import re
+import sqlite3
+import textwrap
+
+import pytest
+from conftest import free_addresses
+from test_aio import TICK, Counter, run
+from test_docs import ROOT, blocks
+from test_transport_errors import until
+
+import raftcore as raft
+from raftcore import aio
+from raftcore import threading as raft_threading
+
+GUIDE = ROOT / "docs/src/python"
+
+
+@pytest.fixture(autouse=True)
+def in_own_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def block(page, word):
+    return next(code for code in blocks(GUIDE / page) if word in code)
+
+
+def execute(code):
+    names = {"raftcore": raft}
+    exec(code, names)
+    return names
+
+
+class TcpGroup:
+    """Members as transport.md makes them. Each is told only its own address at a restart."""
+
+    def __init__(self):
+        self.guide = execute("\n".join(blocks(GUIDE / "transport.md")).split("async def main")[0])
+        self.addresses = {i: self.guide["address"](text) for i, text in free_addresses(6).items()}
+        self.members, self.stacks = {}, {}
+
+    async def __aenter__(self):
+        founders = {i: self.addresses[i] for i in (1, 2, 3)}
+        for i in founders:
+            await self.start(i, founders)
+        return self
+
+    async def __aexit__(self, *error):
+        await self.stop(*self.members)
+
+    async def start(self, i, founders=None):
+        member = self.guide["Member"](i, self.addresses[i], founders)
+        self.stacks[i] = contextlib.AsyncExitStack()
+        self.members[i] = await self.stacks[i].enter_async_context(member.running())
+
+    async def stop(self, *ids):
+        for i in ids:
+            del self.members[i]
+            await self.stacks.pop(i).aclose()
+
+    async def on_leader(self, call):
+        """Repeat a call until a leader has done it."""
+        again = (raft.NotLeader, raft.OutcomeUnknown, raft.ProposalDropped, raft.TransferFailed)
+        while True:
+            for member in self.members.values():
+                with contextlib.suppress(*again, raft.ConfChangeRefused):
+                    if member.node.is_leader:
+                        return await call(member.node)
+            await asyncio.sleep(TICK)
+
+    async def add(self, i, *, compacts):
+        context = self.guide["context"](i, self.addresses[i])
+        await self.on_leader(lambda node: node.add_learner(i, context))
+        if compacts:
+            await self.compact()
+        await self.start(i)
+        await self.members[i].node.read_index()
+        await self.on_leader(lambda node: node.add_voter(i))
+
+    async def compact(self):
+        for member in self.members.values():
+            await member.node.read_index()
+            member.compact()
+
+    async def all_get(self, word):
+        await self.on_leader(lambda node: node.propose(word.encode()))
+        await until(lambda: all(word in member.words for member in self.members.values()))
+
+
+@pytest.mark.parametrize("compacts", [False, True], ids=["log", "snapshot"])
+def test_joiners_replace_all_founders_and_restart_they_find_each_other(compacts):
+    @run
+    async def scenario():
+        async with TcpGroup() as group:
+            await group.all_get("founded")
+            for i in (4, 5):
+                await group.add(i, compacts=compacts)
+            await group.on_leader(lambda node: node.transfer_leader(4))
+            for i in (1, 2, 3):
+                await group.on_leader(lambda node, i=i: node.remove(i))
+                await group.stop(i)
+            await group.all_get("replaced")
+            if compacts:
+                await group.compact()
+            await group.stop(4, 5)
+            for i in (4, 5):
+                await group.start(i)
+            await group.all_get("restarted")
+            for member in group.members.values():
+                assert set(member.words) == {"founded", "replaced", "restarted"}
+                assert member.node.status().conf_state.voters == (4, 5)
+
+    scenario()
+
+
+@run
+async def test_a_member_returns_to_a_leader_that_joined_meanwhile_it_catches_up():
+    async with TcpGroup() as group:
+        await group.all_get("founded")
+        await group.stop(3)
+        await group.add(4, compacts=False)
+        await group.on_leader(lambda node: node.transfer_leader(4))
+        await group.start(3)
+        await group.all_get("returned")
+
+
+@run
+async def test_a_member_is_removed_the_connections_to_it_end():
+    async with TcpGroup() as group:
+        group.guide["IDLE_SECONDS"] = 0.5
+        await group.on_leader(lambda node: node.transfer_leader(1))
+        await group.on_leader(lambda node: node.remove(3))
+        await group.stop(3)
+        await until(lambda: all(3 not in one.transport.queues for one in group.members.values()))
+        await group.all_get("removed")
+
+
+@pytest.mark.parametrize("context", [b"", b"\xff", b"[]", b'{"4": 1}', b'{"x": [1, 2]}'])
+def test_a_change_has_no_address_the_group_goes_on(context, caplog):
+    @run
+    async def scenario():
+        async with TcpGroup() as group:
+            await group.on_leader(lambda node: node.add_learner(4, context))
+            await group.all_get("added")
+            await until(lambda: "messages to 4 are lost" in caplog.text)
+
+    scenario()
+
+
+def test_many_groups_are_ticked_the_loop_goes_on():
+    code = block("storage.md", "create_group")
+    loop = re.search(r"^    while .*?(?=^    assert)", code, re.DOTALL | re.MULTILINE).group()
+    tick = textwrap.indent("for node, _ in nodes:\n    node.tick()\n", "    ")
+    execute(code + (tick + loop) * 3)
+
+
+@contextlib.asynccontextmanager
+async def on_sqlite(machine, i=1, founders=(1,), network=None):
+    """A node on the storage of storage.md."""
+    log = execute(block("storage.md", "class SqliteLog"))["SqliteLog"](f"{i}.sqlite", None)
+    node = aio.Node(
+        raft.Config(id=i, election_timeout_ticks=100 if network else 10),
+        storage=log,
+        transport=network and network.transport(i),
+        apply=machine.apply,
+        restore=machine.restore,
+        tick_seconds=TICK,
+    )
+    with contextlib.closing(log.db):
+        async with node:
+            if node.status().last_index == 0:
+                node.raw().bootstrap(raft.Peer(founder) for founder in founders)
+            if network:
+                network.join(node)
+            yield node
+
+
+def stored_indexes(i):
+    with contextlib.closing(sqlite3.connect(f"{i}.sqlite")) as db:
+        return [index for (index,) in db.execute("SELECT idx FROM log ORDER BY idx")]
+
+
+@pytest.mark.parametrize("keep", [0, 2])
+def test_a_node_compacts_the_storage_of_the_guide_restarts_from_the_snapshot(keep):
+    @run
+    async def scenario():
+        async with on_sqlite(Counter()) as node:
+            await node.wait_for_leader()
+            await node.propose_many([b"a", b"b", b"c"])
+            snapshot = node.compact(node.applied, b"A,B,C", keep)
+            await node.propose(b"d")
+        assert stored_indexes(1) == [snapshot.index + 1]
+        async with on_sqlite(machine := Counter()) as node:
+            await node.wait_for_leader()
+            await node.propose(b"e")
+        assert machine.log == [b"A", b"B", b"C", b"d", b"e"]
+
+    scenario()
+
+
+@run
+async def test_a_restart_before_the_write_after_a_compaction_loses_nothing():
+    async with on_sqlite(Counter()) as node:
+        await node.wait_for_leader()
+        await node.propose_many([b"a", b"b"])
+        node.compact(node.applied, b"a,b")
+    async with on_sqlite(machine := Counter()) as node:
+        await node.wait_for_leader()
+        await node.propose(b"c")
+    assert machine.log == [b"a", b"b", b"c"]
+
+
+@run
+async def test_a_leaders_snapshot_overtakes_an_unwritten_one_the_newer_is_stored():
+    network, ids = aio.LocalNetwork(), (1, 2, 3)
+    machines = {i: Counter() for i in ids}
+    async with contextlib.AsyncExitStack() as stack:
+        enter = stack.enter_async_context
+        nodes = {i: await enter(on_sqlite(machines[i], i, ids, network)) for i in ids}
+        leader = nodes[await nodes[1].wait_for_leader()]
+        behind = next(node for node in nodes.values() if node is not leader)
+        await leader.propose(b"a")
+        await behind.read_index()
+        network.isolate(behind.id)
+        behind.compact(behind.applied, b"a")
+        await leader.propose(b"b")
+        leader.compact(leader.applied, b"A,B")
+        network.isolate()
+        await until(lambda: machines[behind.id].log == [b"A", b"B"])
+    async with on_sqlite(machine := Counter(), behind.id):
+        assert machine.log == [b"A", b"B"]
+
+
+def test_three_nodes_for_threads_are_founded_as_in_the_guide_and_restart():
+    ids, nodes = (1, 2, 3), {}
+
+    class Direct:
+        def send(self, to, messages):
+            for data in messages:
+                nodes[to].step(data)
+
+    for life in (1, 2):
+        with contextlib.ExitStack() as stack:
+            for i in ids:
+                config = raft.Config(id=i)
+                storage = stack.enter_context(raft.DurableStorage(str(i)))
+                if storage.last_index() == 0:
+                    with raft.RawNode(config, storage) as founder:
+                        founder.bootstrap(raft.Peer(member) for member in ids)
+                        storage.persist(founder.ready())
+                node = raft_threading.Node(
+                    config, storage=storage, transport=Direct(), apply=Counter().apply
+                )
+                nodes[i] = stack.enter_context(node)
+            leader = nodes[nodes[1].wait_for_leader(timeout=60)]
+            assert leader.propose(b"once in each life").result(60) == life
+            assert leader.status().conf_state.voters == ids
