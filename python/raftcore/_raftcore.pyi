@@ -447,7 +447,7 @@ class Config:
         max_pending_reads: int = 65_536,
         forward_proposals: bool = True,
         validate_conf_changes: bool = True,
-        step_down_on_removal: bool = False,
+        step_down_on_removal: bool = True,
         coalesce_appends: bool = True,
         votes_wait_for_sync: bool = True,
         answer_stale_requests: bool = True,

@@ -190,7 +190,7 @@ config! {
     /// Whether a leader replaces a membership change that cannot follow the present one.
     validate_conf_changes: bool = true,
     /// Whether a leader that is removed or demoted steps down when it applies the change.
-    step_down_on_removal: bool = false,
+    step_down_on_removal: bool = true,
     /// Whether a leader builds its appends when the Ready is taken, one for each member.
     coalesce_appends: bool = true,
     /// Whether requests for votes wait until what they speak of is durable.

@@ -94,10 +94,10 @@ pub struct Config {
     /// Whether a leader replaces a membership change that cannot follow the present one. Off only
     /// for applications that check this themselves. Default on.
     pub validate_conf_changes: bool,
-    /// Whether a leader that is removed or demoted steps down when it applies the change. Off, it
-    /// leads on until somebody else is elected, and so makes sure that the others learn of the
-    /// change: without that, one lost message can leave a group in which nobody can win. Default
-    /// off.
+    /// Whether a leader that is removed or demoted steps down when it applies the change. Keep it
+    /// running until the others have elected a leader: they may need its vote. Off, as upstream has
+    /// it, a removed leader drops every proposal, and its heartbeats prevent an election until the
+    /// program stops it. Default on.
     pub step_down_on_removal: bool,
     /// Whether requests for votes wait until the term, the vote and the log that they speak of are
     /// durable. Off, as upstream has it, a candidate that dies before its write can come back in
@@ -147,7 +147,7 @@ impl Config {
             max_pending_reads: 65_536,
             forward_proposals: true,
             validate_conf_changes: true,
-            step_down_on_removal: false,
+            step_down_on_removal: true,
             votes_wait_for_sync: true,
             coalesce_appends: true,
             answer_stale_requests: true,

@@ -307,7 +307,11 @@ fn with_lease(config: &mut Config) {
 
 /// A leader of three that has committed in its term, and the last heartbeat that it sent.
 fn leader_with_lease() -> (Member, Message) {
-    let mut leader = Member::with(1, &[1, 2, 3], with_lease);
+    leader_with(with_lease)
+}
+
+fn leader_with(change: impl FnOnce(&mut Config)) -> (Member, Message) {
+    let mut leader = Member::with(1, &[1, 2, 3], change);
     leader.lead_all();
     leader.tick_times(1);
     let sent = leader.drain();
@@ -435,7 +439,10 @@ fn a_heartbeat_of_a_leader_with_leases_is_echoed_whole() {
 
 #[test]
 fn a_leader_that_is_removed_and_added_again_promises_again() {
-    let (mut leader, asked) = leader_with_lease();
+    let (mut leader, asked) = leader_with(|config| {
+        with_lease(config);
+        config.step_down_on_removal = false;
+    });
     leader.step(answer(2, &asked)).unwrap();
     leader.apply_conf_change(&change_v2(Transition::Auto, "r1")).unwrap();
     assert!(!answers_at_once(&mut leader), "it needs both of the others");

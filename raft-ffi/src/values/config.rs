@@ -87,8 +87,9 @@ pub struct raftcore_config {
     /// Whether a leader replaces a membership change that cannot follow the present one. 0 only
     /// for applications that check this themselves. Default 1.
     pub validate_conf_changes: u32,
-    /// Whether a leader that is removed or demoted steps down when it applies the change. 0: it
-    /// leads until another member is elected, so that the others learn of the change. Default 0.
+    /// Whether a leader that is removed or demoted steps down when it applies the change. Keep it
+    /// running until the others have elected a leader: they may need its vote. 0: a removed leader
+    /// drops every proposal, and prevents an election until the program stops it. Default 1.
     pub step_down_on_removal: u32,
     /// Whether requests for votes wait until the term, the vote and the log that they speak of are
     /// durable. 0 is the behaviour of etcd's raft, where a candidate that crashes before its write

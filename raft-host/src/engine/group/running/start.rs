@@ -81,8 +81,6 @@ impl Running {
         config.async_storage_writes = true;
         config.max_inflight_bytes = 32 << 20;
         config.forward_proposals = false;
-        // A leader hands over before it is removed, but may be elected again before that commits.
-        config.step_down_on_removal = true;
         // The outcome of every snapshot is reported.
         config.snapshot_timeout_ticks = 0;
         let mut node = Node::new(&config, NodeLog::new(&storage))?;
