@@ -7,6 +7,7 @@
 use crate::config::Settings;
 use crate::error::{DropReason, Error};
 use crate::event::Event;
+use crate::founding::Founding;
 use crate::ids::{Index, NodeId, Term};
 use crate::log::{Log, Storage};
 use crate::membership::Membership;
@@ -25,7 +26,9 @@ pub(crate) struct Core<S> {
     vote: Option<NodeId>,
     leader: Option<NodeId>,
     pub(crate) log: Log<S>,
+    /// Empty while it is unknown.
     pub(crate) membership: Membership,
+    pub(crate) founding: Founding,
     /// How far this node has told the leader of this term that their logs match.
     pub(crate) acknowledged: Index,
     /// The membership contains all changes up to this index: from a snapshot that was restored, or
@@ -72,6 +75,7 @@ impl<S: Storage> Core<S> {
             leader: None,
             log,
             membership,
+            founding: Founding::default(),
             acknowledged: Index::ZERO,
             restored: Index::ZERO,
             election_elapsed: 0,

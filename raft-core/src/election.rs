@@ -63,7 +63,13 @@ impl<S: Storage> Raft<S> {
         core.since_leader = core.since_leader.saturating_add(1);
         let before = core.election_elapsed;
         core.election_elapsed = before.saturating_add(1);
-        if core.election_elapsed < core.randomized_timeout || !core.is_promotable() {
+        if core.election_elapsed < core.randomized_timeout {
+            return Ok(false);
+        }
+        if !core.is_promotable() {
+            if core.election_elapsed == core.randomized_timeout {
+                core.report_unknown_membership();
+            }
             return Ok(false);
         }
         core.election_elapsed = 0;
@@ -85,11 +91,13 @@ impl<S: Storage> Raft<S> {
     }
 
     fn campaign_as(&mut self, campaign: Campaign) -> Result<(), Error> {
-        if self.role.is_leader() {
+        if self.role.is_leader() || self.core.report_unknown_membership() {
             return Ok(());
         }
         let obstacle = if !self.core.is_promotable() {
             Some("this node is no voter, or a snapshot is pending")
+        } else if self.core.founding.is_mixed() {
+            Some("this node was bootstrapped, but its group was not")
         } else if campaign != Campaign::Transfer && self.core.is_bound_by_lease() {
             // Its own vote would be the first to break what it promised.
             Some("the leader's lease has not run out")

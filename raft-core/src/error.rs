@@ -141,8 +141,9 @@ pub enum Refusal {
         /// The message's term.
         message: Term,
     },
-    /// A snapshot whose membership is impossible.
-    #[error("a snapshot with {0}")]
+    /// A snapshot whose membership is impossible. It has none if the leader made it while it was
+    /// joining.
+    #[error("a snapshot with {0}: make a new snapshot on the leader, with its membership")]
     BadMembership(ConfStateError),
     /// A member acknowledges what this leader never had.
     #[error("acknowledges {index}, but the last index is {last}")]
@@ -164,6 +165,14 @@ pub enum Refusal {
         /// The limit.
         limit: usize,
     },
+    /// This node was bootstrapped, and the leader's group was not. The node refuses the appends and
+    /// heartbeats of all leaders from now on, and does not campaign. It is counted as
+    /// [`RefusalKind::ConflictWithCommitted`].
+    #[error(
+        "this node was bootstrapped, but the leader's group was not: delete this node's storage, \
+         and start it in the same way as the other founders"
+    )]
+    MixedFounding,
 }
 
 /// Makes [`RefusalKind`] from the names of all refusals and their numbers.
@@ -187,7 +196,11 @@ macro_rules! refusal_kinds {
             /// The reason without its fields.
             #[must_use]
             pub const fn kind(&self) -> RefusalKind {
-                match self { $(Self::$kind { .. } => RefusalKind::$kind,)* }
+                match self {
+                    $(Self::$kind { .. } => RefusalKind::$kind,)*
+                    // Programs match on all kinds, so there can be no new one.
+                    Self::MixedFounding => RefusalKind::ConflictWithCommitted,
+                }
             }
         }
     };

@@ -172,6 +172,19 @@ pub enum Event {
         /// The entry of the later change.
         change: Index,
     },
+    /// This node has joined a group whose log does not name the founders, so it does not know the
+    /// members. It votes and replicates, but does not campaign. The text names the cures.
+    MembershipUnknown,
+    /// After a change, this node has other members than the leader that wrote the change.
+    #[non_exhaustive]
+    MembershipDiffers {
+        /// The entry of the change.
+        index: Index,
+        /// This node's membership, as text.
+        own: String,
+        /// The leader's membership, as text.
+        leaders: String,
+    },
 }
 
 impl Event {
@@ -199,6 +212,7 @@ impl Event {
         match self {
             Self::SendSkipped { .. } | Self::CommitBeyondLog { .. } => Level::Error,
             Self::ConfChangeSkipped(_) => Level::Error,
+            Self::MembershipUnknown | Self::MembershipDiffers { .. } => Level::Error,
             Self::QuorumLost { .. }
             | Self::StorageHangs { .. }
             | Self::MessageRefused { .. }
@@ -216,6 +230,11 @@ impl Event {
         }
     }
 }
+
+const NO_SNAPSHOT: &str = "but the storage has none that it can use: make one";
+const MEMBERSHIP_UNKNOWN: &str = "does not know the members and cannot lead, because its log does \
+    not name the founders: restart it with the founders' list in its storage, or propose an update \
+    of any member (not from Go, and not in encoded form)";
 
 impl fmt::Display for Event {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -256,12 +275,7 @@ impl fmt::Display for Event {
                 write!(f, "ignored the snapshot at {at}: this node is no member in it")
             }
             Self::SnapshotSent { to, at } => write!(f, "sent the snapshot at {at} to {to}"),
-            Self::SnapshotMissing { to } => {
-                write!(
-                    f,
-                    "{to} needs a snapshot, but the storage has none that it can use: make one"
-                )
-            }
+            Self::SnapshotMissing { to } => write!(f, "{to} needs a snapshot, {NO_SNAPSHOT}"),
             Self::SendSkipped { to, error } => write!(f, "skipped a message to {to}: {error}"),
             Self::TransferStarted { to } => write!(f, "hands leadership over to {to}"),
             Self::TransferAborted { to } => write!(f, "gave up handing leadership over to {to}"),
@@ -287,6 +301,10 @@ impl fmt::Display for Event {
                 "takes the stored membership for the one after index {index}: store its index as \
                  membership_index to be sure"
             ),
+            Self::MembershipUnknown => f.write_str(MEMBERSHIP_UNKNOWN),
+            Self::MembershipDiffers { index, own, leaders } => {
+                write_difference(f, *index, own, leaders)
+            }
         }
     }
 }
@@ -320,5 +338,18 @@ fn write_from_log(f: &mut fmt::Formatter<'_>, indexes: &[Index], membership: &st
          application vetoed one, store the membership after the applied entry, and its index as \
          membership_index",
         indexes.join(", ")
+    )
+}
+
+fn write_difference(
+    f: &mut fmt::Formatter<'_>,
+    index: Index,
+    own: &str,
+    leaders: &str,
+) -> fmt::Result {
+    write!(
+        f,
+        "has {own} after the change at index {index}, but the leader had {leaders}: the group can \
+         split. Compare the membership of all members, and replace those that are wrong"
     )
 }

@@ -67,6 +67,7 @@ mod election;
 mod entry;
 mod error;
 mod event;
+mod founding;
 mod ids;
 mod invariants;
 mod log;

@@ -15,6 +15,7 @@ use crate::context::Context;
 use crate::core::{Core, Observer};
 use crate::entry::{Entry, EntryKind};
 use crate::error::{ConfigError, Error, Fault, Misuse, Refusal};
+use crate::founding::{BOOTSTRAP_TERM, Founding};
 use crate::ids::{Index, NodeId, Position, Term};
 use crate::log::{Log, Storage};
 use crate::membership::{AnyConfChange, ConfChange, ConfChangeKind, ConfChangeV2, Membership};
@@ -27,7 +28,7 @@ use crate::role::{Leader, Raft, Role};
 use crate::snapshot::SnapshotStatus;
 use crate::state::{HardState, Peer, SoftState};
 use crate::status::{BasicStatus, Status};
-use crate::wire;
+use crate::wire::{self, prior_membership};
 
 /// The longest payload that can be proposed: the wire counts lengths in 31 bits in some languages.
 const MAX_PAYLOAD_BYTES: usize = (i32::MAX as usize) - (1 << 16);
@@ -46,8 +47,9 @@ const MAX_PAYLOAD_BYTES: usize = (i32::MAX as usize) - (1 << 16);
 ///    [observer](Self::set_observer) for what happens inside.
 ///
 /// No call panics. A call that returns an error left the node as it was, except that a message of
-/// a higher term still ends the present one, and that a heartbeat beyond the log still counts as
-/// word from the leader. [`Error::Faulted`] alone is final.
+/// a higher term still ends the present one, that a heartbeat beyond the log still counts as word
+/// from the leader, and that the node remembers a [`Refusal::MixedFounding`]. [`Error::Faulted`]
+/// alone is final.
 pub struct Node<S: Storage> {
     raft: Raft<S>,
     fault: Option<Box<Fault>>,
@@ -112,10 +114,12 @@ impl<S: Storage> Node<S> {
         let membership = Membership::from_conf_state(&conf_state)
             .map_err(|error| Error::from(ConfigError::StoredMembership(error)))?;
         let mut log = Log::open(storage, &hard_state, config)?;
-        let start = restart::membership_at_applied(config, membership, &mut log)?;
+        let mut founding = Founding::at_start(settings.id, &membership, hard_state.vote, &mut log);
+        let start = restart::membership_at_applied(&settings, membership, &mut founding, &mut log)?;
         log.storage.on_start(start.stored_index);
         log.storage.on_membership(&start.membership, start.stored_index.next()..=start.index);
         let mut core = Core::new(settings, config.seed, log, start.membership);
+        core.founding = founding;
         core.recover(&hard_state);
         if let Some(warning) = start.warning {
             core.keep_for_observer(warning);
@@ -146,7 +150,8 @@ impl<S: Storage> Node<S> {
 
     /// Founds a new group on an empty storage: the log begins with an entry for each member that
     /// adds it, committed at once. Every member of the group is to be bootstrapped with the same
-    /// list; who joins later is not bootstrapped at all.
+    /// list; who joins later is not bootstrapped at all. If the other founders take their members
+    /// from the storage instead, this node refuses their leader: [`Refusal::MixedFounding`].
     ///
     /// # Errors
     /// [`Misuse::AlreadyBootstrapped`], [`Misuse::NoPeers`], or [`Misuse::DuplicatePeer`].
@@ -163,13 +168,21 @@ impl<S: Storage> Node<S> {
             return Err(Misuse::DuplicatePeer(twice.id.get()).into());
         }
         let raft = &mut self.raft;
-        raft.become_follower(Term(1), None);
+        // If the storage has members that the list lacks, the first entry names them too.
+        let stored = &raft.core.membership;
+        let mut prior = stored.members().any(|id| !ids.contains(&id)).then(|| stored.clone());
+        raft.core.founding.on_bootstrap();
+        raft.become_follower(BOOTSTRAP_TERM, None);
         for peer in peers {
             let (node, context) = (peer.id.get(), peer.context.clone());
             let kind = ConfChangeKind::AddVoter;
             let change = AnyConfChange::One(ConfChange { id: 0, kind, node, context });
-            let (_, data) = wire::encode_conf_change(&change);
-            let index = raft.core.log.append_own(Term(1), [(EntryKind::ConfChange, data)]);
+            let (_, mut data) = wire::encode_conf_change(&change);
+            if let Some(prior) = prior.take() {
+                let at = Position { term: BOOTSTRAP_TERM, index: Index(1) };
+                data = prior_membership::write(&data, at, &prior);
+            }
+            let index = raft.core.log.append_own(BOOTSTRAP_TERM, [(EntryKind::ConfChange, data)]);
             raft.core.commit_to(index);
             raft.apply_conf_change(&change.into(), None);
         }
@@ -282,7 +295,8 @@ impl<S: Storage> Node<S> {
         self.call(|raft| raft.propose(payloads, bytes))
     }
 
-    /// Proposes a membership change. It takes effect when the application applies it.
+    /// Proposes a membership change. It takes effect when the application applies it. The leader
+    /// may add the present membership to the entry, as an extra field for members that join.
     ///
     /// # Errors
     /// [`Error::Dropped`] says why it was not taken; [`Misuse::BadConfChange`] when no node could
@@ -292,7 +306,11 @@ impl<S: Storage> Node<S> {
         &mut self,
         change: &AnyConfChange,
     ) -> Result<ConfChangeOutcome, Error> {
-        self.call(|raft| raft.propose_conf_change(wire::encode_conf_change(change)))
+        let (kind, mut data) = wire::encode_conf_change(change);
+        if !matches!(change, AnyConfChange::Many(change) if change.is_leave_joint()) {
+            data = prior_membership::with_request(&data);
+        }
+        self.call(|raft| raft.propose_conf_change((kind, data)))
     }
 
     /// As [`propose_conf_change`](Self::propose_conf_change), with the bytes that the entry is to

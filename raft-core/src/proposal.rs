@@ -12,7 +12,7 @@ use crate::log::Storage;
 use crate::membership::ConfChangeV2;
 use crate::message::{Body, MessageKind};
 use crate::role::{Leader, Raft, Role};
-use crate::wire;
+use crate::wire::{self, prior_membership};
 
 /// What became of a proposal that was taken.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -69,6 +69,28 @@ fn check_decodable(entries: &Entries) -> Result<(), Refusal> {
     Ok(())
 }
 
+/// The entry without the request for the prior membership. A bootstrapped group needs none.
+fn without_request(entry: &Entry) -> Entry {
+    let change = prior_membership::without_request(&entry.data).filter(|_| entry.is_conf_change());
+    Entry { data: change.unwrap_or_else(|| entry.data.clone()), ..*entry }
+}
+
+/// Adds the present membership to an encoded change that becomes the entry at `index`, if its
+/// proposer has requested that. A change that the program has encoded itself keeps its bytes.
+fn with_prior_membership<S: Storage>(
+    core: &Core<S>,
+    change: Bytes,
+    index: Index,
+    pending: Index,
+) -> Bytes {
+    let Some(change) = prior_membership::without_request(&change) else { return change };
+    // Without validation an earlier change may be pending, and its result is not known yet.
+    if pending > core.log.applied() {
+        return change;
+    }
+    prior_membership::write(&change, Position { term: core.term(), index }, &core.membership)
+}
+
 impl<S: Storage> Raft<S> {
     /// The application proposes payloads, which have so many bytes together.
     pub(crate) fn propose(
@@ -111,9 +133,12 @@ impl<S: Storage> Raft<S> {
     pub(crate) fn on_proposal(
         &mut self,
         from: NodeId,
-        entries: Entries,
+        mut entries: Entries,
     ) -> Result<ConfChangeOutcome, Error> {
         check_decodable(&entries)?;
+        if self.core.founding.is_in_log() && entries.iter().any(Entry::is_conf_change) {
+            entries = entries.iter().map(without_request).collect();
+        }
         match &mut self.role {
             Role::Leader(leader) => leader.on_proposal(&mut self.core, &entries),
             _ => {
@@ -139,16 +164,18 @@ impl Leader {
             index = index.next();
             let change = wire::decode_conf_change(entry)
                 .map_err(|error| Refusal::BadConfChange(BadConfChange::Undecodable(error)))?;
+            let mut data = entry.data.clone();
             if let Some(change) = change {
                 if let Some(reason) = self.reason_to_replace(core, &change.into(), pending)? {
                     replaced = Some(reason);
                     payloads.push((EntryKind::Normal, Bytes::new()));
                     continue;
                 }
+                data = with_prior_membership(core, data, index, pending);
                 pending = index;
             }
-            bytes = bytes.saturating_add(entry.payload_bytes());
-            payloads.push((entry.kind, entry.data.clone()));
+            bytes = bytes.saturating_add(data.len() as u64);
+            payloads.push((entry.kind, data));
         }
         let (_, index) = self.append(core, payloads.into_iter(), bytes)?;
         self.pending_conf_index = pending;

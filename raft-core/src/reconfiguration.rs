@@ -11,12 +11,13 @@ use crate::log::Storage;
 use crate::membership::{ConfChangeKind, ConfChangeV2, Membership};
 use crate::role::{Raft, Role};
 use crate::state::ConfState;
-use crate::wire;
+use crate::wire::{self, prior_membership};
 
 /// What applying a membership change did.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AppliedConfChange {
-    /// The membership from now on: to be kept with the next snapshot.
+    /// The membership from now on: to be kept with the next snapshot. It is empty while a member
+    /// that joins does not know the founders.
     pub conf_state: ConfState,
     /// Whether a snapshot that contains this change was taken meanwhile. The membership above is
     /// the snapshot's then: keep it with nothing older, and make no snapshot of your own before
@@ -27,30 +28,50 @@ pub struct AppliedConfChange {
 }
 
 impl<S: Storage> Raft<S> {
-    /// Applies a committed change, or skips it if it cannot be applied. `index` is that of its
-    /// entry, if the program has said it.
+    /// Applies a committed change, or skips it if it cannot be applied. `entry` is the change's
+    /// entry, if the program has passed it.
     pub(crate) fn apply_conf_change(
         &mut self,
         change: &ConfChangeV2,
-        index: Option<Index>,
+        entry: Option<&Entry>,
     ) -> AppliedConfChange {
         // Nothing after a pending snapshot was handed out yet, so this change is part of it.
         if self.core.log.unstable_snapshot().is_some() {
             return self.overtaken_conf_change();
         }
-        match self.core.membership.apply(change) {
-            Ok(membership) => {
-                let core = &mut self.core;
-                if membership != core.membership {
-                    let handed_out = core.restored.next()..=core.log.applying();
-                    let cause = index.map_or(handed_out, |index| index..=index);
-                    core.log.storage.on_membership(&membership, cause);
-                }
-                self.forget_remade(change, &membership);
-                self.switch_to(membership);
-                self.applied_conf_change(None)
-            }
-            Err(error) => self.skip_conf_change(BadConfChange::Inapplicable(error)),
+        let core = &mut self.core;
+        let (membership, skipped) = core.founding.apply(core.id(), &core.membership, change, entry);
+        let is_changed = membership != core.membership;
+        if is_changed {
+            let handed_out = core.restored.next()..=core.log.applying();
+            let cause = entry.map_or(handed_out, |entry| entry.index..=entry.index);
+            core.log.storage.on_membership(&membership, cause);
+        }
+        if let Some(entry) = entry {
+            self.compare_with_leader(entry, change, &membership);
+        }
+        if skipped.is_none() {
+            self.forget_remade(change, &membership);
+        }
+        if is_changed || (skipped.is_none() && !membership.is_empty()) {
+            self.switch_to(membership);
+        }
+        self.core.note_leader();
+        self.core.report_unknown_membership();
+        match skipped {
+            Some(error) => self.skip_conf_change(BadConfChange::Inapplicable(error)),
+            None => self.applied_conf_change(None),
+        }
+    }
+
+    /// Reports it if the leader that wrote this entry has another membership after it.
+    fn compare_with_leader(&mut self, entry: &Entry, change: &ConfChangeV2, own: &Membership) {
+        // The stored membership may be later than an entry that was stored before the start.
+        let prior = prior_membership::read(entry).filter(|_| self.core.log.is_recent(entry.index));
+        let leaders = prior.map(|prior| prior.apply_or_skip(change).0);
+        if let Some(leaders) = leaders.filter(|leaders| leaders != own) {
+            let (index, own, leaders) = (entry.index, own.to_string(), leaders.to_string());
+            self.core.emit(|| Event::MembershipDiffers { index, own, leaders });
         }
     }
 
@@ -60,7 +81,7 @@ impl<S: Storage> Raft<S> {
             return self.overtaken_conf_change();
         }
         match wire::decode_conf_change(entry) {
-            Ok(Some(change)) => self.apply_conf_change(&change.into(), Some(entry.index)),
+            Ok(Some(change)) => self.apply_conf_change(&change.into(), Some(entry)),
             Ok(None) => self.applied_conf_change(None),
             Err(error) => self.skip_conf_change(BadConfChange::Undecodable(error)),
         }
@@ -107,8 +128,8 @@ impl<S: Storage> Raft<S> {
         leader.count_promises(core);
         let own = core.id();
         if !core.membership.contains(own) || core.membership.is_learner(own) {
-            // Removed or demoted. Without stepping down it leads on, without counting itself,
-            // until somebody else is elected (thesis, section 4.2.2).
+            // Removed or demoted (thesis, section 4.2.2). If it does not step down, its heartbeats
+            // keep the others from electing a leader.
             if core.settings.step_down_on_removal {
                 let term = core.term();
                 self.become_follower(term, None);

@@ -54,6 +54,7 @@ impl<S: Storage> Raft<S> {
     /// Takes a leader's entries, if the position before them is here (paper, figure 2,
     /// AppendEntries, receiver steps 2 to 5).
     pub(crate) fn on_append(&mut self, from: NodeId, append: Append) -> Result<(), Refusal> {
+        self.core.check_founding(Some(&append))?;
         check_append(&self.core, &append)?;
         self.follow(from);
         let core = &mut self.core;
@@ -96,6 +97,7 @@ impl<S: Storage> Raft<S> {
     ) -> Result<(), Refusal> {
         let Heartbeat { commit, context } = heartbeat;
         check_limit(commit)?;
+        self.core.check_founding(None)?;
         self.follow(from);
         let core = &mut self.core;
         let last = core.log.last_index();
@@ -272,7 +274,9 @@ impl Leader {
         let Rejection { hint, hint_term } = rejection;
         let probe = if hint_term.0 > 0 { core.log.last_at_most(hint, hint_term).0 } else { hint };
         let Some(progress) = self.progress_mut(from) else { return };
-        if progress.on_rejected(rejected, probe) {
+        // A member that rejects what it has acknowledged has lost its log, unless the rejection is
+        // old. It would reject the next probe too, and the exchange would never end.
+        if rejected > progress.match_index() && progress.on_rejected(rejected, probe) {
             if matches!(progress.state(), State::Replicate(_)) {
                 progress.become_probe();
             }

@@ -152,6 +152,7 @@ impl<S: Storage> Raft<S> {
         core.pending.add(Pending::COMMIT);
         core.pending.add(Pending::SNAPSHOT);
         core.restored = at.index;
+        core.founding.on_snapshot();
         core.log.storage.on_membership(&membership, at.index..=at.index);
         core.metrics.count_rare(|rare| Some(&mut rare.snapshots_restored));
         core.emit(|| Event::SnapshotRestored(at));

@@ -171,6 +171,9 @@ impl<S: Storage> Raft<S> {
         self.core.election_elapsed = 0;
         self.core.since_leader = 0;
         self.core.set_leader(Some(leader));
+        if self.core.founding.joiner().is_some() {
+            self.reconsider_membership();
+        }
     }
 }
 

@@ -1,9 +1,11 @@
 //! The storage of one group: what a node reads, and what its program writes.
 
+use std::ops::RangeInclusive;
+
 use bytes::Bytes;
 use raftcore::{
-    ConfChangeV2, ConfState, Entries, Event, HardState, Index, Membership, Position, Ready,
-    Snapshot, Storage, StorageAppend, StorageError, Term, wire,
+    ConfState, Entries, Entry, Event, HardState, Index, Membership, Position, Ready, Snapshot,
+    Storage, StorageAppend, StorageError, Term, wire,
 };
 
 use crate::batch::{WriteSize, check_index};
@@ -375,10 +377,16 @@ impl GroupStorage {
         counted: Index,
         index: Index,
     ) -> Result<(ConfState, Option<Event>), Error> {
+        // If the node could not tell its members from the log, neither can the storage.
+        if known.voters.is_empty()
+            && self.with_state(|state| Ok(state.group(self.id)?.is_node_without_members))?
+        {
+            return Ok((known.clone(), None));
+        }
         let members = self.conf_state_from(known, counted, index)?;
         let last = self.last_index().map_err(|error| Error::refused(self.id, error))?;
         let mut later = None;
-        self.visit_changes(index, counted.min(last), |at, _| later = Some(at))?;
+        self.visit_changes(index, counted.min(last), |entry| later = Some(entry.index))?;
         let warning = Event::of_snapshot_members(index, known, &members, later);
         Ok((members, warning))
     }
@@ -390,12 +398,7 @@ impl GroupStorage {
         index: Index,
     ) -> Result<ConfState, Error> {
         let Ok(mut members) = Membership::from_conf_state(known) else { return Ok(known.clone()) };
-        self.visit_changes(counted, index, |_, change| {
-            // Every node skips a change that cannot be applied.
-            if let Ok(changed) = members.apply(&change) {
-                members = changed;
-            }
-        })?;
+        self.visit_changes(counted, index, |entry| members = members.clone().after_entry(entry))?;
         Ok(members.to_conf_state())
     }
 
@@ -404,7 +407,7 @@ impl GroupStorage {
         &self,
         after: Index,
         last: Index,
-        mut visit: impl FnMut(Index, ConfChangeV2),
+        mut visit: impl FnMut(&Entry),
     ) -> Result<(), Error> {
         let refused = |error| Error::refused(self.id, error);
         let log = self.clone().with_blocking_reads(true);
@@ -413,8 +416,8 @@ impl GroupStorage {
         while next <= last {
             let entries = log.entries(next, last.next(), PAGE_BYTES).map_err(refused)?;
             for entry in entries.iter() {
-                if let Ok(Some(change)) = wire::decode_conf_change(entry) {
-                    visit(entry.index, change.into());
+                if let Ok(Some(_)) = wire::decode_conf_change(entry) {
+                    visit(entry);
                 }
             }
             next = next.plus(entries.len() as u64);
@@ -549,6 +552,12 @@ impl Storage for GroupStorage {
 
     fn membership_index(&self) -> Result<Option<Index>, StorageError> {
         Ok(Some(Self::membership_index(self)?))
+    }
+
+    fn on_membership(&mut self, membership: &Membership, _cause: RangeInclusive<Index>) {
+        if let Ok(group) = lock(&self.folder.shared.state).group(self.id) {
+            group.is_node_without_members = membership.is_empty();
+        }
     }
 
     fn entries(&self, low: Index, high: Index, max_bytes: u64) -> Result<Entries, StorageError> {

@@ -170,6 +170,12 @@ impl World {
                 self.invariants.log.found(snapshot.position, state);
                 self.invariants.membership.found(index, first, index);
             }
+            _ => {
+                let first = Membership::from_conf_state(&self.founder_list()).unwrap_or_default();
+                self.invariants.log.found(Position::default(), state);
+                let entries = u64::from(self.plan.founding == Founding::StoredListAndBootstrap);
+                self.invariants.membership.found(0, first, entries);
+            }
         }
         for slot in 0..count {
             self.hosts[slot].founds = true;

@@ -218,11 +218,6 @@ impl Disk {
         }
     }
 
-    /// The membership with which a node starts, if it is not that of the snapshot.
-    pub(crate) fn own_conf_state(&self) -> Option<&ConfState> {
-        self.conf_state.as_ref().filter(|state| **state != self.durable_snapshot().conf_state)
-    }
-
     /// The index of the newest snapshot, synced or not.
     pub(crate) fn snapshot_index(&self) -> u64 {
         self.view.snapshot().map_or(0, |snapshot| snapshot.index().0)

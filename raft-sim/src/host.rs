@@ -3,8 +3,8 @@
 use std::collections::VecDeque;
 
 use raftcore::{
-    ConfState, Config, Entries, Index, Node, NodeId, Peer, Position, Ready, Snapshot, Status,
-    Storage, StorageAppend, StorageApply, Term,
+    ConfChange, ConfState, Config, Entries, Index, Node, NodeId, Peer, Position, Ready, Snapshot,
+    Status, Storage, StorageAppend, StorageApply, Term,
 };
 
 use crate::check::Verdict;
@@ -215,7 +215,7 @@ impl World {
 
     fn try_boot(&mut self, slot: usize) -> Verdict {
         let keeps_state = self.plan.keeps_state;
-        let first_disk = self.first_disk(slot);
+        let (first_disk, founder_list) = (self.first_disk(slot), self.founder_list());
         let host = &mut self.hosts[slot];
         let mut disk = host.disk.take().unwrap_or(first_disk);
         (disk.full_until, disk.stalled_until) = (0, 0);
@@ -223,7 +223,12 @@ impl World {
         if self.plan.uses_log {
             disk.use_log(self.plan.seed);
         }
-        let (applied, machine, conf_state) = disk.recover(keeps_state);
+        let (applied, machine, mut conf_state) = disk.recover(keeps_state);
+        let applies_list =
+            self.plan.founding == Founding::AppliedList && host.founds && applied == 0;
+        if applies_list {
+            conf_state = founder_list;
+        }
         host.config.applied = Index(applied);
         host.config.seed = host.random.next();
         // Without its index, the node compares the stored membership with the changes in the log.
@@ -242,14 +247,22 @@ impl World {
             contract::on_start_unread(host.id, &Node::new(&host.config, broken))?;
         }
         let is_new = host.founds && entries.is_empty() && stored.is_empty() && first.0 == 1;
-        self.recorder.on_boot(&host.config, &disk);
+        self.recorder.on_boot(&host.config, &disk, &conf_state);
         let made = Node::new(&host.config, disk);
         contract::on_start(host.id, &made)?;
         let Ok(mut node) = made else { return Ok(()) };
-        let peers = if is_new { self.founders.clone() } else { Vec::new() };
-        if is_new && self.plan.founding == Founding::Bootstrap {
-            self.recorder.on_bootstrap(slot, &peers);
-            contract::on_bootstrap(host.id, &node.bootstrap(&peers))?;
+        let peers = match self.plan.founding {
+            Founding::Bootstrap if is_new => &self.founders[..],
+            Founding::StoredListAndBootstrap if is_new => &self.founders[..1],
+            _ => &[],
+        };
+        if !peers.is_empty() {
+            self.recorder.on_bootstrap(slot, peers);
+            contract::on_bootstrap(host.id, &node.bootstrap(peers))?;
+        }
+        for founder in conf_state.voters.iter().filter(|_| applies_list) {
+            let change = ConfChange { node: *founder, ..ConfChange::default() }.into();
+            contract::on_bootstrap(host.id, &node.apply_conf_change(&change).map(drop))?;
         }
         let status = node.status();
         (host.machine, host.applied, host.conf_state) = (machine, applied, conf_state);
@@ -272,21 +285,28 @@ impl World {
         self.invariants.membership.on_state(id, applied, &membership)
     }
 
-    /// The disk of a node's first start: a founder may have the group's first snapshot, others have
-    /// nothing.
+    /// The disk of a node's first start: it may have the group's first snapshot, or the list of the
+    /// founders.
     fn first_disk(&self, slot: usize) -> Disk {
+        let founds = self.hosts[slot].founds;
         match self.plan.founding {
-            Founding::Snapshot(index) if self.hosts[slot].founds => {
-                Disk::with_snapshot(&self.first_snapshot(index))
+            Founding::Snapshot(index) if founds => Disk::with_snapshot(&self.first_snapshot(index)),
+            Founding::StoredList | Founding::StoredListAndBootstrap if founds => {
+                Disk::with_conf_state(self.founder_list())
             }
+            Founding::StoredListEverywhere => Disk::with_conf_state(self.founder_list()),
             _ => Disk::default(),
         }
+    }
+
+    pub(crate) fn founder_list(&self) -> ConfState {
+        ConfState::with_voters(self.founders.iter().map(|peer| peer.id.get()))
     }
 
     pub(crate) fn first_snapshot(&self, index: u64) -> Snapshot {
         Snapshot {
             position: Position { term: Term(1), index: Index(index) },
-            conf_state: ConfState::with_voters(self.founders.iter().map(|peer| peer.id.get())),
+            conf_state: self.founder_list(),
             data: Machine::default().encode(),
         }
     }

@@ -15,6 +15,10 @@ use crate::sabotage::Sabotage;
 /// Units of virtual time in a tick of a normal clock.
 pub(crate) const TICK: u64 = 1000;
 
+/// The random stream for the founding. With this one, the regression seeds that are older than it
+/// keep their plans.
+const FOUNDING_STREAM: u64 = 3705;
+
 /// The node that an action is about, chosen when the action is carried out.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Who {
@@ -82,6 +86,14 @@ pub(crate) enum Founding {
     Bootstrap,
     /// From a snapshot at this index.
     Snapshot(u64),
+    /// The storages of the founders have the list of them.
+    StoredList,
+    /// The storages of all nodes have the list of the founders, those of later members too.
+    StoredListEverywhere,
+    /// The founders have the list in their storages, and are bootstrapped with the first of them.
+    StoredListAndBootstrap,
+    /// Each founder applies a change for each founder when it starts.
+    AppliedList,
 }
 
 /// What ensures that there is one membership change at a time (paper, section 6).
@@ -240,7 +252,20 @@ impl Plan {
             let configs = plan.configs.iter_mut();
             configs.for_each(|config| config.snapshot_timeout_ticks = election_ticks as u32);
         }
+        plan.found_from_list(&mut Random::fork(seed, FOUNDING_STREAM));
         plan
+    }
+
+    /// Founds some groups without entries that name the founders.
+    fn found_from_list(&mut self, r: &mut Random) {
+        use Founding::{AppliedList, StoredList, StoredListAndBootstrap, StoredListEverywhere};
+        if r.chance(300) {
+            let ways =
+                [StoredList, StoredList, StoredListEverywhere, StoredListAndBootstrap, AppliedList];
+            self.founding = r.pick(&ways);
+            // Members join by the log only while it is not compacted.
+            self.compacts_every = r.pick(&[0, 0, 100, self.compacts_every]);
+        }
     }
 
     /// Makes some stalls so long that a leader must give up its leadership before they end.

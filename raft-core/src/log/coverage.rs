@@ -55,6 +55,11 @@ impl Coverage {
         self.stored = None;
     }
 
+    /// Whether the node has said that it does not know its members.
+    pub(super) fn is_node_without_members(&self) -> bool {
+        self.node.is_some_and(|(node, _)| node == digest(&Membership::default()))
+    }
+
     /// The last entry whose change the stored membership may contain, if that is known.
     pub(super) fn last_change(&self) -> Option<Index> {
         self.stored.map(|(since, _)| since)

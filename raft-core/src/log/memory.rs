@@ -13,6 +13,7 @@ use crate::log::{Coverage, Storage};
 use crate::membership::{Membership, changes_in};
 use crate::ready::Ready;
 use crate::state::{ConfState, HardState, Snapshot};
+use crate::wire::prior_membership;
 
 /// A [`Storage`] in memory. It is as durable as the process: an application that wants to survive
 /// its own death also writes what a [`Ready`] says to its own log, and fills one of these from it
@@ -261,14 +262,19 @@ impl MemoryStorage {
     fn conf_state_at(&self, stored: &ConfState, index: Index) -> Result<ConfState, StorageError> {
         let covered = self.rare.coverage.for_snapshot(index).unwrap_or_default();
         let from = self.rare.snapshot.index().max(self.base.index).max(covered).next();
-        if index < from {
+        // If the node could not tell its members from these entries, neither can the storage.
+        if index < from
+            || (stored.voters.is_empty() && self.rare.coverage.is_node_without_members())
+        {
             return Ok(stored.clone());
         }
         let entries = self.entries(from, index.next(), u64::MAX)?;
-        let changes = changes_in(entries.iter());
+        let has_prior = entries.iter().any(|entry| prior_membership::read(entry).is_some());
         // An impossible membership is refused when a node starts from it.
         Ok(match Membership::from_conf_state(stored) {
-            Ok(members) if !members.reflects(&changes) => members.replay(&changes).to_conf_state(),
+            Ok(members) if has_prior || !members.reflects(&changes_in(entries.iter())) => {
+                entries.iter().fold(members, Membership::after_entry).to_conf_state()
+            }
             _ => stored.clone(),
         })
     }

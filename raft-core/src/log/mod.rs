@@ -166,6 +166,11 @@ impl<S: Storage> Log<S> {
         self.terms.term(index)
     }
 
+    /// Whether this entry is in memory. One that was stored before the node started is not.
+    pub(crate) fn is_recent(&self, index: Index) -> bool {
+        index >= self.recent.first()
+    }
+
     /// Whether the log has exactly this entry.
     pub(crate) fn matches(&self, at: Position) -> bool {
         self.term(at.index) == Some(at.term)

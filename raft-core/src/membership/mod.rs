@@ -8,6 +8,7 @@
 
 mod changer;
 mod configuration;
+mod joiner;
 mod replay;
 mod restore;
 #[cfg(test)]
@@ -17,6 +18,7 @@ use bytes::Bytes;
 
 pub use changer::ChangeError;
 pub use configuration::Membership;
+pub(crate) use joiner::{Joiner, begins_bootstrap};
 pub(crate) use replay::{change_in, changes_in};
 pub use restore::ConfStateError;
 

@@ -8,7 +8,7 @@ use super::{AnyConfChange, ChangeError, ConfChange, ConfChangeKind, ConfChangeV2
 use crate::entry::Entry;
 use crate::ids::NodeId;
 use crate::state::ConfState;
-use crate::wire;
+use crate::wire::{self, prior_membership};
 
 /// The membership change in this entry. Every node skips one that cannot be decoded.
 pub(crate) fn change_in(entry: &Entry) -> Option<ConfChangeV2> {
@@ -124,25 +124,43 @@ impl Membership {
         now != *self
     }
 
+    /// The configuration after a committed change, and the reason if every node skips the change.
+    pub(crate) fn apply_or_skip(&self, change: &ConfChangeV2) -> (Self, Option<ChangeError>) {
+        self.apply(change).map_or_else(|error| (self.clone(), Some(error)), |next| (next, None))
+    }
+
+    /// The configuration after a committed entry that the program has not vetoed. The prior
+    /// membership in the entry, if there is one, takes the place of this one. For storages, which
+    /// find the members of a snapshot in the log.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn after_entry(self, entry: &Entry) -> Self {
+        let Some(change) = change_in(entry) else { return self };
+        prior_membership::read(entry).unwrap_or(self).apply_or_skip(&change).0
+    }
+
     /// The configuration after these committed changes. Like a running node, it skips a change that
     /// cannot be applied.
     pub(crate) fn replay<'a>(&self, changes: impl IntoIterator<Item = &'a ConfChangeV2>) -> Self {
         changes.into_iter().fold(self.clone(), |now, change| now.apply(change).unwrap_or(now))
     }
 
-    /// The changes that make this node the only member, for a log that ends with `tail`, which is
-    /// not applied yet.
+    /// The changes that make this node the only member, for a log that ends with `entries`, which
+    /// are not applied yet.
     ///
     /// The program may still reject any change in the tail. Therefore everyone is removed whom the
     /// tail may leave in the group, and an order to leave a joint configuration is added when there
     /// may be one: removing a stranger and leaving a simple configuration change nothing.
-    pub(crate) fn to_only_member(&self, own: NodeId, tail: &[ConfChangeV2]) -> Vec<AnyConfChange> {
+    pub(crate) fn to_only_member(&self, own: NodeId, entries: &[Entry]) -> Vec<AnyConfChange> {
+        let tail = &changes_in(entries);
+        // A node that has joined may take its members from any of these.
+        let priors: Vec<Self> = entries.iter().filter_map(prior_membership::read).collect();
         let mut changes = Vec::new();
         if self.is_joint() || tail.iter().any(|change| change.enters_joint().is_some()) {
             changes.push(ConfChangeV2::leave_joint().into());
         }
         let one = |kind, id: NodeId| ConfChange { kind, node: id.get(), ..ConfChange::default() };
-        if !self.surely_votes(own, tail) {
+        if !self.surely_votes(own, tail) || priors.iter().any(|prior| !prior.contains(own)) {
             changes.push(one(ConfChangeKind::AddVoter, own).into());
         }
         let added = tail.iter().flat_map(|change| &change.changes).filter(|step| {
@@ -150,6 +168,7 @@ impl Membership {
         });
         let mut others: Vec<NodeId> =
             self.members().chain(added.filter_map(|step| NodeId::new(step.node))).collect();
+        others.extend(priors.iter().flat_map(Self::members));
         others.sort_unstable();
         others.dedup();
         others.retain(|id| *id != own);

@@ -33,6 +33,9 @@ impl<S: Storage> Node<S> {
             // Only this can fail, so it comes first.
             ready.committed = self.raft.core.log.take_committed()?;
             self.outstanding.uncommitted_bytes = self.raft.uncommitted_bytes_of(&ready.committed);
+            if self.raft.core.founding.joiner().is_some() {
+                self.raft.core.note_changes(&ready.committed);
+            }
         }
         if self.raft.core.log.has_next_unstable() {
             ready.entries = self.raft.core.log.take_unstable();

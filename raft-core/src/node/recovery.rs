@@ -2,11 +2,11 @@
 
 use super::Node;
 use crate::error::{Error, Misuse};
-use crate::ids::Index;
+use crate::ids::Position;
 use crate::log::Storage;
-use crate::membership::changes_in;
+use crate::membership::{ConfChange, ConfChangeV2, Joiner, Membership, begins_bootstrap};
 use crate::pending::Pending;
-use crate::wire;
+use crate::wire::{self, prior_membership};
 
 impl<S: Storage> Node<S> {
     /// Makes this node the only member of its group, after the quorum was lost for good.
@@ -35,10 +35,19 @@ impl<S: Storage> Node<S> {
         let own = self.id();
         let core = &mut self.raft.core;
         let tail = core.log.conf_changes(core.log.applied(), core.log.last_index())?;
-        if core.membership.is_empty() && tail.is_empty() {
+        let joiner = core.founding.joiner();
+        let known = joiner.map_or(&core.membership, Joiner::replayed).clone();
+        if known.is_empty() && tail.is_empty() {
             return Err(Misuse::NoGroup.into());
         }
-        let changes = core.membership.to_only_member(own, &changes_in(&tail));
+        let is_in_log = core.founding.is_in_log()
+            || (joiner.is_some() && tail.first().is_some_and(begins_bootstrap));
+        let mut changes = known.to_only_member(own, &tail);
+        let add_own = ConfChange { node: own.get(), ..ConfChange::default() };
+        if joiner.is_some() && !is_in_log && changes.is_empty() {
+            // This entry establishes the membership.
+            changes.push(add_own.clone().into());
+        }
         if changes.is_empty() {
             return Ok(());
         }
@@ -48,9 +57,23 @@ impl<S: Storage> Node<S> {
         self.raft.become_follower(term, None);
         let core = &mut self.raft.core;
         core.vote_for(own);
-        let mut last = Index::ZERO;
-        for change in &changes {
-            last = core.log.append_own(term, [wire::encode_conf_change(change)]);
+        let mut prior = tail.iter().fold(known, Membership::after_entry);
+        if prior.is_empty() {
+            prior = prior.apply_or_skip(&add_own.into()).0;
+        }
+        let last = core.log.last_index().plus(changes.len() as u64);
+        for change in changes {
+            let (kind, mut data) = wire::encode_conf_change(&change);
+            let change = ConfChangeV2::from(change);
+            let at = Position { term, index: core.log.last_index().next() };
+            // The program may still veto changes in the tail. Only the result of the last change
+            // does not depend on that.
+            let is_certain = tail.is_empty() || at.index == last;
+            if is_certain && !is_in_log && !change.is_leave_joint() {
+                data = prior_membership::write(&data, at, &prior);
+            }
+            core.log.append_own(term, [(kind, data)]);
+            prior = prior.apply_or_skip(&change).0;
         }
         core.commit_to(last);
         self.debug_check();

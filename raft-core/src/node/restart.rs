@@ -1,11 +1,14 @@
 //! The membership with which a node starts: the one after its last applied entry.
 
-use crate::config::Config;
+use crate::config::Settings;
+use crate::entry::Entry;
 use crate::error::{ConfigError, Error};
 use crate::event::Event;
-use crate::ids::Index;
+use crate::founding::Founding;
+use crate::ids::{Index, NodeId};
 use crate::log::{Log, Storage};
 use crate::membership::{ConfChangeV2, Membership, change_in};
+use crate::wire::prior_membership;
 
 /// What the node starts with.
 pub(super) struct Start {
@@ -26,8 +29,9 @@ pub(super) struct Start {
 /// committed ones: a missing change may be later than the stored membership, or the program may
 /// have vetoed it. A wrong guess could make two groups out of one.
 pub(super) fn membership_at_applied<S: Storage>(
-    config: &Config,
+    config: &Settings,
     stored: Membership,
+    founding: &mut Founding,
     log: &mut Log<S>,
 ) -> Result<Start, Error> {
     let (base, applied, last) = (log.base(), log.applied(), log.last_index());
@@ -39,8 +43,15 @@ pub(super) fn membership_at_applied<S: Storage>(
         Some(index) => Some(index),
         None => log.storage.membership_index()?.filter(|index| (base..=last).contains(index)),
     };
+    if stored.is_empty() {
+        // The node did not know its members yet, so it reads all changes again.
+        let index = index.unwrap_or(base);
+        let changes = Changes::read(log, base, applied.max(index))?;
+        return Ok(changes.replay(config.id, founding, stored, index, applied));
+    }
     if let Some(index) = index {
-        return Ok(Changes::read(log, index, applied)?.replay(stored, index, applied));
+        let changes = Changes::read(log, index, applied)?;
+        return Ok(changes.replay(config.id, founding, stored, index, applied));
     }
     let changes = Changes::read(log, base, applied)?;
     if stored.reflects(&changes.changes) {
@@ -49,10 +60,6 @@ pub(super) fn membership_at_applied<S: Storage>(
         let is_unsure = stored.keeps_last_voter_in(&changes.changes);
         let warning = is_unsure.then_some(Event::MembershipAssumed { index });
         return Ok(Start { membership: stored, index, stored_index, warning });
-    }
-    if stored.is_empty() {
-        // A group has members after its first change: this is from before it.
-        return Ok(changes.replay(stored, base, applied));
     }
     // A change that is not known to be committed may still be overwritten, so it explains nothing.
     let committed = Changes::read(log, base, log.committed())?;
@@ -75,9 +82,9 @@ fn index_in_log<S: Storage>(stored: &Membership, log: &Log<S>) -> Result<Option<
     Ok(index.filter(|index| (log.base()..=log.last_index()).contains(index)))
 }
 
-/// The membership changes in a part of the log, and the index of each.
+/// The membership changes in a part of the log, and the entry of each.
 struct Changes {
-    indexes: Vec<Index>,
+    entries: Vec<Entry>,
     changes: Vec<ConfChangeV2>,
 }
 
@@ -85,18 +92,32 @@ impl Changes {
     /// Those in `(after, last]`.
     fn read<S: Storage>(log: &mut Log<S>, after: Index, last: Index) -> Result<Self, Error> {
         let entries = log.conf_changes(after, last)?;
-        let decoded = entries.iter().filter_map(|entry| Some((entry.index, change_in(entry)?)));
-        let (indexes, changes) = decoded.unzip();
-        Ok(Self { indexes, changes })
+        let decoded =
+            entries.into_iter().filter_map(|it| change_in(&it).map(|change| (it, change)));
+        let (entries, changes) = decoded.unzip();
+        Ok(Self { entries, changes })
     }
 
     /// Applies them to the stored membership, and warns of those that change it.
-    fn replay(&self, stored: Membership, stored_index: Index, applied: Index) -> Start {
+    fn replay(
+        &self,
+        own: NodeId,
+        founding: &mut Founding,
+        stored: Membership,
+        stored_index: Index,
+        applied: Index,
+    ) -> Start {
         let (mut membership, mut indexes) = (stored, Vec::new());
-        for (index, change) in self.indexes.iter().zip(&self.changes) {
-            if let Some(next) = membership.apply(change).ok().filter(|next| *next != membership) {
+        for (entry, change) in self.entries.iter().zip(&self.changes) {
+            // Such an entry would have established the stored membership: it was vetoed.
+            if entry.index <= stored_index && prior_membership::read(entry).is_some() {
+                continue;
+            }
+            founding.on_change_entry(entry);
+            let (next, _) = founding.apply(own, &membership, change, Some(entry));
+            if next != membership {
                 membership = next;
-                indexes.push(*index);
+                indexes.push(entry.index);
             }
         }
         let warning = (!indexes.is_empty())
@@ -113,6 +134,6 @@ impl Changes {
         if membership.may_be_older_than(head) {
             return None;
         }
-        self.indexes.get(head.len().checked_sub(1)?).copied()
+        self.entries.get(head.len().checked_sub(1)?).map(|entry| entry.index)
     }
 }

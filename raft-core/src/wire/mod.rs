@@ -17,6 +17,7 @@
 mod decode;
 mod encode;
 mod fast;
+pub(crate) mod prior_membership;
 mod protobuf;
 pub mod schema;
 #[cfg(test)]

@@ -94,8 +94,11 @@ fn each_form_of_change_has_its_own_kind_of_entry() {
         let mut leader = leader_of(&[1, 2, 3]);
         propose(&mut leader, &change);
         let ready = leader.take_ready();
-        assert_eq!(ready.entries.last(), Some(&conf_entry(1, 2, &change)));
-        assert_eq!(ready.entries.last().unwrap().kind, kind);
+        let (entry, plain) = (ready.entries.last().unwrap(), conf_entry(1, 2, &change));
+        assert_eq!((entry.position(), entry.kind), (plain.position(), kind));
+        // The prior membership follows: see `founding`.
+        assert!(entry.data.starts_with(&plain.data));
+        assert_eq!(raftcore::wire::decode_conf_change(entry), Ok(Some(change)));
         leader.handle(ready);
     }
 }
@@ -586,4 +589,16 @@ fn configurations_are_equivalent_when_they_name_the_same_in_any_order() {
     ] {
         assert!(!one.is_equivalent(&different), "{different:?}");
     }
+}
+
+#[test]
+fn with_the_defaults_the_group_takes_writes_after_its_leader_has_removed_itself() {
+    let mut group =
+        Group::with(3, |config| *config = raftcore::Config::new(config.id, config.seed));
+    group.elect(1);
+    propose(&mut group[1], &one("r1"));
+    group.settle();
+    group.run_to_leader();
+    group.propose(group.leader().unwrap(), "after");
+    assert_eq!([2, 3].map(|member| group[member].payloads()), [["after"]; 2]);
 }

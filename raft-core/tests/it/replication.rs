@@ -410,3 +410,18 @@ fn an_answer_that_is_too_late_ends_no_probe() {
     leader.acknowledge(2);
     assert!(leader.progress_of(2).starts_with("StateReplicate"), "{}", leader.progress_of(2));
 }
+
+#[test]
+fn a_member_that_has_lost_acknowledged_entries_gets_no_endless_probes() {
+    for kept in [&[][..], &[1]] {
+        let mut group = Group::new(3);
+        group.elect(1);
+        group.propose(1, "first");
+        group.join(Member::with_log(3, &[1, 2, 3], kept, 0));
+        group.sent.clear();
+        group.propose(1, "second");
+        group.tick(1, 10);
+        let to_member = group.sent.iter().filter(|message| message.to.get() == 3);
+        assert!(to_member.count() <= 15, "{:?}", texts(&group.sent));
+    }
+}

@@ -59,7 +59,10 @@ fn a_refusal_says_what_cannot_be_right_about_a_message() {
             Refusal::SnapshotAboveMessage { at: AT, message: Term(1) },
             "a snapshot at 2/7 in a message of term 1",
         ),
-        (Refusal::BadMembership(ConfStateError::NoVoters), "a snapshot with no voters"),
+        (
+            Refusal::BadMembership(ConfStateError::NoVoters),
+            "a snapshot with no voters: make a new snapshot on the leader, with its membership",
+        ),
         (
             Refusal::AcknowledgedBeyondLog { index: Index(9), last: index },
             "acknowledges 9, but the last index is 7",

@@ -294,6 +294,7 @@ impl Storage for Held {
 
     fn on_membership(&mut self, membership: &Membership, cause: RangeInclusive<Index>) {
         if let Some(log) = self.group_log() {
+            log.storage.clone().on_membership(membership, cause.clone());
             log.coverage.lock().on_membership(membership, cause);
         } else if let Ok(memory) = self.memory_log() {
             memory.on_membership(membership, cause);

@@ -15,6 +15,8 @@ pub(crate) struct Fold {
     /// Up to this index the group is being bootstrapped, with one entry for each member. Nodes know
     /// all founders from the start.
     founded_at: u64,
+    /// The first entry with a change that has steps.
+    first_change: Option<u64>,
 }
 
 impl Fold {
@@ -47,6 +49,9 @@ impl Fold {
         self.folded_to = index;
         let Ok(Some(change)) = wire::decode_conf_change(entry) else { return Ok(()) };
         let change = ConfChangeV2::from(change);
+        if !change.is_leave_joint() && index > self.founded_at {
+            self.first_change.get_or_insert(index);
+        }
         let old = self.newest().clone();
         if let Ok(new) = old.apply(&change) {
             self.configurations.push((index, new.clone()));
@@ -58,9 +63,16 @@ impl Fold {
         Ok(())
     }
 
+    /// Whether a node may have no configuration at this index: it has joined a group whose log
+    /// does not name the founders, and no change has told it of them yet.
+    fn may_be_unknown(&self, index: u64) -> bool {
+        let begins_with_list = self.configurations[0].0 == 0 && !self.at(0).is_empty();
+        begins_with_list && self.first_change.is_none_or(|first| index < first)
+    }
+
     /// The configuration that a node returned when it applied the change at this index.
     pub(crate) fn on_applied_change(&self, id: NodeId, index: u64, has: &ConfState) -> Verdict {
-        if index < self.founded_at {
+        if index < self.founded_at || (has.voters.is_empty() && self.may_be_unknown(index)) {
             return Ok(());
         }
         let expected = self.at(index).to_conf_state();
@@ -72,7 +84,7 @@ impl Fold {
     /// The configuration of a node after a start or a restore, with everything up to `index`
     /// applied.
     pub(crate) fn on_state(&self, id: NodeId, index: u64, has: &Membership) -> Verdict {
-        if index < self.founded_at {
+        if index < self.founded_at || (has.is_empty() && self.may_be_unknown(index)) {
             return Ok(());
         }
         let expected = self.at(index);

@@ -4,13 +4,17 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use raftcore::{
-    ConfState, Config, Error, Index, NodeId, Peer, Position, Ready, Snapshot, Storage, wire,
+    ConfChangeV2, ConfState, Config, Error, Index, NodeId, Peer, Position, Ready, Snapshot,
+    Storage, wire,
 };
 
 use super::hash::OutputHash;
 use super::{HEADER, hex, settings};
 use crate::disk::Disk;
 use crate::input::Input;
+
+/// The empty field 15 of a membership change: see `raft-core/proto/raft.proto`.
+const PRIOR_MEMBERSHIP_REQUEST: [u8; 2] = [0x7a, 0x00];
 
 /// Records a schedule during a run.
 #[derive(Debug)]
@@ -33,8 +37,8 @@ impl Recorder {
         }
     }
 
-    /// A node starts with this disk.
-    pub(crate) fn on_boot(&mut self, config: &Config, disk: &Disk) {
+    /// A node starts with this disk and this membership.
+    pub(crate) fn on_boot(&mut self, config: &Config, disk: &Disk, members: &ConfState) {
         if self.text.is_none() {
             return;
         }
@@ -63,9 +67,11 @@ impl Recorder {
         if !is_whole {
             self.line(|| format!("store {id} snapshot {}", hex(&wire::encode_snapshot(&snapshot))));
         }
-        if let Some(state) = disk.own_conf_state() {
+        let of_snapshot = if snapshot.is_empty() { &base } else { &snapshot };
+        if *members != of_snapshot.conf_state {
             self.needs.insert("conf-state");
-            self.line(|| format!("store {id} conf-state {}", hex(&wire::encode_conf_state(state))));
+            let members = wire::encode_conf_state(members);
+            self.line(|| format!("store {id} conf-state {}", hex(&members)));
         }
         self.line(|| format!("create {id}"));
     }
@@ -140,7 +146,10 @@ fn show(id: u64, input: &Input<'_>) -> String {
         Input::Propose(data) => format!("propose {id} {}", hex(data)),
         Input::ProposeConfChange(change) => {
             let (kind, data) = wire::encode_conf_change(change);
-            format!("propose-conf-change {id} {} {}", kind as i32, hex(&data))
+            // As the node forwards it, so that a replayer can propose it in encoded form.
+            let is_leave_joint = ConfChangeV2::from((*change).clone()).is_leave_joint();
+            let request: &[u8] = if is_leave_joint { &[] } else { &PRIOR_MEMBERSHIP_REQUEST };
+            format!("propose-conf-change {id} {} {}", kind as i32, hex(&[&data, request].concat()))
         }
         Input::ReadIndex(context) => format!("read-index {id} {}", hex(context)),
         Input::Transfer(to) => format!("transfer-leader {id} {}", to.get()),

@@ -6,7 +6,7 @@ use std::ops::{Deref, DerefMut};
 use raftcore::{
     BadConfChange, Body, ConfState, Config, Entries, Entry, HardState, Index, LocalResponse,
     MemoryStorage, Message, Node, ReadState, Ready, Reply, RoleKind, Snapshot, StorageAppend,
-    StorageApply, Term,
+    StorageApply, Term, wire,
 };
 
 use super::words::{id, pre_vote_response, vote_response, voters};
@@ -26,6 +26,8 @@ pub(crate) struct Member {
     pub(crate) skipped: Vec<BadConfChange>,
     /// Whether the application rejects every membership change.
     pub(crate) veto: bool,
+    /// Whether it passes the decoded change to the node and not the entry, as Go programs do.
+    pub(crate) decodes: bool,
     /// Whether the storage threads work only in [`run_append`](Self::run_append) and
     /// [`run_apply`](Self::run_apply).
     pub(crate) manual: bool,
@@ -97,6 +99,7 @@ impl Member {
             reads: Vec::new(),
             skipped: Vec::new(),
             veto: false,
+            decodes: false,
             manual: false,
             appends: VecDeque::new(),
             applies: VecDeque::new(),
@@ -107,7 +110,7 @@ impl Member {
     pub(crate) fn restart(&mut self) {
         let storage = self.node.storage().inner.clone();
         let config = self.config.clone();
-        *self = Self::on(config.id, storage, |c| *c = config);
+        *self = Self { decodes: self.decodes, ..Self::on(config.id, storage, |c| *c = config) };
     }
 
     /// Handles all Readies, and returns the messages in the order in which they are sent.
@@ -148,8 +151,11 @@ impl Member {
     pub(crate) fn apply(&mut self, committed: &Entries) {
         for entry in committed.iter() {
             if entry.is_conf_change() && !self.veto {
-                let applied = self.node.apply_conf_change_entry(entry).expect("no fault");
-                self.skipped.extend(applied.skipped);
+                let applied = match wire::decode_conf_change(entry) {
+                    Ok(Some(change)) if self.decodes => self.node.apply_conf_change(&change.into()),
+                    _ => self.node.apply_conf_change_entry(entry),
+                };
+                self.skipped.extend(applied.expect("no fault").skipped);
             }
             self.applied.push(entry.clone());
         }

@@ -1,0 +1,201 @@
+//! How the group was founded, and what follows from that for a node.
+//!
+//! A bootstrap writes the founders into the log. Founders that take their members from the storage
+//! leave no trace there, so a member that joins cannot tell who they are. Two rules close that gap:
+//!
+//! * A leader adds the membership before a change to the change's entry
+//!   (`wire::prior_membership`), unless it knows that the log begins with a bootstrap.
+//! * A node that has no membership yet (`membership::Joiner`) votes and replicates, but does not
+//!   campaign.
+//!
+//! The two ways must not be mixed in one group: both use term 1, for different entries.
+
+use crate::core::Core;
+use crate::entry::{Entries, Entry};
+use crate::error::Refusal;
+use crate::event::Event;
+use crate::ids::{Index, NodeId, Term};
+use crate::log::{Log, Storage};
+use crate::membership::{ChangeError, ConfChangeV2, Joiner, Membership, begins_bootstrap};
+use crate::message::Append;
+use crate::role::Raft;
+use crate::wire::prior_membership;
+
+/// The term of a bootstrap's entries. A bootstrapped group has no leader in it.
+pub(crate) const BOOTSTRAP_TERM: Term = Term(1);
+
+/// What a node knows about the founding of its group.
+#[derive(Debug, Default)]
+pub(crate) struct Founding {
+    /// Present until the membership is established.
+    joiner: Option<Box<Joiner>>,
+    /// Whether the node got its whole membership from a bootstrap and the later entries. Then a
+    /// member that joins can do the same.
+    is_in_log: bool,
+    /// Whether the log began with a bootstrap when the node started, or was bootstrapped since.
+    is_bootstrapped: bool,
+    /// Whether a leader has shown that its group was not bootstrapped, although this node was.
+    is_mixed: bool,
+}
+
+impl Founding {
+    /// The state of a node that starts with this stored membership and vote.
+    pub(crate) fn at_start<S: Storage>(
+        own: NodeId,
+        stored: &Membership,
+        vote: Option<NodeId>,
+        log: &mut Log<S>,
+    ) -> Self {
+        let is_compacted = log.base() > Index::ZERO;
+        // Only a log without later terms needs the check for mixed foundings.
+        let is_bootstrapped = !is_compacted
+            && log.last().term == BOOTSTRAP_TERM
+            && log.slice(Index(1), Index(2), 0).is_ok_and(|it| it.iter().any(begins_bootstrap));
+        let joiner = stored.is_empty().then(|| {
+            let mut joiner = Joiner::new(own, is_compacted);
+            vote.into_iter().for_each(|leader| joiner.on_leader(leader));
+            Box::new(joiner)
+        });
+        Self { joiner, is_bootstrapped, ..Self::default() }
+    }
+
+    /// The node is bootstrapped now.
+    pub(crate) fn on_bootstrap(&mut self) {
+        *self = Self { is_in_log: true, is_bootstrapped: true, ..Self::default() };
+    }
+
+    /// A snapshot has replaced the log and the membership.
+    pub(crate) fn on_snapshot(&mut self) {
+        *self = Self { is_in_log: self.is_in_log, ..Self::default() };
+    }
+
+    /// Present until the membership is established.
+    pub(crate) fn joiner(&self) -> Option<&Joiner> {
+        self.joiner.as_deref()
+    }
+
+    /// Whether changes need no prior membership in their entries.
+    pub(crate) const fn is_in_log(&self) -> bool {
+        self.is_in_log
+    }
+
+    /// Whether this node was bootstrapped and its group was not.
+    pub(crate) const fn is_mixed(&self) -> bool {
+        self.is_mixed
+    }
+
+    /// The node sees this entry with a change, before it is applied.
+    pub(crate) fn on_change_entry(&mut self, entry: &Entry) {
+        let Some(joiner) = &mut self.joiner else { return };
+        if begins_bootstrap(entry) {
+            (self.joiner, self.is_in_log) = (None, true);
+        } else {
+            joiner.on_handed_out(entry);
+        }
+    }
+
+    /// The membership after a change, and the reason if the change is skipped. `entry` is the
+    /// change's entry, if the program has passed it.
+    pub(crate) fn apply(
+        &mut self,
+        own: NodeId,
+        now: &Membership,
+        change: &ConfChangeV2,
+        entry: Option<&Entry>,
+    ) -> (Membership, Option<ChangeError>) {
+        let Some(joiner) = &mut self.joiner else {
+            // For the time before it joined, a member takes the leader's word: the list that it was
+            // started with may be that of a later time.
+            let prior = entry.and_then(prior_membership::read).filter(|it| !it.contains(own));
+            return prior.as_ref().unwrap_or(now).apply_or_skip(change);
+        };
+        // The node's own copy comes first: a program that encodes an entry again loses the field.
+        let handed_out = joiner.take_entry(change, entry.map(|entry| entry.index));
+        let prior = match handed_out.as_ref().or(entry) {
+            Some(entry) if begins_bootstrap(entry) => Some(Membership::default()),
+            Some(entry) => prior_membership::read(entry),
+            None => joiner.is_first_member(change).then(|| joiner.replayed().clone()),
+        };
+        let applied = prior.map(|prior| prior.apply_or_skip(change));
+        if let Some(applied) = applied.filter(|(membership, _)| !membership.is_empty()) {
+            self.joiner = None;
+            return applied;
+        }
+        let skipped = joiner.apply(change).err().filter(|_| joiner.is_plausible());
+        (joiner.membership(), skipped)
+    }
+}
+
+impl<S: Storage> Core<S> {
+    /// These committed entries are handed out while the membership is not established.
+    #[cold]
+    pub(crate) fn note_changes(&mut self, committed: &Entries) {
+        for entry in committed.iter().filter(|entry| entry.is_conf_change()) {
+            self.founding.on_change_entry(entry);
+        }
+        self.note_leader();
+    }
+
+    /// Takes the present leader as evidence about a membership that is not established.
+    pub(crate) fn note_leader(&mut self) {
+        let Some(leader) = self.leader() else { return };
+        let Some(joiner) = &mut self.founding.joiner else { return };
+        joiner.on_leader(leader);
+        // The vote is the only place in which every storage keeps this evidence over a restart. The
+        // term has a leader, so the vote decides nothing any more.
+        if let Some(unlisted) = joiner.unlisted_leader()
+            && self.vote().is_none()
+        {
+            self.vote_for(unlisted);
+        }
+    }
+
+    /// Reports it if this node is a member and does not know the others. Returns whether it is so.
+    pub(crate) fn report_unknown_membership(&mut self) -> bool {
+        let is_stuck = self.founding.joiner().is_some_and(Joiner::is_stuck);
+        if is_stuck {
+            self.emit(|| Event::MembershipUnknown);
+        }
+        is_stuck
+    }
+
+    /// Refuses the message of a leader whose group was not bootstrapped, if this node was. Raft
+    /// would take the leader's first entries and this node's for the same, by their index and term.
+    #[inline]
+    pub(crate) fn check_founding(&mut self, append: Option<&Append>) -> Result<(), Refusal> {
+        if !self.founding.is_bootstrapped || self.log.last().term != BOOTSTRAP_TERM {
+            return Ok(());
+        }
+        // The node remembers it: not every message of that group shows it.
+        self.founding.is_mixed |= self.term() == BOOTSTRAP_TERM
+            || append.is_some_and(|append| self.contradicts_bootstrap(append));
+        if self.founding.is_mixed { Err(Refusal::MixedFounding) } else { Ok(()) }
+    }
+
+    /// Whether an append has an entry that no bootstrapped group can have.
+    #[cold]
+    fn contradicts_bootstrap(&self, append: &Append) -> bool {
+        append.entries.iter().any(|entry| match entry.term {
+            BOOTSTRAP_TERM if !entry.is_conf_change() => true,
+            BOOTSTRAP_TERM => entry.index > Index(1) && prior_membership::read(entry).is_some(),
+            _ => entry.index <= self.log.committed(),
+        })
+    }
+}
+
+impl<S: Storage> Raft<S> {
+    /// The node follows a leader while its membership is not established. If the log has not added
+    /// that leader, the node gives up the membership that it has assumed.
+    #[cold]
+    pub(crate) fn reconsider_membership(&mut self) {
+        let core = &mut self.core;
+        core.note_leader();
+        let is_refuted = core.founding.joiner().is_some_and(|joiner| !joiner.is_plausible());
+        if is_refuted && !core.membership.is_empty() {
+            let (unknown, applied) = (Membership::default(), core.log.applied());
+            core.log.storage.on_membership(&unknown, applied..=applied);
+            self.switch_to(unknown);
+            self.core.report_unknown_membership();
+        }
+    }
+}

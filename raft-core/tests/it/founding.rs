@@ -1,0 +1,96 @@
+//! Founders that are bootstrapped together with founders that have their members from the storage.
+
+use raftcore::{Error, MemoryStorage, Peer, Refusal, RoleKind, wire};
+
+use crate::support::{Group, Member, id, one, voters};
+
+fn bootstrapped(member: u64, storage: MemoryStorage, founders: &[u64]) -> Member {
+    let peers: Vec<Peer> =
+        founders.iter().map(|n| Peer { id: id(*n), context: "".into() }).collect();
+    let mut member = Member::on(member, storage, |_| ());
+    member.bootstrap(&peers).unwrap();
+    member.drain();
+    member
+}
+
+/// Founders 1 and 2 with stored lists commit so many writes in term 1. Founder 3 is bootstrapped.
+fn mixed(writes: usize) -> Group {
+    let mut group = Group::of([1, 2].map(|member| Member::new(member, &[1, 2, 3])));
+    group.elect(1);
+    (0..writes).for_each(|_| group.propose(1, "write"));
+    group.join(bootstrapped(3, MemoryStorage::new(), &[1, 2, 3]));
+    group
+}
+
+#[track_caller]
+fn assert_refuses(group: &Group) {
+    assert_eq!(group.refused.last(), Some(&(3, Error::Refused(Refusal::MixedFounding))));
+    assert_eq!((group[3].payloads().len(), group[3].last_index()), (0, 3));
+}
+
+#[test]
+fn a_bootstrapped_founder_refuses_a_leader_of_term_one_and_all_later_ones() {
+    for writes in 0..5 {
+        let mut group = mixed(writes);
+        group.run(2);
+        assert_refuses(&group);
+        group.elect(2);
+        group.propose(2, "later");
+        assert_refuses(&group);
+    }
+}
+
+#[test]
+fn a_bootstrapped_founder_refuses_entries_that_contradict_its_bootstrap() {
+    // With two writes, both logs have three entries of term 1, and no message shows a difference.
+    for (writes, restarts) in [(0, false), (1, true), (3, false), (4, true)] {
+        let mut group = mixed(writes);
+        if restarts {
+            group[3].restart();
+        }
+        group.elect(2);
+        group.run(2);
+        assert_refuses(&group);
+    }
+}
+
+#[test]
+fn a_bootstrapped_founder_that_has_refused_a_leader_does_not_campaign() {
+    let mut group = mixed(1);
+    group.run(2);
+    group.isolate(3);
+    group.run(50);
+    assert_eq!(group[3].role(), RoleKind::Follower);
+}
+
+#[test]
+fn the_refusal_of_a_mixed_founding_names_the_cure() {
+    let expected = "this node was bootstrapped, but the leader's group was not: delete this node's \
+        storage, and start it in the same way as the other founders";
+    assert_eq!(Refusal::MixedFounding.to_string(), expected);
+}
+
+#[test]
+fn the_changes_of_a_bootstrapped_group_have_no_extra_field() {
+    let mut group = Group::of([1, 2].map(|n| bootstrapped(n, MemoryStorage::new(), &[1, 2])));
+    group.elect(1);
+    group[2].restart();
+    group.run(1);
+    for (member, change) in [(1, one("l3")), (2, one("l4"))] {
+        group[member].propose_conf_change(&change).unwrap();
+        group.settle();
+        assert_eq!(group[1].applied.last().unwrap().data, wire::encode_conf_change(&change).1);
+    }
+}
+
+#[test]
+fn a_bootstrap_on_a_longer_stored_list_tells_a_joiner_the_whole_list() {
+    let storage = MemoryStorage::with_conf_state(voters(&[1, 2]));
+    let mut group = Group::of([1, 2].map(|n| bootstrapped(n, storage.clone(), &[1])));
+    group.join(Member::on(3, MemoryStorage::new(), |_| ()));
+    group[3].decodes = true;
+    group.elect(1);
+    group[1].propose_conf_change(&one("v3")).unwrap();
+    group.run(2);
+    assert_eq!(group[3].members(), "voters=(1 2 3)");
+}

@@ -1,0 +1,432 @@
+//! A member that joins a group whose founders have their members from the storage. No entry names
+//! the founders, so the member must learn them, or must not campaign.
+
+use std::sync::mpsc::{Receiver, channel};
+
+use raftcore::{
+    AnyConfChange, ConfChangeV2, Entry, Event, Index, Level, MemoryStorage, RoleKind, Storage,
+    Transition, wire,
+};
+
+use crate::support::{Group, Member, id, many, one, voters};
+
+const UNKNOWN: &str = "voters=()";
+
+/// The founders 1, 2 and 3, of which the first leads and has committed a write.
+fn founders() -> Group {
+    let mut group = Group::new(3);
+    group.elect(1);
+    group.propose(1, "first");
+    group
+}
+
+/// Starts a node with an empty storage.
+fn start(group: &mut Group, joiner: u64) {
+    group.join(Member::on(joiner, MemoryStorage::new(), |_| ()));
+}
+
+fn change_at(group: &mut Group, member: u64, change: &AnyConfChange) {
+    group[member].propose_conf_change(change).unwrap();
+    group.run(2);
+}
+
+/// Proposes changes of one member each at the leader.
+fn change(group: &mut Group, steps: &str) {
+    for step in steps.split(' ') {
+        group.run_to_leader();
+        change_at(group, group.leader().unwrap(), &one(step));
+    }
+}
+
+/// As `change`, in encoded form. The entries are those that earlier releases and etcd's raft write.
+fn change_encoded(group: &mut Group, steps: &str) {
+    for step in steps.split(' ') {
+        group.run_to_leader();
+        let (leader, (kind, data)) =
+            (group.leader().unwrap(), wire::encode_conf_change(&one(step)));
+        group[leader].propose_encoded_conf_change(kind, data).unwrap();
+        group.run(2);
+    }
+}
+
+fn last_change(member: &Member) -> &Entry {
+    member.applied.iter().rfind(|entry| entry.is_conf_change()).unwrap()
+}
+
+/// The events of the level `Error` from now on.
+fn errors(member: &mut Member) -> Receiver<Event> {
+    let (send, errors) = channel();
+    member.set_observer(Some(Box::new(move |event| {
+        if event.level() == Level::Error {
+            drop(send.send(event.clone()));
+        }
+    })));
+    errors
+}
+
+/// Whether one of these members campaigns when they hear nobody else.
+fn campaigns_apart(group: &mut Group, apart: &[u64]) -> bool {
+    group.members.retain(|member, _| apart.contains(member));
+    group.run(50);
+    group.members.values().any(|member| member.role() != RoleKind::Follower)
+}
+
+// The leader adds the prior membership to a change.
+
+#[test]
+fn a_joiner_has_the_members_of_the_leader_after_each_kind_of_change() {
+    let explicit = many(Transition::JointExplicit, "v4 r3");
+    for change in [one("v4"), one("l4"), many(Transition::Auto, "v4 v5"), explicit] {
+        for (decodes, is_async) in [(false, false), (true, false), (false, true), (true, true)] {
+            let mut group = founders();
+            group.join(Member::on(4, MemoryStorage::new(), |c| c.async_storage_writes = is_async));
+            group[4].decodes = decodes;
+            let errors = errors(&mut group[4]);
+            change_at(&mut group, 1, &change);
+            assert_eq!(group[4].members(), group[1].members(), "{change:?}");
+            assert_eq!(errors.try_iter().collect::<Vec<_>>(), []);
+        }
+    }
+}
+
+#[test]
+fn a_joiner_that_is_cut_off_does_not_lead_alone() {
+    let mut group = founders();
+    start(&mut group, 4);
+    change(&mut group, "v4");
+    group.isolate(4);
+    group.run(50);
+    assert_ne!(group[4].role(), RoleKind::Leader);
+}
+
+#[test]
+fn joiners_of_a_joint_change_elect_a_leader_when_the_founders_have_left() {
+    let mut group = founders();
+    for joiner in [4, 5] {
+        start(&mut group, joiner);
+    }
+    change_at(&mut group, 1, &many(Transition::Auto, "v4 v5"));
+    change(&mut group, "r3 r2 r1");
+    group.members.retain(|member, _| *member > 3);
+    group.run_to_leader();
+    assert_eq!(group[5].members(), "voters=(4 5)");
+}
+
+#[test]
+fn a_change_that_a_follower_proposes_tells_the_joiner_too() {
+    let mut group = founders();
+    start(&mut group, 4);
+    change_at(&mut group, 2, &one("v4"));
+    assert_eq!(group[4].members(), "voters=(1 2 3 4)");
+}
+
+#[test]
+fn a_joiner_knows_the_members_again_after_each_kind_of_restart() {
+    for (applied, membership_index) in [(0, None), (2, None), (3, None), (3, Some(0)), (2, Some(2))]
+    {
+        let mut group = founders();
+        start(&mut group, 4);
+        change(&mut group, "v4");
+        group[4].config.applied = Index(applied);
+        group[4].config.membership_index = membership_index.map(Index);
+        group[4].restart();
+        group[4].drain();
+        assert_eq!(group[4].members(), "voters=(1 2 3 4)", "{applied} {membership_index:?}");
+    }
+}
+
+#[test]
+fn a_joiner_that_vetoes_the_first_change_learns_the_members_from_the_next() {
+    let mut group = founders();
+    group.members.values_mut().for_each(|member| member.veto = true);
+    change(&mut group, "v9");
+    group.members.values_mut().for_each(|member| member.veto = false);
+    change(&mut group, "v4");
+    let mut joiner = Member::on(4, MemoryStorage::new(), |_| ());
+    (joiner.veto, joiner.decodes) = (true, true);
+    group.join(joiner);
+    group.run(2);
+    group[4].apply_conf_change(&one("v4").into()).unwrap();
+    assert_eq!(group[4].members(), "voters=(1 2 3 4)");
+}
+
+#[test]
+fn a_snapshot_without_given_members_takes_the_founders_from_the_log() {
+    let mut group = founders();
+    start(&mut group, 4);
+    change(&mut group, "v4");
+    let snapshot = group[4].storage_mut().inner.create_snapshot(Index(3), None, "").unwrap();
+    assert_eq!(snapshot.conf_state, voters(&[1, 2, 3, 4]));
+}
+
+#[test]
+fn a_change_by_a_compacted_leader_tells_a_joiner_that_gets_the_log_from_another() {
+    let mut group = founders();
+    group[1].compact();
+    change(&mut group, "v4");
+    group.members.remove(&1);
+    start(&mut group, 4);
+    group.elect(2);
+    assert_eq!((group[4].restored.len(), group[4].members()), (0, "voters=(1 2 3 4)".into()));
+}
+
+#[test]
+fn a_joiner_with_the_wrong_list_takes_the_members_of_the_leader() {
+    for list in [&[1, 2, 3][..], &[1, 2, 3, 4], &[1, 4], &[1, 2, 3, 4, 5]] {
+        let mut group = founders();
+        group.join(Member::new(4, list));
+        change(&mut group, "v4");
+        assert_eq!(group[4].members(), "voters=(1 2 3 4)", "{list:?}");
+    }
+}
+
+#[test]
+fn a_founder_with_another_list_reports_it_at_the_next_change() {
+    let mut group = founders();
+    group.join(Member::new(3, &[1, 3]));
+    let errors = errors(&mut group[3]);
+    group.elect(2);
+    change(&mut group, "u1");
+    let errors: Vec<String> = errors.try_iter().map(|error| error.to_string()).collect();
+    let expected = "has voters=(1 3) after the change at index 4, but the leader had \
+        voters=(1 2 3): the group can split. Compare the membership of all members, and replace \
+        those that are wrong";
+    assert_eq!(errors, [expected]);
+}
+
+#[test]
+fn a_member_that_replays_its_log_on_a_later_membership_reports_nothing() {
+    let mut group = founders();
+    change(&mut group, "l4 l5");
+    let later = group[2].status().membership.to_conf_state();
+    group[2].storage_mut().inner.set_conf_state(later);
+    group[2].restart();
+    let errors = errors(&mut group[2]);
+    group.run(2);
+    assert_eq!((errors.try_iter().count(), group[2].members()), (0, group[1].members()));
+}
+
+#[test]
+fn the_order_to_leave_a_joint_configuration_stays_empty() {
+    let mut group = founders();
+    change_at(&mut group, 1, &many(Transition::JointExplicit, "l4"));
+    change_at(&mut group, 2, &ConfChangeV2::leave_joint().into());
+    assert_eq!(last_change(&group[1]).data, "");
+}
+
+#[test]
+fn the_prior_membership_of_an_entry_that_is_proposed_again_does_not_count() {
+    let mut other = Group::of([Member::new(7, &[7])]);
+    other.elect(7);
+    change_at(&mut other, 7, &one("l4"));
+    let Entry { kind, data, .. } = last_change(&other[7]).clone();
+    let mut group = founders();
+    start(&mut group, 4);
+    group[1].propose_encoded_conf_change(kind, data).unwrap();
+    group.run(2);
+    assert_eq!(group[4].members(), UNKNOWN);
+}
+
+// Changes in encoded form, and logs of earlier releases.
+
+#[test]
+fn a_change_in_encoded_form_keeps_its_bytes_at_the_leader_and_at_a_follower() {
+    // The context ends like the request for the prior membership.
+    let change = ConfChangeV2 { context: b"\x7a\x00"[..].into(), ..one("l4").into() };
+    let (kind, data) = wire::encode_conf_change(&change.into());
+    for member in [1, 2] {
+        let mut group = founders();
+        group[member].propose_encoded_conf_change(kind, data.clone()).unwrap();
+        group.run(2);
+        assert_eq!(last_change(&group[3]).data, data);
+    }
+}
+
+#[test]
+fn joiners_that_cannot_know_the_founders_replicate_and_report_it_and_do_not_campaign() {
+    for steps in ["v4 v5", "l4 v4 l5 v5", "v9 r9 v4 v5", "v4 v5 r3"] {
+        for decodes in [false, true] {
+            let mut group = founders();
+            for joiner in [4, 5] {
+                start(&mut group, joiner);
+                group[joiner].decodes = decodes;
+            }
+            let errors = [4, 5].map(|joiner| errors(&mut group[joiner]));
+            change_encoded(&mut group, steps);
+            group.propose(1, "second");
+            for (joiner, errors) in [4, 5].into_iter().zip(errors) {
+                assert_eq!(group[joiner].members(), UNKNOWN, "{steps}");
+                assert_eq!(group[joiner].payloads(), ["first", "second"]);
+                assert_eq!(errors.try_recv(), Ok(Event::MembershipUnknown));
+                group[joiner].restart();
+            }
+            assert!(!campaigns_apart(&mut group, &[4, 5]), "{steps}");
+        }
+    }
+}
+
+#[test]
+fn a_joiner_that_cannot_know_the_founders_votes_and_refuses_a_transfer() {
+    let mut group = founders();
+    start(&mut group, 4);
+    change_encoded(&mut group, "v4");
+    group[1].transfer_leader(id(4)).unwrap();
+    group.settle();
+    assert_eq!(group.leader(), Some(1));
+    group.members.remove(&1);
+    group.elect(2);
+}
+
+#[test]
+fn a_joiner_that_cannot_know_the_founders_stores_no_members_in_a_snapshot() {
+    let mut group = founders();
+    start(&mut group, 4);
+    change_encoded(&mut group, "v4");
+    let storage = &mut group[4].storage_mut().inner;
+    assert_eq!(storage.create_snapshot(Index(3), None, "").unwrap().conf_state, voters(&[]));
+    storage.compact(Index(3)).unwrap();
+    group[4].restart();
+    let errors = errors(&mut group[4]);
+    assert!(!campaigns_apart(&mut group, &[4]));
+    assert_eq!(errors.try_recv(), Ok(Event::MembershipUnknown));
+}
+
+#[test]
+fn a_joiner_that_cannot_know_the_founders_is_cured_by_an_update_or_by_their_list() {
+    let mut group = founders();
+    for joiner in [4, 5] {
+        start(&mut group, joiner);
+    }
+    change_encoded(&mut group, "v4 v5");
+    group[4].storage_mut().inner.set_conf_state(voters(&[1, 2, 3]));
+    group[4].restart();
+    group.settle();
+    assert_eq!(group[4].members(), "voters=(1 2 3 4 5)");
+    change(&mut group, "u1");
+    assert_eq!(group[5].members(), "voters=(1 2 3 4 5)");
+}
+
+/// Restarts a member with the storage that an earlier release would have written.
+fn restart_without_vote(member: &mut Member) {
+    let storage = &mut member.storage_mut().inner;
+    storage.set_hard_state(raftcore::HardState { vote: None, ..storage.hard_state() });
+    member.restart();
+    member.drain();
+}
+
+#[test]
+fn a_joiner_of_an_earlier_release_gives_up_its_members_when_it_hears_a_founder() {
+    let mut group = founders();
+    for joiner in [4, 5] {
+        start(&mut group, joiner);
+    }
+    change_encoded(&mut group, "v4 v5");
+    for joiner in [4, 5] {
+        restart_without_vote(&mut group[joiner]);
+    }
+    assert_eq!([4, 5].map(|joiner| group[joiner].members()), [UNKNOWN, "voters=(4 5)"]);
+    let errors = errors(&mut group[5]);
+    group.run(1);
+    assert_eq!(errors.try_recv(), Ok(Event::MembershipUnknown));
+    group[5].restart();
+    assert!(!campaigns_apart(&mut group, &[4, 5]));
+}
+
+#[test]
+fn joiners_lead_after_founders_that_were_added_again_have_left() {
+    for (decodes, is_old) in [(false, false), (true, false), (false, true), (true, true)] {
+        let mut group = founders();
+        for joiner in [4, 5] {
+            start(&mut group, joiner);
+            group[joiner].decodes = decodes;
+        }
+        let errors = errors(&mut group[4]);
+        change_encoded(&mut group, "v3 v2 v1 v4 l5 v5");
+        assert_eq!(group[4].members(), "voters=(1 2 3 4 5)");
+        change_encoded(&mut group, "r3 r2 r1");
+        assert_eq!(errors.try_iter().collect::<Vec<_>>(), []);
+        group.members.retain(|member, _| *member > 3);
+        let restart = if is_old { restart_without_vote } else { Member::restart };
+        group.members.values_mut().for_each(restart);
+        group.run_to_leader();
+        assert_eq!(group[4].members(), "voters=(4 5)");
+    }
+}
+
+#[test]
+fn joiners_with_the_founders_list_lead_after_the_founders_have_left() {
+    let mut group = founders();
+    for joiner in [4, 5] {
+        group.join(Member::new(joiner, &[1, 2, 3]));
+    }
+    change_encoded(&mut group, "v4 v5 r3 r2 r1");
+    group.members.retain(|member, _| *member > 3);
+    group.members.values_mut().for_each(Member::restart);
+    group.run_to_leader();
+    assert_eq!(group[4].members(), "voters=(4 5)");
+}
+
+/// Go's `Node` may have taken a Ready before the program's first call.
+#[test]
+fn joiners_that_apply_the_founders_at_each_start_lead_after_the_founders_have_left() {
+    let apply_founders = |member: &mut Member| {
+        let ready = member.ready().unwrap();
+        for founder in ["v1", "v2", "v3"] {
+            member.apply_conf_change(&one(founder).into()).unwrap();
+        }
+        member.decodes = true;
+        ready.map(|ready| member.handle(ready));
+    };
+    for steps in ["v4 v5 r3 r2 r1", "v1 v2 v3 v4 v5 r3 r2 r1"] {
+        let mut group = Group::of((1..=5).map(|n| Member::on(n, MemoryStorage::new(), |_| ())));
+        group.members.values_mut().for_each(apply_founders);
+        change_encoded(&mut group, steps);
+        for member in group.members.values_mut() {
+            member.restart();
+            apply_founders(member);
+            assert!(member.members().ends_with("4 5)"), "{steps}: {}", member.members());
+        }
+        group.members.retain(|member, _| *member > 3);
+        group.run_to_leader();
+    }
+}
+
+// Recovery of a lost quorum.
+
+fn recover(group: &mut Group, survivor: u64) {
+    group.members.retain(|member, _| *member == survivor);
+    group[survivor].restart();
+    group[survivor].recover_lost_quorum().unwrap();
+    group.run_to_leader();
+    assert_eq!(group[survivor].members(), format!("voters=({survivor})"));
+}
+
+#[test]
+fn any_survivor_is_recovered_and_known_to_the_next_joiner() {
+    for change in [change, change_encoded] {
+        for (steps, survivor) in [("u1", 2), ("v4", 2), ("v4", 4), ("l4", 4), ("v5 v4", 4)] {
+            let mut group = founders();
+            for joiner in [4, 5] {
+                start(&mut group, joiner);
+            }
+            change(&mut group, steps);
+            recover(&mut group, survivor);
+            start(&mut group, 6);
+            change_encoded(&mut group, "v6");
+            group[survivor].restart();
+            group.run_to_leader();
+            let expected = format!("voters=({survivor} 6)");
+            assert_eq!([survivor, 6].map(|n| group[n].members()), [&*expected; 2], "{steps}");
+        }
+    }
+}
+
+#[test]
+fn a_recovery_at_entry_one_is_not_taken_for_a_bootstrap() {
+    let mut group = Group::new(3);
+    recover(&mut group, 1);
+    start(&mut group, 4);
+    change_encoded(&mut group, "v4");
+    assert_eq!(group[4].storage().first_index(), Ok(Index(1)));
+    assert_eq!(group[4].members(), "voters=(1 4)");
+}
