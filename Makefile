@@ -3,7 +3,7 @@
 .PHONY: help demo queues kv-c kv-go lib install uninstall abi test test-all check conformance scenario sim \
 	soak soak-services explore fuzz sanitize mutants mutants-all coverage picture bench bench-check \
 	bench-baseline flames header reference docs install-deps clean dist test-dist test-platforms \
-	test-etcd test-long semver queue-c queue-cpp queue-go
+	test-etcd test-long semver queue-c queue-cpp queue-go member
 
 KV_C := target/kv-c/kv-c
 KV_GO := target/kv-go/kv-go
@@ -71,6 +71,15 @@ kv-go: lib ## build the key-value service in Go, as target/kv-go/kv-go
 	@rm -f $(KV_GO) # as above
 	eval "$$(bindings/go/run env)" && cd examples/core/kv-go && go vet ./... && \
 		go build -tags raftcore_static -o $(CURDIR)/$(KV_GO) .
+
+member: lib ## build the guide's member on the core in C and Go, as target/member/member-*
+	@mkdir -p target/member
+	cc -std=c99 -O2 -Wall -Wextra -Wpedantic -Werror -Iinclude examples/core/member/member.c \
+		target/release/libraftcore.a -lpthread -ldl -lm -o target/member/member-c
+	PREFIX=$(CURDIR)/target/go/prefix tools/install
+	@rm -f target/member/member-go # as above
+	eval "$$(bindings/go/run env)" && cd examples/core/member/go && \
+		go build -tags raftcore_static -o $(CURDIR)/target/member/member-go .
 
 lib: ## build the C library, shared and static, and the tool raftcore
 	tools/build

@@ -69,7 +69,7 @@ def part(name: str, minutes: int, *commands: str, after: str = "", quick: bool =
 # the host with the C library.
 # The longest come first, so that none is left over at the end; the timed ones run side by side.
 PARTS = [
-    part("build", 30, "make --silent lib queues kv-c kv-go", "tools/python-env",
+    part("build", 30, "make --silent lib queues kv-c kv-go member", "tools/python-env",
          f"{PYTHON} -m compileall -q examples/core/kv-python", quick=True),
     part("rust", 40, "cargo test --workspace --locked --no-fail-fast", quick=True),
     part("python", 20, "python/check pytest", after="build", quick=True),
@@ -82,6 +82,7 @@ PARTS = [
     part("c-api", 30, "cargo build --locked --quiet -p raftcore-ffi",
          "NO_VALGRIND=1 raft-ffi/tests/c/run", quick=True, load=Load.WAITING),
     part("demo", 20, DEMO, after="build", quick=True, load=Load.WAITING),
+    part("member", 10, "tests/examples/member.py", after="build", quick=True, load=Load.WAITING),
     part("conformance", 20, "make --silent conformance", after="rust", quick=True),
     part("snippets", 20, "tools/snippets.py", after="build rust", quick=True),
     part("mutants", 5, "tests/mutants/run --check", quick=True),
