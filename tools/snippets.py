@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """Does with the snippets of README and guide what a reader would do: compiles and runs them.
 
-README's Python program runs in three processes. The C programs in README and `loop.md` are compiled
-and run by the commands printed below them. The durable state machine is killed and restarted.
+README's Python program runs in three processes. README's C program is compiled and run by the
+commands printed below it, and those of `loop.md` are compiled by that page's commands. The durable
+state machine is killed and restarted.
 The C files in docs/snippets and examples/core/c are compiled as C99 with all warnings as errors,
 linked with the library that `cargo build` makes, and run. The Rust snippets are files of
 raft-core/examples, which the tests build and run anyway.
@@ -72,6 +73,11 @@ def build_queues() -> None:
         run(["bash", "-ec", command])
 
 
+def build_members() -> None:
+    """Runs the compilers of loop.md. The part `member` runs the programs."""
+    run(["bash", "-ec", find("docs/src/loop.md", r"```sh\nmake lib\n(.*?)```")[1]])
+
+
 def add_tea(data: Path, times: int, *, is_killed: bool) -> str:
     """Runs the durable state machine for some commands, and returns the last answer."""
     program = ROOT / "docs/snippets/stock.py"
@@ -110,7 +116,7 @@ def play_file(source, folder):
 def main():
     try:
         play_quickstart("README.md")
-        play_quickstart("docs/src/loop.md")
+        build_members()
         build_queues()
         run(["cargo", "build", "--locked", "--quiet", "-p", "raftcore-ffi"])
         sources = [*ROOT.glob("docs/snippets/*.c"), *ROOT.glob("examples/core/c/*.c")]

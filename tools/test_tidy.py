@@ -130,8 +130,8 @@ class Checks(unittest.TestCase):
         self.check(snippets("```rust\nlet x;\n```\n"), "no test compiles")
         self.check(snippets("<!-- from nothing.c -->\n```c\n```\n"), "does not exist")
         self.check(snippets(part("no")), "no part no")
-        self.check(snippets(part("turn")), "run tools/embed.py")
-        self.check(snippets(part("turn", embed.code_of("docs/snippets/calls.c", "turn"))))
+        self.check(snippets(part("read")), "run tools/embed.py")
+        self.check(snippets(part("read", embed.code_of("docs/snippets/calls.c", "read"))))
         self.check(snippets("```text\nanything\n```\n"))
 
     def test_versions(self):

@@ -162,7 +162,6 @@ type ownLog struct {
 	write  func(raft.Ready) error
 }
 
-// ANCHOR: save
 // save writes a Ready to the application's own log first, and then to the MemoryStorage that the
 // node reads.
 func (l *ownLog) save(rd raft.Ready) error {
@@ -181,8 +180,6 @@ func (l *ownLog) save(rd raft.Ready) error {
 	}
 	return l.memory.Append(rd.Entries)
 }
-
-// ANCHOR_END: save
 
 func ExampleMemoryStorage() {
 	own := ownLog{raft.NewMemoryStorage(), func(rd raft.Ready) error {

@@ -103,7 +103,6 @@ class Tests:
                            key=lambda path: path.stat().st_size)
         arguments = {
             "host_tls": [self.platform.path(folder / "certificates")],
-            "journal": [self.platform.path(folder / "journal-data")],
             "schedules": [self.platform.path(path) for path in schedules[:6]],
         }
 

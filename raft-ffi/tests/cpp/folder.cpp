@@ -17,15 +17,17 @@ static void a_node_goes_on_after_a_restart(const temporary &root)
     const std::string path = root / "one";
     for (uint64_t life = 1; life <= 3; ++life) {
         // ANCHOR: open
-        storage log = storage::open(path, membership({1})).value();
+        storage log = storage::open(path).value();
         raftcore::node node = raftcore::node::create(raftcore::config(1), log).value();
+        if (log.last_index().value() == 0) node.bootstrap({1}).value();
         // ANCHOR_END: open
+        settle(node);
         OK(node.campaign());
         // Every life adds the entry of its leader and one more, and applies all again.
         settle(node);
         OK(node.propose("x"));
         settle(node);
-        CHECK(node.state().value().applied == 2 * life);
+        CHECK(node.state().value().applied == 1 + 2 * life);
     }
 }
 
