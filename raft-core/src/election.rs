@@ -97,7 +97,7 @@ impl<S: Storage> Raft<S> {
         let obstacle = if !self.core.is_promotable() {
             Some("this node is no voter, or a snapshot is pending")
         } else if self.core.founding.is_mixed() {
-            Some("this node was bootstrapped, but its group was not")
+            Some("this node's bootstrap does not match the log of its group")
         } else if campaign != Campaign::Transfer && self.core.is_bound_by_lease() {
             // Its own vote would be the first to break what it promised.
             Some("the leader's lease has not run out")

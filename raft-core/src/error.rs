@@ -165,12 +165,12 @@ pub enum Refusal {
         /// The limit.
         limit: usize,
     },
-    /// This node was bootstrapped, and the leader's group was not. The node refuses the appends and
-    /// heartbeats of all leaders from now on, and does not campaign. It is counted as
-    /// [`RefusalKind::ConflictWithCommitted`].
+    /// This node was bootstrapped, and the leader's group was not, or with another list. The node
+    /// refuses the appends and heartbeats of all leaders from now on, and does not campaign. It is
+    /// counted as [`RefusalKind::ConflictWithCommitted`].
     #[error(
-        "this node was bootstrapped, but the leader's group was not: delete this node's storage, \
-         and start it in the same way as the other founders"
+        "this node's bootstrap does not match the leader's log: delete this node's storage. Start \
+         all founders in the same way with the same list, and do not bootstrap a member that joins"
     )]
     MixedFounding,
 }

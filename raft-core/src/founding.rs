@@ -32,10 +32,20 @@ pub(crate) struct Founding {
     /// Whether the node got its whole membership from a bootstrap and the later entries. Then a
     /// member that joins can do the same.
     is_in_log: bool,
-    /// Whether the log began with a bootstrap when the node started, or was bootstrapped since.
-    is_bootstrapped: bool,
-    /// Whether a leader has shown that its group was not bootstrapped, although this node was.
-    is_mixed: bool,
+    bootstrap: Bootstrap,
+}
+
+/// What the node has of a bootstrap, to compare it with the log of its first leader.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+enum Bootstrap {
+    #[default]
+    None,
+    /// At the start the log had entries of a bootstrap and no others. It may lack the last ones.
+    Stored,
+    /// The node was bootstrapped since its start.
+    Complete,
+    /// A leader has shown that its group was founded differently.
+    Contradicted,
 }
 
 impl Founding {
@@ -56,12 +66,13 @@ impl Founding {
             vote.into_iter().for_each(|leader| joiner.on_leader(leader));
             Box::new(joiner)
         });
-        Self { joiner, is_bootstrapped, ..Self::default() }
+        let bootstrap = if is_bootstrapped { Bootstrap::Stored } else { Bootstrap::None };
+        Self { joiner, is_in_log: false, bootstrap }
     }
 
     /// The node is bootstrapped now.
     pub(crate) fn on_bootstrap(&mut self) {
-        *self = Self { is_in_log: true, is_bootstrapped: true, ..Self::default() };
+        *self = Self { joiner: None, is_in_log: true, bootstrap: Bootstrap::Complete };
     }
 
     /// A snapshot has replaced the log and the membership.
@@ -79,9 +90,9 @@ impl Founding {
         self.is_in_log
     }
 
-    /// Whether this node was bootstrapped and its group was not.
-    pub(crate) const fn is_mixed(&self) -> bool {
-        self.is_mixed
+    /// Whether this node's bootstrap contradicts the log of a leader.
+    pub(crate) fn is_mixed(&self) -> bool {
+        self.bootstrap == Bootstrap::Contradicted
     }
 
     /// The node sees this entry with a change, before it is applied.
@@ -159,27 +170,31 @@ impl<S: Storage> Core<S> {
         is_stuck
     }
 
-    /// Refuses the message of a leader whose group was not bootstrapped, if this node was. Raft
-    /// would take the leader's first entries and this node's for the same, by their index and term.
+    /// Refuses the message of a leader whose log contradicts this node's bootstrap. Raft would take
+    /// the leader's first entries and this node's for the same, by their index and term.
     #[inline]
     pub(crate) fn check_founding(&mut self, append: Option<&Append>) -> Result<(), Refusal> {
-        if !self.founding.is_bootstrapped || self.log.last().term != BOOTSTRAP_TERM {
+        if self.founding.bootstrap == Bootstrap::None || self.log.last().term != BOOTSTRAP_TERM {
             return Ok(());
         }
-        // The node remembers it: not every message of that group shows it.
-        self.founding.is_mixed |= self.term() == BOOTSTRAP_TERM
-            || append.is_some_and(|append| self.contradicts_bootstrap(append));
-        if self.founding.is_mixed { Err(Refusal::MixedFounding) } else { Ok(()) }
+        let mut entries = append.into_iter().flat_map(|append| &append.entries);
+        if self.term() == BOOTSTRAP_TERM || entries.any(|it| self.contradicts_bootstrap(it)) {
+            // The node remembers it, because not every message of that group shows it.
+            self.founding.bootstrap = Bootstrap::Contradicted;
+        }
+        if self.founding.is_mixed() { Err(Refusal::MixedFounding) } else { Ok(()) }
     }
 
-    /// Whether an append has an entry that no bootstrapped group can have.
+    /// Whether no group with this node's bootstrap can have this entry.
     #[cold]
-    fn contradicts_bootstrap(&self, append: &Append) -> bool {
-        append.entries.iter().any(|entry| match entry.term {
-            BOOTSTRAP_TERM if !entry.is_conf_change() => true,
-            BOOTSTRAP_TERM => entry.index > Index(1) && prior_membership::read(entry).is_some(),
-            _ => entry.index <= self.log.committed(),
-        })
+    fn contradicts_bootstrap(&self, entry: &Entry) -> bool {
+        if entry.term != BOOTSTRAP_TERM {
+            return entry.index <= self.log.committed();
+        }
+        let is_complete = self.founding.bootstrap == Bootstrap::Complete;
+        !entry.is_conf_change()
+            || (is_complete && entry.index > self.log.last_index())
+            || (entry.index > Index(1) && prior_membership::read(entry).is_some())
     }
 }
 

@@ -64,9 +64,22 @@ fn a_bootstrapped_founder_that_has_refused_a_leader_does_not_campaign() {
 }
 
 #[test]
+fn a_joiner_that_is_bootstrapped_refuses_the_leader() {
+    for list in [&[3][..], &[1, 2, 3]] {
+        let mut group = Group::of([1, 2].map(|n| bootstrapped(n, MemoryStorage::new(), &[1, 2])));
+        group.elect(1);
+        group.join(bootstrapped(3, MemoryStorage::new(), list));
+        group[1].propose_conf_change(&one("v3")).unwrap();
+        group.run(2);
+        assert_eq!(group.refused.last(), Some(&(3, Error::Refused(Refusal::MixedFounding))));
+    }
+}
+
+#[test]
 fn the_refusal_of_a_mixed_founding_names_the_cure() {
-    let expected = "this node was bootstrapped, but the leader's group was not: delete this node's \
-        storage, and start it in the same way as the other founders";
+    let expected = "this node's bootstrap does not match the leader's log: delete this node's \
+        storage. Start all founders in the same way with the same list, and do not bootstrap a \
+        member that joins";
     assert_eq!(Refusal::MixedFounding.to_string(), expected);
 }
 
