@@ -10,7 +10,7 @@ use std::error::Error;
 use std::path::Path;
 
 use bytes::Bytes;
-use raftcore::{ConfState, Config, Node};
+use raftcore::{ConfState, Config, Index, Node, Peer};
 use raftcore_log::GroupStorage;
 
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
@@ -43,12 +43,16 @@ struct Member {
 
 impl Member {
     // ANCHOR: start
-    /// A first start and a restart are the same.
+    /// Founds a group of one in a new folder, and continues from what is stored otherwise.
     fn start(folder: &Path) -> Result<Self> {
-        // A group of one has its member from the start. Larger groups are bootstrapped.
-        let storage = raftcore_log::open(folder, ConfState::with_voters([1]))?;
-        let node = Node::new(&Config::new(1, 42), storage)?;
+        let storage = raftcore_log::open(folder, ConfState::default())?;
+        let mut node = Node::new(&Config::new(1, 42), storage)?;
+        if node.status().last_index == Index::ZERO {
+            node.bootstrap(&[Peer { id: node.id(), context: Bytes::new() }])?;
+        }
         let mut member = Self { node, applied: Vec::new() };
+        // A node campaigns only when it has applied the changes that add the members.
+        member.run()?;
         // Alone, it need not wait for an election timeout.
         member.node.campaign()?;
         member.run()?;
