@@ -491,7 +491,7 @@ static void on_command(char *line) {
     } else if (strcmp(verb, "voter") == 0 && is_id && !is_learner(id)) {
         answer("error: add it as a learner first", "");
     } else if (strcmp(verb, "voter") == 0 && is_id) {
-        status = propose_change(RAFTCORE_CONF_CHANGE_ADD_VOTER, id, "");
+        status = propose_change(RAFTCORE_CONF_CHANGE_ADD_VOTER, id, find_peer(id)->address);
     } else if (strcmp(verb, "remove") == 0 && is_id) {
         status = propose_change(RAFTCORE_CONF_CHANGE_REMOVE, id, "");
     } else if (strcmp(verb, "lead") == 0 && argument == NULL) {
@@ -594,7 +594,6 @@ static void start(const raftcore_peer *founders, size_t count) {
     check(raftcore_config_init(&config, sizeof config, &error));
     config.id = self.id;
     config.applied = applied;
-    config.step_down_on_removal = 1;
     request = config.seed >> 1; /* The seed comes from the operating system. */
     check(raftcore_node_create(&config, memory, &node, &error));
     check(raftcore_node_set_log(node, RAFTCORE_LOG_WARN, print_warning, NULL, NULL, &error));

@@ -172,8 +172,7 @@ class Member:
         self.network = Network(id, address, self.events)
         self.log = Log(Path(f"member-{id}.log"))
         self.restore(self.log.memory.snapshot())
-        config = raftcore.Config(id=id, applied=self.applied, step_down_on_removal=True)
-        self.node = raftcore.RawNode(config, self.log.memory)
+        self.node = raftcore.RawNode(raftcore.Config(id=id, applied=self.applied), self.log.memory)
         # A founder's log is empty until its first write is complete. A joiner has no list.
         if founders and self.log.memory.last_index() == 0:
             self.node.bootstrap(raftcore.Peer(id, address) for id, address in founders)
@@ -295,7 +294,8 @@ class Member:
                 case [b"voter", id] if parse_id(id) not in self.members.learners:
                     self.answer("error: add it as a learner first")
                 case [b"voter", id]:
-                    self.propose_change(ConfChangeKind.ADD_VOTER, parse_id(id))
+                    address = self.network.addresses[parse_id(id)]
+                    self.propose_change(ConfChangeKind.ADD_VOTER, parse_id(id), address)
                 case [b"remove", id]:
                     self.propose_change(ConfChangeKind.REMOVE, parse_id(id))
                 case [b"lead"]:

@@ -421,7 +421,7 @@ func (m *member) onCommand(line string) {
 	case verb == "voter" && isID && !slices.Contains(m.members.GetLearners(), id):
 		err = errors.New("add it as a learner first")
 	case verb == "voter" && isID:
-		err = m.proposeChange(pb.ConfChangeAddNode, id, nil)
+		err = m.proposeChange(pb.ConfChangeAddNode, id, []byte(m.addresses[id]))
 	case verb == "remove" && isID:
 		err = m.proposeChange(pb.ConfChangeRemoveNode, id, nil)
 	case whole == "lead":
