@@ -14,6 +14,7 @@ from .. import (
     Config,
     ConfState,
     Entry,
+    InvalidMessage,
     MemoryStorage,
     NotLeader,
     Position,
@@ -21,6 +22,7 @@ from .. import (
     RaftError,
     RawNode,
     Ready,
+    RefusalReason,
     Role,
     SnapshotStatus,
     Status,
@@ -28,6 +30,11 @@ from .. import (
 from .._raftcore import _Referee
 from ._svg import timeline
 from ._violation import Violation
+
+# The version of a stored run, which is replayed by the rules of its version. In version 1, which
+# has no number in its JSON, a removed leader goes on leading by default, and `snapshot_entries`
+# alone decides when a snapshot is made.
+_VERSION = 2
 
 
 class Machine(Protocol):
@@ -64,6 +71,10 @@ class RegisterMachine:
     def restore(self, data: bytes) -> None:
         """Read the list from JSON."""
         self.log = [bytes.fromhex(item) for item in json.loads(data)]
+
+
+def _ids(members: ConfState) -> set[int]:
+    return {*members.voters, *members.voters_outgoing, *members.learners}
 
 
 class _Member:
@@ -106,6 +117,7 @@ class SimCluster:
         self.now: int = 0
         self.trace: list[dict[str, Any]] = []
         self._setup = {"size": size, "seed": seed, "snapshot_entries": snapshot_entries, **config}
+        self._version = _VERSION
         self._make_machine = machine
         self._config = config
         self._snapshot_entries = snapshot_entries
@@ -238,7 +250,11 @@ class SimCluster:
                 self._settle_all()
 
     def change(self, kind: ConfChangeKind, member: int) -> None:
-        """Propose a membership change at the leader; a new member starts empty."""
+        """Propose a membership change at the leader; a new member starts empty.
+
+        Without a leader nothing happens, and like any proposal the change may be refused or lost.
+        ADD_VOTER promotes a learner. A removed member runs until you crash it.
+        """
         with self._action("change", int(kind), member):
             node = self._node(self.leader())
             if node is None:
@@ -256,7 +272,7 @@ class SimCluster:
 
     @property
     def members(self) -> list[int]:
-        """The ids of all nodes, crashed ones included."""
+        """The ids of all nodes, crashed and removed ones included."""
         return sorted(self._members)
 
     def alive(self) -> list[int]:
@@ -288,13 +304,14 @@ class SimCluster:
         return self._members[member].applied
 
     def converged(self) -> bool:
-        """Whether a leader leads and all running nodes have applied the same."""
-        alive = self.alive()
+        """Whether a leader leads and all running members of its group have applied the same."""
         leader = self.leader()
         if leader is None:
             return False
-        last = self.node(leader).status().last_index
-        return all(self.applied(member) == last for member in alive) and (
+        status = self.node(leader).status()
+        # A node outside the group gets no entries.
+        alive = {leader, *_ids(status.conf_state)}.intersection(self.alive())
+        return all(self.applied(member) == status.last_index for member in alive) and (
             len({self.machine(member).snapshot() for member in alive}) == 1
         )
 
@@ -302,15 +319,18 @@ class SimCluster:
 
     def to_json(self) -> str:
         """Give the run as JSON: what it takes to replay it, and what happened."""
-        return json.dumps(
-            {"setup": self._setup, "actions": self._actions, "trace": self.trace}, indent=1
-        )
+        run = {"setup": self._setup, "actions": self._actions, "trace": self.trace}
+        return json.dumps({"version": self._version, **run}, indent=1)
 
     @classmethod
     def replay(cls, text: str, machine: Callable[[], Machine] = RegisterMachine) -> SimCluster:
         """Play a run again from its JSON; AssertionError when it goes another way."""
         run = json.loads(text)
+        version: int = run.get("version", 1)
+        if version == 1:
+            run["setup"].setdefault("step_down_on_removal", False)
         cluster = cls(machine=machine, **run["setup"])
+        cluster._version = version
         for name, *arguments in run["actions"]:
             if name == "propose":
                 arguments[0] = bytes.fromhex(arguments[0])
@@ -372,12 +392,21 @@ class SimCluster:
             node = self._node(to)
             if node is None or not self._connected(sender, to):
                 continue
-            with contextlib.suppress(ProposalDropped, NotLeader):
-                node.step(data)
+            self._step(node, data)
             self._settle(to)
         for member in self.alive():
             self.node(member).tick()
             self._settle(member)
+
+    def _step(self, node: RawNode, data: bytes) -> None:
+        try:
+            node.step(data)
+        except (ProposalDropped, NotLeader):
+            pass
+        except InvalidMessage as error:
+            # A member's answer may arrive after its removal. Any other refusal is a fault.
+            if error.reason is not RefusalReason.NOT_A_MEMBER:
+                raise
 
     def _settle_all(self) -> None:
         for member in self.alive():
@@ -424,8 +453,14 @@ class SimCluster:
             one.machine.apply(entry.data)
         one.applied = entry.index
         self._referee.applied(member, entry, one.machine.snapshot())
-        if change is not None:
-            one.members = one.node.apply_conf_change(entry).conf_state
+        if change is None:
+            return
+        applied = one.node.apply_conf_change(entry)
+        if applied.overtaken and self._version > 1:
+            # The node answers with the members of a later snapshot, which its next Ready brings.
+            one.members = ConfState()
+        else:
+            one.members = applied.conf_state
             self._referee.changed(member, entry.index, one.members)
 
     def _write(self, member: int, ready: Ready) -> None:
@@ -437,8 +472,14 @@ class SimCluster:
         memory.persist(ready)
 
     def _compact(self, one: _Member) -> None:
-        last = one.memory.snapshot().index
-        if self._snapshot_entries and one.applied - last >= self._snapshot_entries:
+        # A snapshot needs the membership, which a joiner knows only after its first change.
+        if not self._snapshot_entries or not one.members.voters:
+            return
+        last = one.memory.snapshot()
+        is_due = one.applied - last.index >= self._snapshot_entries
+        # A new member ignores a snapshot that does not name it.
+        lacks_member = last.index > 0 and not _ids(one.members) <= _ids(last.conf_state)
+        if is_due or (lacks_member and self._version > 1):
             one.memory.create_snapshot(one.applied, one.machine.snapshot(), one.members)
             one.memory.compact(one.applied)
 
