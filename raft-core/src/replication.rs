@@ -217,7 +217,7 @@ impl Leader {
             self.on_append_rejected(core, from, index, rejection);
             return Ok(());
         }
-        progress.on_snapshot_answered(index);
+        progress.on_accepted(index);
         // An answer that tells nothing new can still end a probe, for example after the member was
         // reported unreachable.
         let ends_probe =
@@ -274,9 +274,11 @@ impl Leader {
         let Rejection { hint, hint_term } = rejection;
         let probe = if hint_term.0 > 0 { core.log.last_at_most(hint, hint_term).0 } else { hint };
         let Some(progress) = self.progress_mut(from) else { return };
-        // A member that rejects what it has acknowledged has lost its log, unless the rejection is
-        // old. It would reject the next probe too, and the exchange would never end.
-        if rejected > progress.match_index() && progress.on_rejected(rejected, probe) {
+        if progress.has_lost_log(rejected) {
+            // It would reject the next probe too, and the exchange would never end.
+            return;
+        }
+        if progress.on_rejected(rejected, probe) {
             if matches!(progress.state(), State::Replicate(_)) {
                 progress.become_probe();
             }

@@ -59,6 +59,9 @@ impl State {
 /// After so many election timeouts a member that ignored a snapshot gets the same one again.
 const IGNORED_SNAPSHOT_ELECTIONS: u8 = 50;
 
+/// So many rejections of an acknowledged entry in a row are taken for late ones.
+const LATE_REJECTIONS: u8 = 4;
+
 /// What became of the last snapshot, if it was sent although the member cannot use it as stored.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum LastSnapshot {
@@ -97,6 +100,8 @@ pub struct Progress {
     pub(crate) echo: ReadEcho,
     /// How often a snapshot was taken for lost since the member last answered.
     lost_snapshots: u8,
+    /// How often the member has rejected its match index since it last accepted an append.
+    rejections_of_match: u8,
     /// Ticks since the pending snapshot was sent, or reported to be on its way.
     snapshot_elapsed: u32,
     last_snapshot: LastSnapshot,
@@ -117,6 +122,7 @@ impl Progress {
             has_pending_append: false,
             echo: ReadEcho::default(),
             lost_snapshots: 0,
+            rejections_of_match: 0,
             snapshot_elapsed: 0,
             last_snapshot: LastSnapshot::Forgotten,
         }
@@ -244,8 +250,8 @@ impl Progress {
     /// The member has acknowledged `index`, which is not counted yet. If it still lacks the pending
     /// snapshot, it has no use for that one, for example because it is not named in it: the next
     /// one need not wait longer.
-    pub(crate) fn on_snapshot_answered(&mut self, index: Index) {
-        self.lost_snapshots = 0;
+    pub(crate) fn on_accepted(&mut self, index: Index) {
+        (self.lost_snapshots, self.rejections_of_match) = (0, 0);
         if index > self.match_index {
             self.last_snapshot = LastSnapshot::Forgotten;
         } else if self.last_snapshot == LastSnapshot::Unanswered {
@@ -324,6 +330,16 @@ impl Progress {
         self.paused = false;
         self.debug_check();
         true
+    }
+
+    /// Counts the rejection of an append whose entries follow on `rejected`. Returns whether the
+    /// member keeps rejecting an entry that it has acknowledged.
+    pub(crate) fn has_lost_log(&mut self, rejected: Index) -> bool {
+        if rejected != self.match_index || !matches!(self.state, State::Probe) {
+            return false;
+        }
+        self.rejections_of_match = self.rejections_of_match.saturating_add(1);
+        self.rejections_of_match > LATE_REJECTIONS
     }
 
     /// The member rejected an append whose entries follow on `rejected`, and hinted that the logs

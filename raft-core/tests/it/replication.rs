@@ -422,6 +422,7 @@ fn a_member_that_has_lost_acknowledged_entries_gets_no_endless_probes() {
         group.propose(1, "second");
         group.tick(1, 10);
         let to_member = group.sent.iter().filter(|message| message.to.get() == 3);
-        assert!(to_member.count() <= 15, "{:?}", texts(&group.sent));
+        let appends = to_member.filter(|message| message.body.kind() == MessageKind::Append);
+        assert!(appends.count() <= 10, "{:?}", texts(&group.sent));
     }
 }
