@@ -205,7 +205,7 @@ public:
 
     // Ready.
 
-    /// Whether next_ready has something to hand out or to say.
+    /// Whether next_ready may have something to hand out or to say. Its Ready can still be empty.
     bool has_ready() const noexcept { return raftcore_node_has_ready(raw()) != 0; }
     result<ready> next_ready() { return taken<raftcore_node_ready>(); }
     /// Waits for one; without one when the time is over or somebody called wake. Negative: waits

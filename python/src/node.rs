@@ -471,7 +471,8 @@ impl RawNode {
         self.checked_call(py, input, |node| node.report_snapshot(member, status))
     }
 
-    /// Whether there is a Ready. Cheap enough to be called after every other call.
+    /// Whether there may be a Ready: `ready` can still return None. Cheap enough to be called after
+    /// every other call.
     fn has_ready(&self, py: Python<'_>) -> PyResult<bool> {
         Ok(self.with(py, |state| Ok(state.node.has_ready()))? || self.lacks_entries())
     }

@@ -8,6 +8,7 @@ use crate::error::{Error, Refusal};
 use crate::event::Event;
 use crate::ids::{NodeId, Position, Term};
 use crate::log::Storage;
+use crate::membership::Joiner;
 use crate::message::{Body, CommitPoint, Message, VoteRequest, VoteResponse};
 use crate::quorum::VoteResult;
 use crate::role::{Raft, Role};
@@ -96,6 +97,9 @@ impl<S: Storage> Raft<S> {
         }
         let obstacle = if !self.core.is_promotable() {
             Some("this node is no voter, or a snapshot is pending")
+        } else if self.core.founding.joiner().is_some_and(Joiner::is_unsure) {
+            self.core.emit(|| Event::MembershipUnknown);
+            return Ok(());
         } else if self.core.founding.is_mixed() {
             Some("this node's bootstrap does not match the log of its group")
         } else if campaign != Campaign::Transfer && self.core.is_bound_by_lease() {
@@ -160,6 +164,7 @@ impl<S: Storage> Raft<S> {
     ) -> Result<(), Refusal> {
         check_limit(request.last.index)?;
         self.learn_commit(term, request.committed);
+        self.core.founding.on_candidate(from);
         let core = &mut self.core;
         // A term that began by anything but a request for a vote does not end what was promised.
         let is_bound = core.is_bound_by_lease() && !request.transfer && !is_pre_vote;

@@ -233,8 +233,8 @@ impl Event {
 
 const NO_SNAPSHOT: &str = "but the storage has none that it can use: make one";
 const MEMBERSHIP_UNKNOWN: &str = "does not know the members and cannot lead, because its log does \
-    not name the founders: restart it with the founders' list in its storage, or propose an update \
-    of any member (not from Go, and not in encoded form)";
+    not name the founders: restart it with the founders' list in its storage (membership_index 0), \
+    or propose an update of any member (not from Go, and not in encoded form)";
 
 impl fmt::Display for Event {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -16,9 +16,12 @@ use crate::error::Refusal;
 use crate::event::Event;
 use crate::ids::{Index, NodeId, Term};
 use crate::log::{Log, Storage};
-use crate::membership::{ChangeError, ConfChangeV2, Joiner, Membership, begins_bootstrap};
+use crate::membership::{
+    ChangeError, ConfChangeV2, Joiner, Membership, begins_bootstrap, changes_in,
+};
 use crate::message::Append;
 use crate::role::Raft;
+use crate::state::HardState;
 use crate::wire::prior_membership;
 
 /// The term of a bootstrap's entries. A bootstrapped group has no leader in it.
@@ -49,21 +52,25 @@ enum Bootstrap {
 }
 
 impl Founding {
-    /// The state of a node that starts with this stored membership and vote.
+    /// The state of a node that starts with this stored state.
     pub(crate) fn at_start<S: Storage>(
         own: NodeId,
         stored: &Membership,
-        vote: Option<NodeId>,
+        hard_state: &HardState,
         log: &mut Log<S>,
     ) -> Self {
         let is_compacted = log.base() > Index::ZERO;
         // Only a log without later terms needs the check for mixed foundings.
-        let is_bootstrapped = !is_compacted
-            && log.last().term == BOOTSTRAP_TERM
+        let is_first_term = log.last().term == BOOTSTRAP_TERM;
+        let is_bootstrapped = (is_first_term || stored.is_empty())
+            && log.term(Index(1)) == Some(BOOTSTRAP_TERM)
+            && !is_compacted
             && log.slice(Index(1), Index(2), 0).is_ok_and(|it| it.iter().any(begins_bootstrap));
         let joiner = stored.is_empty().then(|| {
             let mut joiner = Joiner::new(own, is_compacted);
-            vote.into_iter().for_each(|leader| joiner.on_leader(leader));
+            if !is_compacted && !is_bootstrapped {
+                read_evidence(&mut joiner, hard_state, log);
+            }
             Box::new(joiner)
         });
         let bootstrap = if is_bootstrapped { Bootstrap::Stored } else { Bootstrap::None };
@@ -93,6 +100,13 @@ impl Founding {
     /// Whether this node's bootstrap contradicts the log of a leader.
     pub(crate) fn is_mixed(&self) -> bool {
         self.bootstrap == Bootstrap::Contradicted
+    }
+
+    /// This node asks for a vote.
+    pub(crate) fn on_candidate(&mut self, candidate: NodeId) {
+        if let Some(joiner) = &mut self.joiner {
+            joiner.on_candidate(candidate);
+        }
     }
 
     /// The node sees this entry with a change, before it is applied.
@@ -125,42 +139,32 @@ impl Founding {
         let prior = match handed_out.as_ref().or(entry) {
             Some(entry) if begins_bootstrap(entry) => Some(Membership::default()),
             Some(entry) => prior_membership::read(entry),
-            None => joiner.is_first_member(change).then(|| joiner.replayed().clone()),
+            None => joiner.is_founder_in(change).then(|| joiner.replayed().clone()),
         };
         let applied = prior.map(|prior| prior.apply_or_skip(change));
         if let Some(applied) = applied.filter(|(membership, _)| !membership.is_empty()) {
             self.joiner = None;
             return applied;
         }
-        let skipped = joiner.apply(change).err().filter(|_| joiner.is_plausible());
+        // A node that does not know the members cannot tell whether the others skip the change.
+        let is_logged = handed_out.is_some();
+        let skipped = joiner.apply(change).err().filter(|_| joiner.has_members() || !is_logged);
         (joiner.membership(), skipped)
     }
 }
 
+/// Lets a node that starts look for its vote in the whole log, so that the first change that it
+/// applies has the right result. If the log cannot be read, the node looks while it applies.
+fn read_evidence<S: Storage>(joiner: &mut Joiner, hard_state: &HardState, log: &mut Log<S>) {
+    if let Some(candidate) = hard_state.vote {
+        joiner.on_leader(candidate, hard_state.term);
+    }
+    if let Ok(entries) = log.conf_changes(Index::ZERO, log.last_index()) {
+        joiner.on_read(&changes_in(&entries), log.last().term);
+    }
+}
+
 impl<S: Storage> Core<S> {
-    /// These committed entries are handed out while the membership is not established.
-    #[cold]
-    pub(crate) fn note_changes(&mut self, committed: &Entries) {
-        for entry in committed.iter().filter(|entry| entry.is_conf_change()) {
-            self.founding.on_change_entry(entry);
-        }
-        self.note_leader();
-    }
-
-    /// Takes the present leader as evidence about a membership that is not established.
-    pub(crate) fn note_leader(&mut self) {
-        let Some(leader) = self.leader() else { return };
-        let Some(joiner) = &mut self.founding.joiner else { return };
-        joiner.on_leader(leader);
-        // The vote is the only place in which every storage keeps this evidence over a restart. The
-        // term has a leader, so the vote decides nothing any more.
-        if let Some(unlisted) = joiner.unlisted_leader()
-            && self.vote().is_none()
-        {
-            self.vote_for(unlisted);
-        }
-    }
-
     /// Reports it if this node is a member and does not know the others. Returns whether it is so.
     pub(crate) fn report_unknown_membership(&mut self) -> bool {
         let is_stuck = self.founding.joiner().is_some_and(Joiner::is_stuck);
@@ -199,17 +203,42 @@ impl<S: Storage> Core<S> {
 }
 
 impl<S: Storage> Raft<S> {
-    /// The node follows a leader while its membership is not established. If the log has not added
-    /// that leader, the node gives up the membership that it has assumed.
+    /// These committed entries are handed out while the membership is not established.
+    #[cold]
+    pub(crate) fn on_handed_out_to_joiner(&mut self, committed: &Entries) {
+        let founding = &mut self.core.founding;
+        for entry in committed.iter().filter(|entry| entry.is_conf_change()) {
+            founding.on_change_entry(entry);
+        }
+        if let Some((joiner, last)) = founding.joiner.as_mut().zip(committed.last()) {
+            joiner.on_read(&changes_in(committed), last.term);
+        }
+        self.reconsider_membership();
+    }
+
+    /// Takes the present leader as evidence about a membership that is not established, and gives
+    /// up or resumes the membership that the node assumes.
     #[cold]
     pub(crate) fn reconsider_membership(&mut self) {
         let core = &mut self.core;
-        core.note_leader();
-        let is_refuted = core.founding.joiner().is_some_and(|joiner| !joiner.is_plausible());
-        if is_refuted && !core.membership.is_empty() {
-            let (unknown, applied) = (Membership::default(), core.log.applied());
-            core.log.storage.on_membership(&unknown, applied..=applied);
-            self.switch_to(unknown);
+        let (leader, term) = (core.leader(), core.term());
+        let Some(joiner) = &mut core.founding.joiner else { return };
+        if let Some(leader) = leader {
+            joiner.on_leader(leader, term);
+        }
+        let is_changed = joiner.has_members() == core.membership.is_empty();
+        let membership = is_changed.then(|| joiner.membership());
+        // The vote is the only place in which every storage can keep this evidence over a restart.
+        // The term has a leader, so the vote decides nothing any more.
+        if let Some(vote) = leader.and_then(|leader| joiner.vote_to_store(leader))
+            && core.vote().is_none()
+        {
+            core.vote_for(vote);
+        }
+        if let Some(membership) = membership {
+            let applied = core.log.applied();
+            core.log.storage.on_membership(&membership, applied..=applied);
+            self.switch_to(membership);
             self.core.report_unknown_membership();
         }
     }

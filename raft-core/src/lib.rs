@@ -101,7 +101,7 @@ pub use crate::error::{
 };
 pub use crate::event::{Event, Level, RepeatFilter};
 pub use crate::ids::{Index, NodeId, Position, Term};
-pub use crate::log::{Coverage, MemoryStorage, Storage};
+pub use crate::log::{Coverage, MemoryStorage, Storage, members_known_from};
 pub use crate::membership::{
     AnyConfChange, ConfChange, ConfChangeKind, ConfChangeSingle, ConfChangeV2, Membership,
     Transition,

@@ -114,7 +114,7 @@ impl<S: Storage> Node<S> {
         let membership = Membership::from_conf_state(&conf_state)
             .map_err(|error| Error::from(ConfigError::StoredMembership(error)))?;
         let mut log = Log::open(storage, &hard_state, config)?;
-        let mut founding = Founding::at_start(settings.id, &membership, hard_state.vote, &mut log);
+        let mut founding = Founding::at_start(settings.id, &membership, &hard_state, &mut log);
         let start = restart::membership_at_applied(&settings, membership, &mut founding, &mut log)?;
         log.storage.on_start(start.stored_index);
         log.storage.on_membership(&start.membership, start.stored_index.next()..=start.index);
@@ -172,7 +172,8 @@ impl<S: Storage> Node<S> {
         let stored = &raft.core.membership;
         let mut prior = stored.members().any(|id| !ids.contains(&id)).then(|| stored.clone());
         raft.core.founding.on_bootstrap();
-        raft.become_follower(BOOTSTRAP_TERM, None);
+        // The node may have voted in a later term already.
+        raft.become_follower(raft.core.term().max(BOOTSTRAP_TERM), None);
         for peer in peers {
             let (node, context) = (peer.id.get(), peer.context.clone());
             let kind = ConfChangeKind::AddVoter;

@@ -56,7 +56,6 @@ impl<S: Storage> Raft<S> {
         if is_changed || (skipped.is_none() && !membership.is_empty()) {
             self.switch_to(membership);
         }
-        self.core.note_leader();
         self.core.report_unknown_membership();
         match skipped {
             Some(error) => self.skip_conf_change(BadConfChange::Inapplicable(error)),

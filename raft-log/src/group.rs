@@ -104,8 +104,8 @@ pub(crate) struct Group {
     pub(crate) snapshot_members: ConfState,
     /// The membership that the program stored last, and after which entry it holds.
     pub(crate) members: Option<(Index, ConfState)>,
-    /// Whether the node on this storage has said that it does not know its members. Not stored.
-    pub(crate) is_node_without_members: bool,
+    /// The first entry after which the node on this storage knows its members. Not stored.
+    pub(crate) members_known_from: Index,
     pub(crate) snapshot: Option<StoredSnapshot>,
     /// The position that the entries follow.
     pub(crate) base: Position,

@@ -379,7 +379,7 @@ impl GroupStorage {
     ) -> Result<(ConfState, Option<Event>), Error> {
         // If the node could not tell its members from the log, neither can the storage.
         if known.voters.is_empty()
-            && self.with_state(|state| Ok(state.group(self.id)?.is_node_without_members))?
+            && index < self.with_state(|state| Ok(state.group(self.id)?.members_known_from))?
         {
             return Ok((known.clone(), None));
         }
@@ -554,9 +554,10 @@ impl Storage for GroupStorage {
         Ok(Some(Self::membership_index(self)?))
     }
 
-    fn on_membership(&mut self, membership: &Membership, _cause: RangeInclusive<Index>) {
+    fn on_membership(&mut self, membership: &Membership, cause: RangeInclusive<Index>) {
         if let Ok(group) = lock(&self.folder.shared.state).group(self.id) {
-            group.is_node_without_members = membership.is_empty();
+            group.members_known_from =
+                raftcore::members_known_from(group.members_known_from, membership, &cause);
         }
     }
 

@@ -20,6 +20,20 @@ pub struct Coverage {
     node: Option<(u64, Index)>,
     /// The stored membership is the one after each entry from the first index to the second.
     stored: Option<(Index, Index)>,
+    /// See [`members_known_from`].
+    known_from: Index,
+}
+
+/// The first entry after which a node knows its members, when it gets this membership. Before that
+/// entry the log does not name all members, so a storage must not take them from there either.
+#[doc(hidden)]
+#[must_use]
+pub fn members_known_from(
+    so_far: Index,
+    membership: &Membership,
+    cause: &RangeInclusive<Index>,
+) -> Index {
+    if membership.is_empty() { Index(u64::MAX) } else { so_far.min(*cause.start()) }
 }
 
 impl Coverage {
@@ -31,6 +45,7 @@ impl Coverage {
     /// See [`Storage::on_membership`](crate::Storage::on_membership).
     pub fn on_membership(&mut self, membership: &Membership, cause: RangeInclusive<Index>) {
         self.node = Some((digest(membership), *cause.end()));
+        self.known_from = members_known_from(self.known_from, membership, &cause);
         self.end_before(*cause.start());
     }
 
@@ -55,9 +70,9 @@ impl Coverage {
         self.stored = None;
     }
 
-    /// Whether the node has said that it does not know its members.
-    pub(super) fn is_node_without_members(&self) -> bool {
-        self.node.is_some_and(|(node, _)| node == digest(&Membership::default()))
+    /// Whether the node did not know its members after this entry.
+    pub(super) fn is_unknown_at(&self, index: Index) -> bool {
+        index < self.known_from
     }
 
     /// The last entry whose change the stored membership may contain, if that is known.

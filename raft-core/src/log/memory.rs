@@ -263,9 +263,7 @@ impl MemoryStorage {
         let covered = self.rare.coverage.for_snapshot(index).unwrap_or_default();
         let from = self.rare.snapshot.index().max(self.base.index).max(covered).next();
         // If the node could not tell its members from these entries, neither can the storage.
-        if index < from
-            || (stored.voters.is_empty() && self.rare.coverage.is_node_without_members())
-        {
+        if index < from || (stored.voters.is_empty() && self.rare.coverage.is_unknown_at(index)) {
             return Ok(stored.clone());
         }
         let entries = self.entries(from, index.next(), u64::MAX)?;

@@ -19,7 +19,7 @@ use bytes::Bytes;
 use raftcore_blocks::Writer;
 
 use batches::Batches;
-pub use coverage::Coverage;
+pub use coverage::{Coverage, members_known_from};
 pub use memory::MemoryStorage;
 pub use storage::Storage;
 use terms::TermRuns;

@@ -34,7 +34,7 @@ impl<S: Storage> Node<S> {
             ready.committed = self.raft.core.log.take_committed()?;
             self.outstanding.uncommitted_bytes = self.raft.uncommitted_bytes_of(&ready.committed);
             if self.raft.core.founding.joiner().is_some() {
-                self.raft.core.note_changes(&ready.committed);
+                self.raft.on_handed_out_to_joiner(&ready.committed);
             }
         }
         if self.raft.core.log.has_next_unstable() {

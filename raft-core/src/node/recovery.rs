@@ -2,7 +2,7 @@
 
 use super::Node;
 use crate::error::{Error, Misuse};
-use crate::ids::Position;
+use crate::ids::{Index, Position};
 use crate::log::Storage;
 use crate::membership::{ConfChange, ConfChangeV2, Joiner, Membership, begins_bootstrap};
 use crate::pending::Pending;
@@ -26,7 +26,7 @@ impl<S: Storage> Node<S> {
     ///
     /// # Errors
     /// [`Misuse::NotNew`] when the node was used already, [`Misuse::NoGroup`] when the storage
-    /// names no members, [`Error::Storage`] when the log cannot be read. Nothing was changed then.
+    /// is empty, [`Error::Storage`] when the log cannot be read. Nothing was changed then.
     pub fn recover_lost_quorum(&mut self) -> Result<(), Error> {
         self.check_fault()?;
         if !self.is_new() {
@@ -37,7 +37,7 @@ impl<S: Storage> Node<S> {
         let tail = core.log.conf_changes(core.log.applied(), core.log.last_index())?;
         let joiner = core.founding.joiner();
         let known = joiner.map_or(&core.membership, Joiner::replayed).clone();
-        if known.is_empty() && tail.is_empty() {
+        if known.is_empty() && core.log.last_index() == Index::ZERO {
             return Err(Misuse::NoGroup.into());
         }
         let is_in_log = core.founding.is_in_log()

@@ -2,7 +2,7 @@
 
 use raftcore::{Error, MemoryStorage, Peer, Refusal, RoleKind, wire};
 
-use crate::support::{Group, Member, id, one, voters};
+use crate::support::{Group, Member, id, one, vote, voters};
 
 fn bootstrapped(member: u64, storage: MemoryStorage, founders: &[u64]) -> Member {
     let peers: Vec<Peer> =
@@ -81,6 +81,14 @@ fn the_refusal_of_a_mixed_founding_names_the_cure() {
         storage. Start all founders in the same way with the same list, and do not bootstrap a \
         member that joins";
     assert_eq!(Refusal::MixedFounding.to_string(), expected);
+}
+
+#[test]
+fn a_bootstrap_after_a_vote_keeps_the_term_and_the_vote() {
+    let mut member = Member::on(1, MemoryStorage::new(), |_| ());
+    member.step(vote(2, 1, 2, (1, 2))).unwrap();
+    member.bootstrap(&[Peer { id: id(1), context: "".into() }]).unwrap();
+    assert_eq!((member.term(), member.vote()), (2, Some(2)));
 }
 
 #[test]

@@ -229,6 +229,16 @@ fn the_prior_membership_of_an_entry_that_is_proposed_again_does_not_count() {
 
 // Changes in encoded form, and logs of earlier releases.
 
+/// Members 4 and 5 have joined by changes in encoded form.
+fn with_unknowing_joiners() -> Group {
+    let mut group = founders();
+    for joiner in [4, 5] {
+        start(&mut group, joiner);
+    }
+    change_encoded(&mut group, "v4 v5");
+    group
+}
+
 #[test]
 fn a_change_in_encoded_form_keeps_its_bytes_at_the_leader_and_at_a_follower() {
     // The context ends like the request for the prior membership.
@@ -293,11 +303,7 @@ fn a_joiner_that_cannot_know_the_founders_stores_no_members_in_a_snapshot() {
 
 #[test]
 fn a_joiner_that_cannot_know_the_founders_is_cured_by_an_update_or_by_their_list() {
-    let mut group = founders();
-    for joiner in [4, 5] {
-        start(&mut group, joiner);
-    }
-    change_encoded(&mut group, "v4 v5");
+    let mut group = with_unknowing_joiners();
     group[4].storage_mut().inner.set_conf_state(voters(&[1, 2, 3]));
     group[4].restart();
     group.settle();
@@ -316,11 +322,7 @@ fn restart_without_vote(member: &mut Member) {
 
 #[test]
 fn a_joiner_of_an_earlier_release_gives_up_its_members_when_it_hears_a_founder() {
-    let mut group = founders();
-    for joiner in [4, 5] {
-        start(&mut group, joiner);
-    }
-    change_encoded(&mut group, "v4 v5");
+    let mut group = with_unknowing_joiners();
     for joiner in [4, 5] {
         restart_without_vote(&mut group[joiner]);
     }
@@ -330,6 +332,118 @@ fn a_joiner_of_an_earlier_release_gives_up_its_members_when_it_hears_a_founder()
     assert_eq!(errors.try_recv(), Ok(Event::MembershipUnknown));
     group[5].restart();
     assert!(!campaigns_apart(&mut group, &[4, 5]));
+}
+
+#[test]
+fn joiners_of_an_earlier_release_do_not_campaign_before_they_hear_a_founder() {
+    let mut group = with_unknowing_joiners();
+    group.members.values_mut().for_each(restart_without_vote);
+    let errors = errors(&mut group[5]);
+    assert!(!campaigns_apart(&mut group, &[4, 5]));
+    assert_eq!(errors.try_recv(), Ok(Event::MembershipUnknown));
+}
+
+#[test]
+fn a_restart_in_small_pages_returns_no_part_of_the_members() {
+    let mut group = with_unknowing_joiners();
+    group.elect(2);
+    group[5].config.max_committed_bytes_per_ready = 1;
+    group[5].restart();
+    while let Some(ready) = group[5].ready().unwrap() {
+        group[5].handle(ready);
+        assert_eq!(group[5].members(), UNKNOWN);
+    }
+}
+
+#[test]
+fn changes_that_are_applied_again_are_not_taken_for_the_founders() {
+    let mut group = with_unknowing_joiners();
+    for step in ["v4", "v5"] {
+        group[5].apply_conf_change(&one(step).into()).unwrap();
+    }
+    assert_eq!(group[5].members(), UNKNOWN);
+}
+
+#[test]
+fn a_snapshot_of_a_state_from_before_the_cure_has_no_members() {
+    let mut group = with_unknowing_joiners();
+    change(&mut group, "u1");
+    let storage = &mut group[4].storage_mut().inner;
+    assert_eq!(storage.create_snapshot(Index(4), None, "").unwrap().conf_state, voters(&[]));
+    let cured = storage.create_snapshot(Index(5), None, "").unwrap();
+    assert_eq!(cured.conf_state, voters(&[1, 2, 3, 4, 5]));
+}
+
+/// The founders are added again, and member 4 joins and leads.
+fn added_again_and_led_by_a_joiner() -> Group {
+    let mut group = founders();
+    start(&mut group, 4);
+    change_encoded(&mut group, "v1 v2 v3 v4");
+    group.elect(4);
+    group
+}
+
+#[test]
+fn a_joiner_has_the_founders_that_were_added_again_before_it_applies_its_leader() {
+    let mut group = added_again_and_led_by_a_joiner();
+    group.join(Member::on(5, MemoryStorage::new(), |c| c.max_committed_bytes_per_ready = 1));
+    let (send, memberships) = channel();
+    group[5].set_observer(Some(Box::new(move |event| {
+        if let Event::MembershipChanged { membership } = event {
+            drop(send.send(membership.clone()));
+        }
+    })));
+    change_encoded(&mut group, "v5");
+    let expected = ["1", "1 2", "1 2 3", "1 2 3 4", "1 2 3 4 5"].map(|it| format!("voters=({it})"));
+    assert_eq!(memberships.try_iter().collect::<Vec<_>>(), expected);
+}
+
+#[test]
+fn a_joiner_that_has_missed_the_change_that_adds_its_leader_reports_nothing() {
+    let mut group = added_again_and_led_by_a_joiner();
+    group.elect(1);
+    start(&mut group, 5);
+    let errors = errors(&mut group[4]);
+    group.isolate(4);
+    change_encoded(&mut group, "v5");
+    group.elect(5);
+    group.heal();
+    group.run(3);
+    assert_eq!((errors.try_iter().count(), group[4].members()), (0, group[5].members()));
+}
+
+#[test]
+fn joiners_elect_a_leader_while_a_founder_that_was_added_again_is_down() {
+    let mut group = Group::new(1);
+    group.elect(1);
+    start(&mut group, 2);
+    start(&mut group, 3);
+    change_encoded(&mut group, "v1 v2 v3");
+    group.members.remove(&1);
+    group.members.values_mut().for_each(Member::restart);
+    group.run_to_leader();
+}
+
+#[test]
+fn a_founder_that_has_added_itself_again_leads_after_a_restart_without_its_list() {
+    for applied in [0, 2] {
+        let mut group = Group::of([Member::on(1, MemoryStorage::new(), |_| ())]);
+        group[1].apply_conf_change(&one("v1").into()).unwrap();
+        change_encoded(&mut group, "v1");
+        group[1].config.applied = Index(applied);
+        group[1].restart();
+        group.run_to_leader();
+    }
+}
+
+#[test]
+fn a_learner_that_joined_before_the_founders_were_added_again_leads_after_them() {
+    let mut group = founders();
+    start(&mut group, 4);
+    change_encoded(&mut group, "l4 v1 v2 v3 v4 r3 r2 r1");
+    group.members.retain(|member, _| *member == 4);
+    restart_without_vote(&mut group[4]);
+    group.run_to_leader();
 }
 
 #[test]
@@ -429,4 +543,11 @@ fn a_recovery_at_entry_one_is_not_taken_for_a_bootstrap() {
     change_encoded(&mut group, "v4");
     assert_eq!(group[4].storage().first_index(), Ok(Index(1)));
     assert_eq!(group[4].members(), "voters=(1 4)");
+}
+
+#[test]
+fn a_survivor_that_has_compacted_its_log_without_knowing_the_members_is_recovered() {
+    let mut group = with_unknowing_joiners();
+    group[4].compact();
+    recover(&mut group, 4);
 }
