@@ -9,6 +9,12 @@ INTERNAL_CONSTRUCTOR = (
     "The constructor is not documented, and takes the native object behind it."
 )
 AIO_SESSION = "raftcore._aio_host.Session.__init__"
+STEP_DOWN = {
+    "raftcore._raftcore.Config.__new__: Parameter default was changed step_down_on_removal": (
+        "With the old default, a leader that had removed itself led forever and dropped every "
+        "write. A program that passes False keeps that behaviour."
+    )
+}
 BLOCKS = (
     "d8f9060 dropped the header, and with it a type parameter and arguments. "
     "The two released forms cannot both compile, so the later one stays."
@@ -40,9 +46,12 @@ ACCEPTED: dict[tuple[str, str], dict[str, str]] = {
         "raftcore: constructible_struct_adds_field: field VoteResponse.committed": COMMIT_IN_VOTES,
         **{f"raftcore-blocks: {line}": BLOCKS for line in BLOCKS_OF_9301902},
     },
+    ("python", "9301902"): STEP_DOWN,
     ("python", "d8f9060"): {
+        **STEP_DOWN,
         f"{AIO_SESSION}: Parameter was removed group": INTERNAL_CONSTRUCTOR,
         f"{AIO_SESSION}: Positional parameter was moved native": INTERNAL_CONSTRUCTOR,
     },
+    ("python", "a6b41e6"): STEP_DOWN,
 }
 """For a language and a release: each line of the tool's report, and the reason."""

@@ -1,6 +1,7 @@
 """Builds the unchanged example programs of a release on the library of this tree, and runs them."""
 
 import os
+import re
 import shlex
 import shutil
 import subprocess
@@ -21,16 +22,27 @@ ALONE = ["unshare", "--map-root-user", "--net", "sh", "-c", 'ip link set lo up &
 # The other parts of the tests have compiled the dependencies there.
 SHARED_BUILD = {"CARGO_BUILD_BUILD_DIR": str(ROOT / "target")}
 
+SOURCES = {".c", ".cpp", ".go", ".h", ".html", ".py", ".rs"}
+C_COMMENT = r"(?ms)^/\*.*?\*/"
+COMMENTS = {".c": C_COMMENT, ".h": C_COMMENT, ".rs": r"(?m)^//.*\n"}
+
 MANIFEST = f"""
 [package]
 name = "released-programs"
 edition = "2024"
 [workspace]
+[features]
+serde = ["dep:serde", "raftcore-host/serde"]
+axum = ["dep:axum", "axum/http1", "axum/tokio", "dep:tokio", "serde"]
 [dependencies]
+axum = {{ version = "0.8", optional = true, default-features = false }}
 bytes = "1"
+crc32c = "0.6"
 raftcore = {{ path = "{ROOT}/raft-core" }}
 raftcore-host = {{ path = "{ROOT}/raft-host" }}
 raftcore-log = {{ path = "{ROOT}/raft-log" }}
+serde = {{ version = "1", optional = true, features = ["derive"] }}
+tokio = {{ version = "1", optional = true, features = ["macros", "net", "rt", "signal"] }}
 [profile.dev]
 debug = "line-tables-only"
 [profile.dev.package.crc32c]
@@ -42,12 +54,39 @@ def run(*command: str | Path, folder: Path = ROOT, **environment: str) -> None:
     subprocess.run(command, cwd=folder, env={**os.environ, **environment}, check=True, timeout=900)
 
 
+# ---- Finding
+
+
+def find(tree: Path, path: str) -> Path:
+    """A program in a tree. Before a6b41e6, those in examples/core were in examples."""
+    has_core = (tree / "examples/core").exists()
+    return tree / (path if has_core else path.replace("examples/core/", "examples/"))
+
+
+def code(tree: Path, path: str) -> dict[str, str]:
+    """The source files of a program, without the comments of C and Rust that begin a line."""
+    program = find(tree, path)
+    if program.suffix and program.stem != "main":
+        files = [program]
+    else:
+        files = list((program.parent if program.suffix else program).glob("*"))
+    return {
+        file.name: re.sub(COMMENTS.get(file.suffix, ""), "", file.read_text())
+        for file in files
+        if file.exists() and file.suffix in SOURCES and not file.name.endswith("_test.go")
+    }
+
+
 def is_new_in(release: str, path: str) -> bool:
-    """Whether a release has this file, and no earlier one has it with the same content."""
+    """Whether a release has this program, and no earlier one has it with the same code."""
     names = list(RELEASES)
-    files = [sources(name) / path for name in names[: names.index(release) + 1]]
-    *earlier, content = [file.read_bytes() if file.exists() else None for file in files]
-    return content is not None and content not in earlier
+    *earlier, own = [code(sources(name), path) for name in names[: names.index(release) + 1]]
+    return bool(own) and own not in earlier
+
+
+def other_part(release: str, path: str) -> str | None:
+    """The part of the tests that runs this very program, because this tree still has it."""
+    return IN_OTHER_PARTS.get(path) if code(sources(release), path) == code(ROOT, path) else None
 
 
 # ---- Building
@@ -59,7 +98,7 @@ def output(release: str, path: str) -> Path:
 
 def build(release: str, path: str) -> list[str]:
     """Builds a program, and returns the command that starts it."""
-    source, program = sources(release) / path, output(release, path)
+    source, program = find(sources(release), path), output(release, path)
     match source.suffix:
         case ".py":
             return [PYTHON, str(source)]
@@ -90,7 +129,9 @@ def build_rust(source: Path, program: Path) -> None:
     binary = f'[[bin]]\nname = "{program.name}"\npath = "{source}"\n'
     (crate / "Cargo.toml").write_text(MANIFEST + binary)
     shutil.copy(ROOT / "Cargo.lock", crate)
-    run("cargo", "build", "--quiet", "--target-dir", "built", folder=crate, **SHARED_BUILD)
+    features = ",".join(name for name in ("axum", "serde") if f"use {name}::" in source.read_text())
+    cargo = ["cargo", "build", "--quiet", "--features", features, "--target-dir", "built"]
+    run(*cargo, folder=crate, **SHARED_BUILD)
     shutil.copy(crate / "built/debug" / program.name, program)
 
 
@@ -99,12 +140,12 @@ def services(release: str) -> list[list[str]]:
     """The commands of kv-c, kv-go and kv-python."""
     folder = output(release, "kv-c")
     variables = [f"RAFTCORE_CFLAGS=-I{ROOT}/include", f"RAFTCORE_LIBS={shlex.join(LIBRARY)}"]
-    source = sources(release) / "examples/kv-c"
+    source = find(sources(release), "examples/core/kv-c")
     run("make", "--silent", f"BUILD={folder}", "CFLAGS=-O0", *variables, folder=source)
-    others = ("examples/kv-go/main.go", "examples/kv-python/main.py")
-    return [[str(folder / "kv-c")], *(build(release, path) for path in others)]
+    return [[str(folder / "kv-c")], *(build(release, path) for path in SERVICES[1:])]
 
 
+@cache
 def python_package(release: str) -> Path:
     """Builds the release's own Python package, with its own library. Returns its PYTHONPATH."""
     tree, folder = sources(release), output(release, "python")
@@ -146,11 +187,15 @@ def play_job_queue(release: str, path: str) -> None:
     run(*ALONE, sys.executable, kills, "--rounds", "1", *build(release, path))
 
 
+ADDRESSES = "127.0.0.1:7101 127.0.0.1:7102 127.0.0.1:7103"
+DEMO = "examples/core/demo"
+SERVICES = ("examples/core/kv-c", "examples/core/kv-go/main.go", "examples/core/kv-python/main.py")
+
 PROGRAMS: dict[str, Callable[[str, str], None]] = {
-    "examples/c/quickstart.c": play_to_its_end,
-    "examples/c/journal.c": play_journal,
-    "examples/kv-cpp/main.cpp": play_to_its_end,
-    "examples/go/main.go": partial(play_dialogue, members=1, line="", answer="hello"),
+    "examples/core/c/quickstart.c": play_to_its_end,
+    "examples/core/c/journal.c": play_journal,
+    "examples/core/kv-cpp/main.cpp": play_to_its_end,
+    "examples/core/go/main.go": partial(play_dialogue, members=1, line="", answer="hello"),
     "raft-core/examples/cluster.rs": play_to_its_end,
     "raft-core/examples/durable.rs": play_to_its_end,
     "raft-core/examples/membership.rs": play_to_its_end,
@@ -166,5 +211,51 @@ PROGRAMS: dict[str, Callable[[str, str], None]] = {
     "examples/host/queue-go/main.go": play_job_queue,
     "examples/host/queue.py": play_job_queue,
     "examples/host/queue.rs": play_job_queue,
+    "examples/host/job_queue.py": play_job_queue,
+    "examples/host/shards.rs": partial(
+        play_dialogue, members=3, arguments="{id}", line="put tea green", answer="ok"
+    ),
+    "examples/host/sql.py": partial(
+        play_dialogue,
+        members=3,
+        arguments=f"{{id}} {ADDRESSES}",
+        line="create table teas as select 'green'\nselect * from teas",
+        answer="green",
+    ),
+    "examples/host/locks.py": partial(
+        play_dialogue,
+        members=3,
+        arguments=f"{{id}} 810{{id}} {ADDRESSES}",
+        line="PUT /locks/door?owner=ann&seconds=60",
+        answer='"owner":"ann"',
+    ),
+    "examples/host/store-axum/src/main.rs": partial(
+        play_dialogue, members=3, arguments="{id}", line="PUT /keys/tea", answer="green"
+    ),
+    "examples/host/store-go/main.go": partial(
+        play_dialogue,
+        members=1,
+        arguments="-id 1 -raft 127.0.0.1:7101 -http 127.0.0.1:8101",
+        line="PUT /keys/tea",
+        answer="green",
+    ),
 }
-"""How each program is run, in the releases that have it. `services` builds the other three."""
+"""How each program is run, in the releases that have it. `services` builds three more.
+
+examples/core/etcd needs etcd's server, which only `make test-etcd` compiles.
+"""
+
+IN_OTHER_PARTS = {
+    DEMO: "demo",
+    "examples/host/first.py": "host-faults",
+    "examples/host/job_queue.py": "host-faults",
+    "examples/host/locks.py": "host-faults",
+    "examples/host/queue-go/main.go": "host-faults",
+    "examples/host/queue.c": "host-faults",
+    "examples/host/queue.rs": "host-faults",
+    "examples/host/shards.rs": "host-faults",
+    "examples/host/sql.py": "host-faults",
+    "examples/host/store-axum/src/main.rs": "host-faults",
+    "examples/host/store-go/main.go": "go",
+}
+"""The programs of this tree that a part in tools/parts.py builds and runs."""
