@@ -41,6 +41,8 @@ pub enum NodeCall {
     ProposeMany(Vec<Bytes>),
     /// Proposes the change that is encoded in the entry.
     ProposeChange(Entry),
+    /// Proposes the entry's bytes as they are.
+    ProposeEncodedChange(Entry),
     ApplyChange(Entry),
     ApplyChangeEntry(Entry),
     ReadIndex(Bytes),
@@ -128,6 +130,8 @@ pub enum Setting {
 #[derive(Clone, PartialEq, Default, Debug)]
 pub struct Answer {
     pub result: String,
+    /// The entries that the storage has returned.
+    pub read: Vec<Entry>,
     pub events: Vec<String>,
     pub ready: Option<Ready>,
     /// The messages that the call has handed out.

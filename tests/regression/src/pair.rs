@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 use std::fmt::{Debug, Write};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use crate::call::{Answer, Call, Stored, Subject};
-use crate::known::{self, Case, Then};
+use raftcore::ConfState;
+
+use crate::call::{Answer, Call, NodeCall, StorageCall, Subject};
+use crate::known::{self, Case, Past, Then};
 use crate::versions::{StorageKind, Version};
 
 /// What is compared with what.
@@ -42,20 +44,38 @@ pub const CALLS: &str = "calls";
 pub struct Pair<'a> {
     pub comparison: Comparison,
     pub counts: &'a mut Counts,
+    pub founding: Founding,
+    /// Whether a node was bootstrapped in a way that does not fit `founding`.
+    is_mixed: bool,
     nodes: BTreeMap<u64, Both>,
+}
+
+/// How the nodes of a seed get their first members.
+#[derive(PartialEq)]
+pub enum Founding {
+    /// The seed plays no group.
+    None,
+    Bootstrap(Vec<u64>),
+    /// The founders have this list in their storages.
+    Stored(Vec<u64>),
 }
 
 struct Both {
     old: Box<dyn Subject>,
     new: Box<dyn Subject>,
     calls: Vec<Call>,
-    /// What the old version has said last of its storage.
-    stored: Stored,
+    past: Past,
 }
 
 impl<'a> Pair<'a> {
     pub fn new(comparison: Comparison, counts: &'a mut Counts) -> Self {
-        Self { comparison, counts, nodes: BTreeMap::new() }
+        Self {
+            comparison,
+            counts,
+            founding: Founding::None,
+            is_mixed: false,
+            nodes: BTreeMap::new(),
+        }
     }
 
     pub fn count(&mut self, what: &'static str) {
@@ -70,19 +90,35 @@ impl<'a> Pair<'a> {
             old: old.subject(storage),
             new: new.subject(storage),
             calls: Vec::new(),
-            stored: Stored::default(),
+            past: Past::default(),
         });
         if matches!(call, Call::NewStorage(_)) {
             both.calls.clear();
         }
-        let answer = ask(&mut *both.old, &known::adapt(old, &call));
         let new_answer = ask(&mut *both.new, &call);
+        let old_call = match known::substitute(&call, &both.past, &new_answer) {
+            Some((other, name)) => {
+                *self.counts.entry(name).or_default() += 1;
+                other
+            }
+            None => known::adapt(old, &call),
+        };
+        let answer = ask(&mut *both.old, &old_call);
+        if let Call::Node(NodeCall::Bootstrap(ids)) = &call {
+            self.is_mixed |=
+                answer.result == "Ok(())" && self.founding != Founding::Bootstrap(ids.clone());
+        }
+        both.past.note(&call, &answer);
+        both.past.uncommitted_bytes =
+            new_answer.status.as_ref().map_or(0, |it| it.uncommitted_bytes);
         both.calls.push(call);
         let mut then = Then::Continue;
         if answer != new_answer || answer.result.starts_with(PANIC) {
             let mut case = Case {
                 calls: &both.calls,
-                stored: &both.stored,
+                stored: &both.past.stored,
+                past: &both.past,
+                is_mixed: self.is_mixed,
                 old: answer.clone(),
                 new: new_answer,
             };
@@ -98,12 +134,19 @@ impl<'a> Pair<'a> {
                 return Err(End::Unknown(describe(self.comparison, node, &case)));
             }
         }
+        both.past.status.clone_from(&answer.status);
         if let Some(stored) = &answer.stored {
-            both.stored = stored.clone();
+            both.past.stored = stored.clone();
         }
         match then {
             Then::Continue => Ok(answer),
             Then::StopNode => self.call(node, Call::Stop),
+            Then::GiveFounders => {
+                let stopped = self.call(node, Call::Stop)?;
+                let Founding::Stored(founders) = &self.founding else { return Ok(stopped) };
+                let members = ConfState::with_voters(founders.clone());
+                self.call(node, Call::Storage(StorageCall::SetConfState { index: 0, members }))
+            }
             Then::EndSeed => Err(End::Known),
         }
     }
@@ -135,7 +178,7 @@ fn describe(comparison: Comparison, node: u64, case: &Case<'_>) -> Difference {
             }
         )*};
     }
-    add_if_different!(result events ready sent members status stored);
+    add_if_different!(result read events ready sent members status stored);
     if old == new {
         add("result", &old.result, &new.result);
     }

@@ -19,6 +19,8 @@ pub struct World<'a> {
     pub pair: Pair<'a>,
     pub random: Random,
     pub options: Vec<Setting>,
+    /// Whether changes are proposed in encoded form, so that their entries name no membership.
+    pub encodes_changes: bool,
     /// Messages on their way, with the id of the sender.
     pub network: VecDeque<(u64, Encoded)>,
 }
@@ -81,6 +83,10 @@ impl Program {
         };
         program.call(world, Call::NewStorage(members))?;
         Ok(program)
+    }
+
+    pub fn leads(&self) -> bool {
+        self.status.as_ref().is_some_and(|status| status.leader == self.id)
     }
 
     /// Makes a call, and takes on the work that its answer brings.
@@ -219,7 +225,12 @@ impl Program {
             } else {
                 NodeCall::ApplyChange(entry)
             };
+            let has_led = self.leads();
             let Some(members) = self.on_node(world, call)?.members else { return Ok(()) };
+            let is_chosen = |option: &Setting| matches!(option, Setting::StepDownOnRemoval(_));
+            if has_led && !self.leads() && !world.options.iter().any(is_chosen) {
+                world.pair.count("removed leaders that step down by default");
+            }
             world.pair.count("membership changes");
             self.applied.1 = members;
         }

@@ -6,15 +6,16 @@ use raftcore::{Body, ConfState};
 
 use crate::arguments::{self, IDS};
 use crate::call::{Call, LaterCall, NodeCall};
-use crate::pair::{End, Pair};
+use crate::pair::{End, Founding, Pair};
 use crate::program::{Program, World};
 use crate::random::Random;
 use crate::versions::Version;
 
 /// What the seeds of a comparison must have reached, or the scenarios have stopped testing it.
-pub const REACHED: [&str; 6] = [
+pub const REACHED: [&str; 7] = [
     "compactions",
     "membership changes",
+    "removed leaders that step down by default",
     "restarts with applied",
     "snapshots restored",
     "vetoes",
@@ -24,7 +25,9 @@ pub const REACHED: [&str; 6] = [
 pub fn play(pair: Pair<'_>, seed: u64) -> Result<(), End> {
     let mut random = Random(seed);
     let options = arguments::options(&mut random, pair.comparison.old);
-    let mut world = World { pair, random, options, network: VecDeque::new() };
+    // Earlier releases cannot propose the bytes that today's core makes of other changes.
+    let encodes_changes = pair.comparison.old != Version::Va6b41e6 || seed.is_multiple_of(5);
+    let mut world = World { pair, random, options, encodes_changes, network: VecDeque::new() };
     if seed.is_multiple_of(3) { play_storage(&mut world) } else { Group::found(world)?.play() }
 }
 
@@ -68,6 +71,8 @@ impl<'a> Group<'a> {
     fn found(mut world: World<'a>) -> Result<Self, End> {
         let founders = &IDS[..world.random.pick(&[1, 2, 3, 3, 3])];
         let bootstraps = world.random.one_in(2);
+        let founding = if bootstraps { Founding::Bootstrap } else { Founding::Stored };
+        world.pair.founding = founding(founders.into());
         let mut programs = Vec::new();
         for id in IDS {
             let voters = if founders.contains(&id) && !bootstraps { founders } else { &[] };
@@ -89,9 +94,7 @@ impl<'a> Group<'a> {
 
     fn step(&mut self) -> Result<(), End> {
         let world = &mut self.world;
-        let leads =
-            |program: &Program| program.status.as_ref().is_some_and(|s| s.leader == program.id);
-        let leader = self.programs.iter().position(leads);
+        let leader = self.programs.iter().position(Program::leads);
         let any = world.random.below(IDS.len() as u64) as usize;
         let program = &mut self.programs[leader.filter(|_| world.random.one_in(2)).unwrap_or(any)];
         if program.status.is_none() {
@@ -185,6 +188,7 @@ fn request(world: &mut World<'_>) -> NodeCall {
     let random = &mut world.random;
     let id = 1 + random.below(5);
     match random.below(32) {
+        0..8 if world.encodes_changes => NodeCall::ProposeEncodedChange(arguments::change(random)),
         0..8 => NodeCall::ProposeChange(arguments::change(random)),
         8..11 => NodeCall::ReadIndex(arguments::payload(random)),
         11..13 => NodeCall::ProposeMany(

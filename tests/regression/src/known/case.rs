@@ -2,6 +2,7 @@
 
 use raftcore::{Body, Entry, Message, MessageKind};
 
+use super::Past;
 use crate::call::{Answer, Call, NodeCall, Ready, Sent, Setting, Status, StorageCall, Stored};
 
 pub struct Case<'a> {
@@ -9,6 +10,9 @@ pub struct Case<'a> {
     pub calls: &'a [Call],
     /// The storage before that call.
     pub stored: &'a Stored,
+    pub past: &'a Past,
+    /// Whether some node was bootstrapped although the group was not, or with another list.
+    pub is_mixed: bool,
     pub old: Answer,
     pub new: Answer,
 }
@@ -36,6 +40,11 @@ pub(super) fn receiver(event: &str, name: &str) -> Option<u64> {
 
 pub(super) fn receivers(answer: &Answer, name: &str) -> Vec<u64> {
     answer.events.iter().filter_map(|event| receiver(event, name)).collect()
+}
+
+/// The number after a name in a member's progress, such as `match=7`.
+pub(super) fn number_in(progress: &str, name: &str) -> Option<u64> {
+    progress.split(name).nth(1)?.split(' ').next()?.parse().ok()
 }
 
 impl Case<'_> {
@@ -95,10 +104,12 @@ impl Case<'_> {
         let snapshot = &self.stored.snapshot;
         let members = &snapshot.conf_state;
         let lists = [&members.voters, &members.learners, &members.voters_outgoing];
-        let progress = self.old.status.as_ref().and_then(|status| status.progress.get(&to));
-        let matched =
-            progress.and_then(|text| text.split("match=").nth(1)?.split(' ').next()?.parse().ok());
-        !lists.iter().any(|list| list.contains(&to)) || matched >= Some(snapshot.index().0)
+        !lists.iter().any(|list| list.contains(&to)) || self.matched(to) >= Some(snapshot.index().0)
+    }
+
+    /// The match index of a member, if the release's node leads.
+    fn matched(&self, member: u64) -> Option<u64> {
+        number_in(self.old.status.as_ref()?.progress.get(&member)?, "match=")
     }
 
     /// Accepts the members that `create_snapshot` has chosen, if the log has a change.

@@ -5,18 +5,25 @@
 //! test notices a fix that is lost.
 
 mod case;
+mod field;
+mod past;
 mod v9301902;
+mod va6b41e6;
 mod vd8f9060;
 
 pub use case::Case;
-pub use v9301902::{OPTIONS as OPTIONS_OF_9301902, adapt};
+pub use past::Past;
+pub use v9301902::OPTIONS as OPTIONS_OF_9301902;
+pub use va6b41e6::substitute;
 
+use crate::call::Call;
 use crate::pair::Comparison;
 use crate::versions::{StorageKind, Version};
 
 /// One reason for which answers differ.
 pub struct Known {
     pub name: &'static str,
+    /// None if the release gets another call instead: see `substitute`.
     pub effects: &'static [Effect],
     /// Whether so few seeds reach it that it need not occur.
     pub is_rare: bool,
@@ -32,18 +39,34 @@ pub enum Then {
     Continue,
     /// The two nodes are in different states now. Both restart from their storages.
     StopNode,
+    /// The same, for a node that has joined. Both storages get the founders' list, which is the
+    /// cure, so that the node does not differ again after each restart.
+    GiveFounders,
     /// The two storages differ.
     EndSeed,
 }
 
 pub fn of(comparison: Comparison) -> impl Iterator<Item = &'static Known> {
-    let lists = match (comparison.old, comparison.storage) {
-        (Version::V9301902, _) => [v9301902::KNOWN, &[]],
-        (Version::Vd8f9060, StorageKind::Memory) => [vd8f9060::IN_CORE, vd8f9060::IN_MEMORY],
-        (Version::Vd8f9060, StorageKind::Durable) => [vd8f9060::IN_CORE, vd8f9060::IN_LOG],
-        (Version::Today, _) => [&[][..], &[]],
+    use va6b41e6::{IN_ALL, OF_PROPOSALS, OF_RECOVERY};
+    let lists: &[&[Known]] = match (comparison.old, comparison.storage) {
+        (Version::V9301902, _) => &[v9301902::KNOWN, IN_ALL],
+        (Version::Vd8f9060, StorageKind::Memory) => {
+            &[OF_RECOVERY, vd8f9060::IN_CORE, vd8f9060::IN_MEMORY, IN_ALL]
+        }
+        (Version::Vd8f9060, StorageKind::Durable) => {
+            &[OF_RECOVERY, vd8f9060::IN_CORE, vd8f9060::IN_LOG, IN_ALL]
+        }
+        (Version::Va6b41e6, _) => &[OF_RECOVERY, OF_PROPOSALS, IN_ALL],
+        (Version::Today, _) => &[],
     };
-    lists.into_iter().flatten()
+    lists.iter().copied().flatten()
+}
+
+/// The call as a release gets it.
+pub fn adapt(release: Version, call: &Call) -> Call {
+    let mut call = v9301902::adapt(release, call);
+    va6b41e6::step_down_by_default(&mut call);
+    call
 }
 
 const fn known(name: &'static str, effects: &'static [Effect]) -> Known {

@@ -53,7 +53,7 @@ pub const OPTIONS: [Setting; 2] =
 
 /// The call as a release gets it. Since d8f9060 a node mixes its id into its seed, so that members
 /// with the same seed draw different timeouts. 9301902 gets the mixed seed.
-pub fn adapt(release: Version, call: &Call) -> Call {
+pub(super) fn adapt(release: Version, call: &Call) -> Call {
     let mut call = call.clone();
     if let (Version::V9301902, Call::Start { id, seed, .. }) = (release, &mut call) {
         *seed ^= Random(*id).number();

@@ -3,6 +3,7 @@
 
 mod today;
 mod v9301902;
+mod va6b41e6;
 mod vd8f9060;
 
 use crate::call::Subject;
@@ -11,6 +12,7 @@ use crate::call::Subject;
 pub enum Version {
     V9301902,
     Vd8f9060,
+    Va6b41e6,
     Today,
 }
 
@@ -26,6 +28,7 @@ impl Version {
         match self {
             Self::V9301902 => "9301902",
             Self::Vd8f9060 => "d8f9060",
+            Self::Va6b41e6 => "a6b41e6",
             Self::Today => "today",
         }
     }
@@ -36,6 +39,8 @@ impl Version {
             (Self::V9301902, StorageKind::Durable) => panic!("9301902 has no durable log"),
             (Self::Vd8f9060, StorageKind::Memory) => vd8f9060::in_memory(),
             (Self::Vd8f9060, StorageKind::Durable) => vd8f9060::durable(),
+            (Self::Va6b41e6, StorageKind::Memory) => va6b41e6::in_memory(),
+            (Self::Va6b41e6, StorageKind::Durable) => va6b41e6::durable(),
             (Self::Today, StorageKind::Memory) => today::in_memory(),
             (Self::Today, StorageKind::Durable) => today::durable(),
         }

@@ -1,5 +1,7 @@
 //! The core of the release 9301902.
 
+#[path = "shared/decoded.rs"]
+mod encoded;
 #[path = "shared/store.rs"]
 mod store;
 #[path = "shared/subject.rs"]

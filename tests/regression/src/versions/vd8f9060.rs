@@ -2,6 +2,8 @@
 
 #[path = "shared/durable.rs"]
 mod durable;
+#[path = "shared/decoded.rs"]
+mod encoded;
 #[path = "shared/later.rs"]
 mod later;
 #[path = "shared/store.rs"]

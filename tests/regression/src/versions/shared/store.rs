@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::library::{ConfState, Index, MemoryStorage, Ready, Storage, StorageAppend};
 use super::subject::Member;
 use super::values::{self, common, own, text};
-use crate::call::{StorageCall, Subject};
+use crate::call::{Answer, StorageCall, Subject};
 
 /// A storage that can be written. Each write returns its result as text.
 pub trait Store: Storage + Clone {
@@ -28,7 +28,7 @@ pub fn in_memory() -> Box<dyn Subject> {
     Box::new(Member::<MemoryStorage>::new())
 }
 
-pub fn call(store: &mut impl Store, call: &StorageCall) -> String {
+pub fn call(store: &mut impl Store, call: &StorageCall, answer: &mut Answer) -> String {
     let mut part = Ready::default();
     match call {
         StorageCall::Append(entries) => part.entries = entries.iter().map(own::entry).collect(),
@@ -43,7 +43,7 @@ pub fn call(store: &mut impl Store, call: &StorageCall) -> String {
         StorageCall::Compact(index) => return store.drop_entries(Index(*index)),
         StorageCall::Entries { low, high, max_bytes } => {
             let read = store.entries(Index(*low), Index(*high), *max_bytes);
-            return format!("{:?}", read.map(|read| values::entries(&read)).map_err(text));
+            return text(read.map(|read| answer.read = values::entries(&read)));
         }
         StorageCall::Term(index) => return text(store.term(Index(*index))),
     }

@@ -72,7 +72,7 @@ impl<S: Store> Subject for Member<S> {
                 answer.result = text(self.start(*id, *seed, options));
             }
             Call::Stop => self.stop(),
-            Call::Storage(call) => answer.result = store::call(self.storage(), call),
+            Call::Storage(call) => answer.result = store::call(self.storage(), call, &mut answer),
             Call::Node(call) => {
                 if let Some(running) = &mut self.running {
                     answer.result = running.call(call, &mut answer);
@@ -112,6 +112,9 @@ impl<S: Store> Running<S> {
             NodeCall::Propose(data) => text(node.propose(data.clone())),
             NodeCall::ProposeMany(payloads) => text(node.propose_many(payloads.clone())),
             NodeCall::ProposeChange(entry) => text(node.propose_conf_change(&change_in(entry))),
+            NodeCall::ProposeEncodedChange(entry) => {
+                text(super::encoded::propose(node, own::entry(entry)))
+            }
             NodeCall::ApplyChange(entry) => {
                 changed(node.apply_conf_change(&change_in(entry).into()), answer)
             }

@@ -1,0 +1,31 @@
+//! The protobuf field 15 of a membership change, which holds the membership before the change.
+//!
+//! The core's own code for it is not used, so that the comparison checks its bytes too.
+
+use bytes::Bytes;
+use raftcore::{ConfState, Entry, Position, Snapshot, wire};
+
+const KEY: u8 = 15 << 3 | 2;
+/// The field has the content of a snapshot's field 2.
+const KEY_IN_SNAPSHOT: u8 = 2 << 3 | 2;
+/// The empty field, with which a follower asks the leader to fill it in.
+pub const REQUEST: [u8; 2] = [KEY, 0];
+
+/// The data of a change that becomes the entry at this position.
+pub fn added(change: &[u8], position: Position, prior: &ConfState) -> Bytes {
+    let snapshot = Snapshot { position, conf_state: prior.clone(), data: Bytes::new() };
+    let encoded = wire::encode_snapshot(&snapshot);
+    assert_eq!(encoded[0], KEY_IN_SNAPSHOT);
+    [change, &[KEY], &encoded[1..]].concat().into()
+}
+
+/// The change without the field, and the membership in it, if the field names this entry.
+pub fn split(entry: &Entry) -> Option<(Bytes, ConfState)> {
+    let data = &entry.data;
+    let position = Position { term: entry.term, index: entry.index };
+    (0..data.len()).filter(|&at| entry.is_conf_change() && data[at] == KEY).find_map(|at| {
+        let encoded = Bytes::from([&[KEY_IN_SNAPSHOT], &data[at + 1..]].concat());
+        let prior = wire::decode_snapshot(encoded).ok()?.conf_state;
+        (added(&data[..at], position, &prior) == data).then(|| (data.slice(..at), prior))
+    })
+}

@@ -1,0 +1,81 @@
+//! What the known differences need to know about the earlier calls on a node.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use raftcore::{AppendResponse, Body, Message};
+
+use super::case::{number_in, stepped};
+use crate::call::{Answer, Call, LaterCall, NodeCall, Status, Stored};
+
+#[derive(Default)]
+pub struct Past {
+    /// What the release has said of its storage before the present call.
+    pub stored: Stored,
+    /// The release's status before that call.
+    pub status: Option<Status>,
+    /// Today's count before that call.
+    pub uncommitted_bytes: u64,
+    /// Whether the node started without a stored membership, and was since neither bootstrapped nor
+    /// restored from a snapshot.
+    pub is_joiner: bool,
+    /// The term and the index of each entry of a recovery, and of entry 1 of a bootstrap that
+    /// leaves out a stored member.
+    pub own_entries: BTreeSet<(u64, u64)>,
+    /// How often each member has rejected its match index since it last accepted an append.
+    pub rejections_of_match: BTreeMap<u64, u32>,
+}
+
+impl Past {
+    /// Notes what the present call has done on the release.
+    pub fn note(&mut self, call: &Call, answer: &Answer) {
+        let is_ok = answer.result.starts_with("Ok");
+        match (call, &self.status, &answer.status) {
+            (Call::Start { .. }, ..) => self.is_joiner = self.stored.members.voters.is_empty(),
+            (Call::Node(NodeCall::Bootstrap(ids)), Some(before), _) if is_ok => {
+                self.is_joiner = false;
+                let members = &before.members;
+                let lists = [&members.voters, &members.learners, &members.voters_outgoing];
+                if lists.into_iter().flatten().any(|id| !ids.contains(id)) {
+                    self.own_entries.insert((1, 1));
+                }
+            }
+            (Call::Node(NodeCall::Later(LaterCall::RecoverLostQuorum)), Some(was), Some(now)) => {
+                let indexes = (was.last_index..now.last_index).map(|index| index + 1);
+                self.own_entries.extend(indexes.map(|index| (now.hard_state.term.0, index)));
+            }
+            _ => {}
+        }
+        self.is_joiner &= !answer.events.iter().any(|event| event.starts_with("SnapshotRestored"));
+        self.count_rejections(call, answer);
+    }
+
+    fn count_rejections(&mut self, call: &Call, answer: &Answer) {
+        let term = self.status.as_ref().map(|status| status.hard_state.term);
+        if let Some(message) = stepped(call).filter(|_| answer.result.starts_with("Ok")) {
+            if self.is_rejection_of_match(&message) {
+                *self.rejections_of_match.entry(message.from.get()).or_default() += 1;
+            } else if let Body::AppendResponse(AppendResponse { rejection: None, .. }) =
+                message.body
+                && term == Some(message.term)
+            {
+                self.rejections_of_match.remove(&message.from.get());
+            }
+        }
+        let is_led =
+            |id: &u64| answer.status.as_ref().is_some_and(|it| it.progress.contains_key(id));
+        self.rejections_of_match.retain(|id, _| is_led(id));
+    }
+
+    /// Whether a member that this leader probes rejects its match index.
+    pub fn is_rejection_of_match(&self, message: &Message) -> bool {
+        let (Some(status), Body::AppendResponse(answer)) = (&self.status, &message.body) else {
+            return false;
+        };
+        answer.rejection.is_some()
+            && message.term == status.hard_state.term
+            && status.progress.get(&message.from.get()).is_some_and(|progress| {
+                progress.contains("StateProbe")
+                    && number_in(progress, "match=") == Some(answer.index.0)
+            })
+    }
+}
