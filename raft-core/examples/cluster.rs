@@ -119,7 +119,6 @@ impl Member {
     }
     // ANCHOR_END: turn
 
-    // ANCHOR: apply
     fn apply(&mut self, ready: &Ready) -> Result<(), Error> {
         for entry in &ready.committed {
             if entry.is_conf_change() {
@@ -131,7 +130,6 @@ impl Member {
         }
         Ok(())
     }
-    // ANCHOR_END: apply
 
     /// Applies `key=value`. An entry without data is a new leader's first one and changes nothing.
     fn apply_write(&mut self, entry: &Entry) {
@@ -208,7 +206,6 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    // ANCHOR: found
     /// A new group. Each of its members is bootstrapped, with the same list.
     pub fn found(ids: &[u64]) -> Result<Self, Error> {
         let mut cluster = Self::default();
@@ -222,7 +219,6 @@ impl Cluster {
         cluster.run()?;
         Ok(cluster)
     }
-    // ANCHOR_END: found
 
     /// Starts a member that joins the group, without bootstrap and with an empty storage.
     pub fn join(&mut self, newcomer: NodeId) -> Result<(), Error> {
@@ -240,7 +236,6 @@ impl Cluster {
         self.members.keys().copied().filter(|id| *id != one).collect()
     }
 
-    // ANCHOR: drive
     /// Ticks every member once. A real program ticks on a timer, every 100 ms or so.
     pub fn tick(&mut self) -> Result<(), Error> {
         for member in self.members.values_mut() {
@@ -269,9 +264,7 @@ impl Cluster {
             }
         }
     }
-    // ANCHOR_END: drive
 
-    // ANCHOR: deliver
     /// Delivers one message. The sender must learn when that fails, and whether a snapshot arrived:
     /// until then, the leader sends no entries to that member.
     fn deliver(&mut self, from: NodeId, to: NodeId, bytes: Bytes) -> Result<(), Error> {
@@ -292,7 +285,6 @@ impl Cluster {
         }
         Ok(())
     }
-    // ANCHOR_END: deliver
 
     /// Ticks until there is a leader.
     pub fn elect(&mut self) -> Result<NodeId, Error> {

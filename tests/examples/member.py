@@ -10,6 +10,8 @@ Expects what `make member` and tools/python-env build.
 import itertools
 import random
 import re
+import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -21,7 +23,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tools"))
 
-from processes import Process, answer, free_addresses, running, tell
+from processes import Process, free_port, running
 
 ROOT = Path(__file__).resolve().parents[2]
 Command = tuple[Path, ...]
@@ -31,9 +33,12 @@ PYTHON: Command = (ROOT / "target/python-env/bin/python", ROOT / "examples/core/
 FOUNDERS = (1, 2, 3)
 SEED = 1
 PATIENCE_SECONDS = 60
-# More than the programs' SNAPSHOT_EVERY and KEPT_ENTRIES together.
-PAST_COMPACTION = 125
-STATUS = re.compile(r"ok leader (\d+) applied (\d+) snapshot (\d+) voters(.*) learners(.*)")
+ANSWER_SECONDS = 2
+PAST_COMPACTION = 105  # more than the programs' SNAPSHOT_EVERY
+LONGEST_WORD = 64
+LONGEST_LIST = 4096
+SILENCE = "(no answer)"
+STATUS = re.compile(r"ok leader (\d+) applied (\d+) snapshot (\d+) voters \[(.*)] learners \[(.*)]")
 
 
 @dataclass(frozen=True)
@@ -54,7 +59,9 @@ class Group(unittest.TestCase):
     def setUp(self) -> None:
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="member-")))
         self.errors = self.enterContext((self.folder / "errors").open("ab"))
-        self.peers = {id: f"{id}={at}" for id, at in free_addresses(range(1, 6)).items()}
+        # The first port of a block may be the one that reserves it, for UDP.
+        self.ports = {id: free_port() + 1 for id in range(1, 6)}
+        self.peers = {id: f"{id}={port}" for id, port in self.ports.items()}
         self.founders: tuple[int, ...] = FOUNDERS
         self.members: dict[int, Process] = {}
         self.acknowledged: list[str] = []
@@ -72,6 +79,8 @@ class Group(unittest.TestCase):
         for id in ids:
             member = running(*self.command(id), folder=self.folder, stderr=self.errors.fileno())
             self.members[id] = self.enterContext(member)
+        for id in ids:
+            self.status(id)
 
     def kill(self, *ids: int) -> None:
         for id in ids:
@@ -81,11 +90,10 @@ class Group(unittest.TestCase):
             self.members.pop(id).wait()
 
     def run_to_end(self, *command: str | Path) -> tuple[int, str]:
-        """The exit code and the errors of a program without input."""
+        """The exit code and the errors of a program that must not start."""
         ended = subprocess.run(
             command,
             cwd=self.folder,
-            input="",
             text=True,
             capture_output=True,
             timeout=PATIENCE_SECONDS,
@@ -96,14 +104,29 @@ class Group(unittest.TestCase):
     def printed(self) -> str:
         return (self.folder / "errors").read_text()[-4000:]
 
+    def tell(self, id: int, line: str) -> socket.socket:
+        """Sends a command from a new socket, which therefore gets no answer to another one."""
+        client = self.enterContext(socket.socket(type=socket.SOCK_DGRAM))
+        client.settimeout(ANSWER_SECONDS)
+        client.connect(("127.0.0.1", self.ports[id]))
+        client.send(line.encode())
+        return client
+
+    def receive(self, client: socket.socket) -> str:
+        with client:
+            try:
+                return client.recv(1 << 16).decode().strip()
+            except (TimeoutError, ConnectionRefusedError):
+                return SILENCE
+
     def ask(self, id: int, line: str) -> str:
-        try:
-            return answer(self.members[id], line)
-        except (EOFError, BrokenPipeError):
-            self.fail(f"member {id} ended at {line!r}:\n{self.printed()}")
+        self.assertIsNone(self.members[id].poll(), f"{id} ended by itself: {self.printed()}")
+        return self.receive(self.tell(id, line))
 
     def status(self, id: int) -> Status:
-        line = self.ask(id, "status")
+        deadline = time.monotonic() + PATIENCE_SECONDS
+        while (line := self.ask(id, "status")) == SILENCE and time.monotonic() < deadline:
+            time.sleep(0.02)
         found = STATUS.fullmatch(line)
         assert found, line
         voters, learners = (set(map(int, found[group].split())) for group in (4, 5))
@@ -130,16 +153,15 @@ class Group(unittest.TestCase):
         return leaders.pop()
 
     def write(self, count: int) -> None:
-        """Writes new words, at random members, until so many more are acknowledged."""
+        """Writes new words until so many more are acknowledged."""
 
         def put() -> bool:
             word = next(self.words)
-            is_done = self.ask(self.random.choice(sorted(self.members)), f"put {word}") == "ok"
+            is_done = self.ask(self.leader(), f"put {word}") == "ok"
             if is_done:
                 self.acknowledged.append(word)
             return is_done
 
-        self.leader()
         for _ in range(count):
             self.wait_until("a write is acknowledged", put)
 
@@ -160,28 +182,29 @@ class Group(unittest.TestCase):
             words = [word for word in self.read(id) if word in self.acknowledged]
             self.assertEqual(words, self.acknowledged, f"member {id}")
 
-    def change(self, at: int, line: str, is_done: Callable[[Status], bool]) -> None:
-        """Gives a command until it has its effect: an election may drop it."""
+    def change(self, line: str, is_done: Callable[[Status], bool], *, seen_by: int) -> None:
+        """Gives the leader a command until it has its effect: an election may drop it."""
 
         def attempt() -> bool:
-            if not is_done(self.status(at)):
-                self.ask(at, line)
-            return is_done(self.status(at))
+            status = self.status(seen_by)
+            if not is_done(status) and status.leader in self.members:
+                self.ask(status.leader, line)
+            return is_done(status)
 
         self.wait_until(f"{line!r} takes effect", attempt)
 
     def join(self, id: int) -> None:
-        at = self.leader()
-        self.change(at, f"learner {self.peers[id]}", lambda status: id in status.learners)
+        learner = f"learner {self.peers[id]}"
+        self.change(learner, lambda status: id in status.learners, seen_by=self.leader())
         self.start(id)
         self.check_nothing_is_lost()
-        self.change(id, f"voter {id}", lambda status: id in status.voters)
+        self.change(f"voter {id}", lambda status: id in status.voters, seen_by=id)
 
-    def remove(self, id: int, *, at: int) -> None:
-        self.change(at, f"remove {id}", lambda status: id not in status.voters)
+    def remove(self, id: int, *, seen_by: int) -> None:
+        self.change(f"remove {id}", lambda status: id not in status.voters, seen_by=seen_by)
 
     def make_leader(self, id: int) -> None:
-        self.change(id, "lead", lambda status: status.leader == id)
+        self.change(f"lead {id}", lambda status: status.leader == id, seen_by=id)
 
     def check_voters(self, *voters: int) -> None:
         self.wait_until(
@@ -202,13 +225,13 @@ class Group(unittest.TestCase):
         self.write(5)
 
         # The leader dies with a write under way, and the others compact what it lacks.
-        tell(self.members[4], f"put {next(self.words)}")
+        self.tell(4, f"put {next(self.words)}")
         self.kill(4)
         self.write(PAST_COMPACTION)
         self.start(4)
         self.check_nothing_is_lost()
 
-        # Member 5 can only get a snapshot. Founder 1 is down, and misses its address.
+        # Member 5 can only get a snapshot. Founder 1 is down, and misses its port.
         self.kill(1)
         self.assertNotIn(0, [self.status(id).snapshot for id in self.members])
         self.join(5)
@@ -219,23 +242,22 @@ class Group(unittest.TestCase):
         for _ in range(2):
             self.write(self.random.randrange(1, 20))
             victims = self.random.sample(sorted(self.members), self.random.randrange(1, 5))
-            for id in victims:
-                tell(self.members[id], f"put {next(self.words)}")
+            self.tell(self.leader(), f"put {next(self.words)}")
             self.kill(*victims)
             self.start(*victims)
         self.check_nothing_is_lost()
 
         # Founder 3 is removed while it leads. It must step down: it is killed only after that.
         for id in (1, 2):
-            self.remove(id, at=5)
+            self.remove(id, seen_by=5)
             self.kill(id)
         self.make_leader(3)
-        self.remove(3, at=4)
+        self.remove(3, seen_by=4)
         self.wait_until("a joiner leads", lambda: self.status(4).leader in (4, 5))
         self.kill(3)
         self.write(5)
 
-        # Only their snapshots tell the joiners the membership and each other's address.
+        # Only their snapshots tell the joiners the membership and each other's port.
         self.kill(4, 5)
         self.start(4, 5)
         self.write(5)
@@ -251,49 +273,96 @@ class OneLanguage(Group):
     def test_whole_life_loses_no_acknowledged_write(self) -> None:
         self.live()
 
-    def test_torn_first_write_bootstraps_again(self) -> None:
-        self.assertEqual(self.run_to_end(*self.command(1))[0], 0)
-        created, bootstrap = self.log(1).read_bytes().splitlines(keepends=True)[:2]
-        self.log(1).write_bytes(created + bootstrap[: len(bootstrap) // 2])
+    def test_crash_during_the_first_write_bootstraps_again(self) -> None:
+        self.start(1)
+        self.kill(1)
+        written = self.log(1).read_bytes()
+        self.log(1).rename(f"{self.log(1)}.new").write_bytes(written[: len(written) // 2])
         self.start(1)
         self.assertEqual(self.status(1).voters, set(FOUNDERS))
 
-    def test_torn_last_line_is_dropped(self) -> None:
-        self.start_alone()
-        for tail in (b"e0800", bytes(4096)):
-            self.write(2)
-            self.kill(1)
-            self.log(1).write_bytes(self.log(1).read_bytes() + tail)
-            self.start(1)
-        self.check_nothing_is_lost()
-
-    def test_damaged_line_stops_the_start(self) -> None:
-        self.assertEqual(self.run_to_end(*self.command(1))[0], 0)
-        created, bootstrap = self.log(1).read_bytes().splitlines(keepends=True)[:2]
-        for lines in ([b"0" + created], [created, b"0" + bootstrap, bootstrap]):
-            self.log(1).write_bytes(b"".join(lines))
+    def test_damaged_file_stops_the_start(self) -> None:
+        self.start(1)
+        self.kill(1)
+        whole = self.log(1).read_bytes()
+        first_record = whole[: 3 + int.from_bytes(whole[1:3])]
+        undecodable = (kind + b"\0\1\xff" + whole for kind in (b"s", b"e", b"h", b"x"))
+        for damaged in (b"", whole[:2], first_record, whole[:-1], *undecodable):
+            self.log(1).write_bytes(damaged)
             code, errors = self.run_to_end(*self.command(1))
             self.assertEqual(code, 1, errors)
-            self.assertIn("is damaged", errors)
-            self.assertEqual(self.log(1).read_bytes(), b"".join(lines))
+            self.assertIn("member-1.log is damaged", errors)
+            self.assertEqual(self.log(1).read_bytes(), damaged)
 
     def test_write_without_a_quorum_is_not_acknowledged(self) -> None:
         self.start(1, 2)
         leader = self.leader()
         self.kill(3 - leader)
-        self.assertRegex(self.ask(leader, "put alone"), "^(unknown|error): ")
+        self.assertNotEqual(self.ask(leader, "put alone"), "ok")
 
-    def test_bad_commands_are_refused_and_change_nothing(self) -> None:
+    def test_write_that_another_leader_replaces_is_not_acknowledged(self) -> None:
+        self.start(*FOUNDERS)
+        old = self.leader()
+        others = [id for id in FOUNDERS if id != old]
+        self.kill(*others)
+        client = self.tell(old, "put replaced")
+        time.sleep(0.1)
+        paused = self.members.pop(old)
+        paused.send_signal(signal.SIGSTOP)
+        self.start(*others)
+        self.write(3)
+        paused.send_signal(signal.SIGCONT)
+        self.members[old] = paused
+        self.assertNotEqual(self.receive(client), "ok")
+        self.assertNotIn("replaced", self.read(old))
+
+    def test_write_at_a_follower_names_the_leader(self) -> None:
+        self.start(1, 2)
+
+        def is_refused() -> bool:
+            leader = self.leader()
+            return self.ask(3 - leader, "put word") == f"error: the leader is {leader}"
+
+        self.wait_until("the follower names the leader", is_refused)
+
+    def test_bad_input_is_refused_and_changes_nothing(self) -> None:
         self.start_alone()
         self.write(1)
-        typos = ("", "lsit", "put", "put a b", "list x", "remove 0", "remove -1", "voter x")
-        peers = ("2", "2=", "2=host:1", "2=127.0.0.1", "2=127.0.0.1:99999", "0=127.0.0.1:1")
-        for line in (*typos, "voter 2", *(f"learner {peer}" for peer in peers)):
+        typos = ("", "lsit", "list x", "remove 0", "remove -1", "voter x", "voter 2", "lead 2")
+        words = ("", "a b", "a%s", "ä", "a" * (LONGEST_WORD + 1), "a" * 9000)
+        peers = (
+            "2",
+            "2=",
+            "2=host",
+            "2=0",
+            "2=99999",
+            f"0={self.ports[2]}",
+            f"256={self.ports[2]}",
+        )
+        for line in (*typos, *(f"put {w}" for w in words), *(f"learner {p}" for p in peers)):
             self.assertRegex(self.ask(1, line), "^error: ", line)
+        self.tell(1, "\0\2no message")
         self.ask(1, "remove 1")  # The last voter stays.
         self.write(1)
         status = self.status(1)
         self.assertEqual((status.voters, status.learners), ({1}, set()))
+        self.assertEqual(self.read(1), self.acknowledged)
+        self.assertIn("dropped a message", self.printed())
+
+    def test_full_list_refuses_words_and_reaches_joiners(self) -> None:
+        self.start_alone()
+        self.words = (f"{number:0{LONGEST_WORD}}" for number in itertools.count())
+        self.write(LONGEST_LIST // (LONGEST_WORD + 1))
+        self.join(2)  # by a log that needs more than one append
+        self.wait_until(
+            "the list refuses words until there is a snapshot",
+            lambda: (
+                self.ask(self.leader(), "put more") == "error: the list is full"
+                and all(self.status(id).snapshot > 0 for id in self.members)
+            ),
+        )
+        self.join(3)
+        self.assertEqual(self.read(3), self.acknowledged)
 
     def test_bad_arguments_print_the_usage(self) -> None:
         for arguments in ((), ("1",), (self.peers[1], "2=nowhere")):

@@ -1,24 +1,20 @@
-// One member of a group that replicates a list of words, with its own log file and network.
+// One member of a group that replicates a list of words, with its own file and its own network.
 //
-//	member ID=ADDRESS [ID=ADDRESS ...]     this member, then the founders; none to join
+//	member ID=PORT [ID=PORT ...]     this member, then the founders; none to join
 //
-// It answers each line of standard input with one line. docs/src/loop.md explains the program.
+// Messages and commands are UDP datagrams on 127.0.0.1. docs/src/loop.md explains the program.
 package main
 
 import (
-	"bufio"
 	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"hash/crc32"
-	"io"
 	"log"
 	"math"
 	"math/rand/v2"
 	"net"
-	"net/netip"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -30,16 +26,15 @@ import (
 )
 
 const (
-	tick                = 50 * time.Millisecond
-	sendTimeout         = 250 * time.Millisecond
-	commandTimeoutTicks = 40
-	snapshotEvery       = 100 // entries; a real program takes many thousands
-	keptEntries         = 20  // before a snapshot, for members that are a little behind
-	maxFrameBytes       = 64 << 20
+	tick            = 50 * time.Millisecond
+	snapshotEvery   = 100  // entries; a real program takes many thousands
+	maxPayloadBytes = 4096 // of the list and of an append, so that each message fits a datagram
+	datagramBytes   = 8192
 )
 
-var errUsage = errors.New(
-	"try put WORD, list, learner ID=ADDRESS, voter ID, remove ID, lead or status")
+const usage = "error: try put WORD, list, learner ID=PORT, voter ID, remove ID, lead ID or status"
+
+var isWord = regexp.MustCompile(`^[A-Za-z0-9]{1,64}$`).MatchString
 
 // check ends the process: after a failed write, nothing that depends on it may happen.
 func check(err error) {
@@ -53,184 +48,95 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-func parseID(text string) (uint64, bool) {
-	id, err := strconv.ParseUint(text, 10, 32)
-	return id, err == nil && id > 0
+func parseNumber(text string, bits int) (uint64, bool) {
+	number, err := strconv.ParseUint(text, 10, bits)
+	return number, err == nil && number > 0
 }
 
 func parsePeer(text string) (raft.Peer, bool) {
-	number, address, _ := strings.Cut(text, "=")
-	id, ok := parseID(number)
-	parsed, err := netip.ParseAddrPort(address)
-	ok = ok && err == nil && parsed.Addr().Is4() && parsed.Port() > 0
-	return raft.Peer{ID: id, Context: []byte(address)}, ok
+	left, right, _ := strings.Cut(text, "=")
+	id, isID := parseNumber(left, 8)
+	port, isPort := parseNumber(right, 16)
+	context := binary.BigEndian.AppendUint16(nil, uint16(port))
+	return raft.Peer{ID: id, Context: context}, isID && isPort
 }
 
-// ---- The storage: a file with one line for each write, and a copy in memory that the node reads.
-
-type logFile struct {
-	path   string
-	memory *raft.MemoryStorage
+func address(port uint16) *net.UDPAddr {
+	return &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: int(port)}
 }
 
-func checksum(body string) string { return fmt.Sprintf("%08x\n", crc32.ChecksumIEEE([]byte(body))) }
+// ---- The storage: a file of records, each a letter, a length of two bytes, and the data.
 
-// writeRecord writes and syncs one line: its parts, each a letter and hexadecimal digits, and then
-// their checksum.
-func writeRecord(path string, flag int, snap *pb.Snapshot, entries []*pb.Entry, hs *pb.HardState) {
-	var body []byte
-	if !raft.IsEmptySnap(snap) {
-		body = fmt.Appendf(body, "s%x ", must(proto.Marshal(snap)))
-	}
-	for _, entry := range entries {
-		body = fmt.Appendf(body, "e%x ", must(proto.Marshal(entry)))
-	}
-	if !raft.IsEmptyHardState(hs) {
-		body = fmt.Appendf(body, "h%x ", must(proto.Marshal(hs)))
-	}
-	file := must(os.OpenFile(path, os.O_WRONLY|flag, 0o666))
-	must(file.Write(append(body, checksum(string(body))...)))
-	check(file.Sync())
-	check(file.Close())
+func writeRecord(file *os.File, kind byte, record proto.Message) {
+	data := must(proto.Marshal(record))
+	head := binary.BigEndian.AppendUint16([]byte{kind}, uint16(len(data)))
+	must(file.Write(append(head, data...)))
 }
 
-func decode[T proto.Message](digits string, into T) T {
-	check(proto.Unmarshal(must(hex.DecodeString(digits)), into))
-	return into
-}
-
-func (l *logFile) load() {
-	data, err := os.ReadFile(l.path)
-	if errors.Is(err, os.ErrNotExist) {
-		return
+// save puts the Ready into the storage. Then it replaces the file, atomically, by the snapshot,
+// the entries after it and the hard state.
+func save(path string, storage *raft.MemoryStorage, rd raft.Ready) {
+	// ANCHOR: save
+	if !raft.IsEmptySnap(rd.Snapshot) {
+		check(storage.ApplySnapshot(rd.Snapshot))
 	}
-	check(err)
-	lines := slices.Collect(strings.Lines(string(data)))
-	for n, line := range lines {
-		body := line[:max(0, len(line)-9)]
-		if line != body+checksum(body) {
-			// A crash can tear only the last line, and never the one that rewrite wrote.
-			if n == len(lines)-1 && n > 0 {
-				return
-			}
-			log.Fatalf("%s: line %d is damaged: replace this member", l.path, n+1)
-		}
-		for _, part := range strings.Fields(body) {
-			switch part[0] {
-			case 's':
-				check(l.memory.ApplySnapshot(decode(part[1:], &pb.Snapshot{})))
-			case 'e':
-				check(l.memory.Append([]*pb.Entry{decode(part[1:], &pb.Entry{})}))
-			case 'h':
-				check(l.memory.SetHardState(decode(part[1:], &pb.HardState{})))
-			}
+	check(storage.Append(rd.Entries))
+	if !raft.IsEmptyHardState(rd.HardState) {
+		check(storage.SetHardState(rd.HardState))
+	}
+	// ANCHOR_END: save
+
+	file := must(os.Create(path + ".new"))
+	if snapshot := must(storage.Snapshot()); !raft.IsEmptySnap(snapshot) {
+		writeRecord(file, 's', snapshot)
+	}
+	if first, last := must(storage.FirstIndex()), must(storage.LastIndex()); first <= last {
+		for _, entry := range must(storage.Entries(first, last+1, math.MaxUint64)) {
+			writeRecord(file, 'e', entry)
 		}
 	}
-}
-
-// ANCHOR: save
-// save syncs also without MustSync, so that no line but the last can be torn.
-func (l *logFile) save(rd raft.Ready) {
-	hasSnapshot := !raft.IsEmptySnap(rd.Snapshot)
-	hasHardState := !raft.IsEmptyHardState(rd.HardState)
-	if hasSnapshot || len(rd.Entries) > 0 || hasHardState {
-		writeRecord(l.path, os.O_APPEND, rd.Snapshot, rd.Entries, rd.HardState)
-	}
-	if hasSnapshot {
-		check(l.memory.ApplySnapshot(rd.Snapshot))
-	}
-	check(l.memory.Append(rd.Entries))
-	if hasHardState {
-		check(l.memory.SetHardState(rd.HardState))
-	}
-}
-
-// ANCHOR_END: save
-
-// rewrite replaces the file, atomically, by the snapshot and what follows it.
-func (l *logFile) rewrite() {
-	snapshot, last := must(l.memory.Snapshot()), must(l.memory.LastIndex())
-	var entries []*pb.Entry
-	if index := snapshot.GetMetadata().GetIndex(); last > index {
-		entries = must(l.memory.Entries(index+1, last+1, math.MaxUint64))
-	}
-	hardState, _, err := l.memory.InitialState()
+	hardState, _, err := storage.InitialState()
 	check(err)
-	writeRecord(l.path+".new", os.O_CREATE|os.O_TRUNC, snapshot, entries, hardState)
-	check(os.Rename(l.path+".new", l.path))
+	writeRecord(file, 'h', hardState)
+	check(errors.Join(file.Sync(), file.Close()))
+	check(os.Rename(file.Name(), path))
 	folder := must(os.Open("."))
-	check(folder.Sync())
-	check(folder.Close())
+	check(errors.Join(folder.Sync(), folder.Close()))
 }
 
-// ---- The network: frames over TCP. The first on a connection is a greeting, ID=ADDRESS.
-
-type frame struct {
-	isGreeting bool
-	data       []byte
-}
-
-type network struct {
-	greeting    []byte
-	addresses   map[uint64]string
-	connections map[uint64]net.Conn
-}
-
-func acceptPeers(listener net.Listener, frames chan<- frame) {
-	for {
-		go readFrames(must(listener.Accept()), frames)
-	}
-}
-
-func readFrames(connection net.Conn, frames chan<- frame) {
-	defer connection.Close()
-	for isGreeting := true; ; isGreeting = false {
-		var size uint32
-		if binary.Read(connection, binary.BigEndian, &size) != nil || size > maxFrameBytes {
-			return
-		}
-		data := make([]byte, size)
-		if _, err := io.ReadFull(connection, data); err != nil {
-			return
-		}
-		frames <- frame{isGreeting, data}
-	}
-}
-
-func writeFrame(connection net.Conn, data []byte) bool {
-	if connection.SetWriteDeadline(time.Now().Add(sendTimeout)) != nil {
-		return false
-	}
-	size := binary.BigEndian.AppendUint32(nil, uint32(len(data)))
-	_, err := connection.Write(append(size, data...))
-	return err == nil
-}
-
-func (n *network) deliver(to uint64, data []byte) bool {
-	connection, ok := n.connections[to]
-	if !ok {
-		var err error // An unknown address is an error too.
-		if connection, err = net.DialTimeout("tcp", n.addresses[to], sendTimeout); err != nil {
+// load fills the storage from the bytes of a file, and reports whether they are intact.
+func load(file []byte, storage *raft.MemoryStorage) bool {
+	for ok := true; ok && len(file) >= 3; {
+		kind, end := file[0], 3+int(binary.BigEndian.Uint16(file[1:]))
+		if end > len(file) {
 			return false
 		}
-		n.connections[to] = connection
-		ok = writeFrame(connection, n.greeting)
+		snapshot, entry, hard := &pb.Snapshot{}, &pb.Entry{}, &pb.HardState{}
+		switch data := file[3:end]; kind {
+		case 's':
+			ok = proto.Unmarshal(data, snapshot) == nil && storage.ApplySnapshot(snapshot) == nil
+		case 'e':
+			ok = proto.Unmarshal(data, entry) == nil && storage.Append([]*pb.Entry{entry}) == nil
+		default: // Only a complete file has the hard state.
+			return kind == 'h' && proto.Unmarshal(data, hard) == nil &&
+				storage.SetHardState(hard) == nil
+		}
+		file = file[end:]
 	}
-	if ok = ok && writeFrame(connection, data); !ok {
-		connection.Close()
-		delete(n.connections, to)
-	}
-	return ok
+	return false
 }
 
-// ---- The member. Only the goroutine of run touches it.
+// ---- The member.
 
 type member struct {
-	node *raft.RawNode
-	log  logFile
-	network
+	id      uint64
+	node    *raft.RawNode
+	storage *raft.MemoryStorage
+	path    string
+	socket  *net.UDPConn
 
-	words          []byte        // each with a space before it
+	ports          [256]uint16   // by id; a snapshot has these, then the words
+	words          string        // each with a space before it
 	members        *pb.ConfState // after the entry at applied
 	membersChanged bool          // since the snapshot
 	applied        uint64
@@ -238,29 +144,33 @@ type member struct {
 
 	// The number of the latest command. It starts at random, so that no entry or read of another
 	// member, or from before a restart, is taken for this command.
-	request   uint64
-	ticksLeft int    // until that command times out; 0 when it is answered
-	readAt    uint64 // the index of its read; 0 until it is known
+	request uint64
+	client  uint16 // the port that it came from
+	readAt  uint64 // the index of its read; 0 until it is known
 }
 
 // ANCHOR: start
-func start(self raft.Peer, founders []raft.Peer) *member {
-	m := &member{request: rand.Uint64() >> 1}
-	greeting := fmt.Appendf(nil, "%d=%s", self.ID, self.Context)
-	m.network = network{greeting, map[uint64]string{}, map[uint64]net.Conn{}}
-	m.log = logFile{fmt.Sprintf("member-%d.log", self.ID), raft.NewMemoryStorage()}
-	m.log.load()
-	m.log.rewrite() // Creates the file, or drops a torn write.
-	m.restore(must(m.log.memory.Snapshot()))
+func start(me raft.Peer, founders []raft.Peer) *member {
+	m := &member{id: me.ID, storage: raft.NewMemoryStorage(), request: rand.Uint64() >> 1}
+	// Bind first: a second process of this member then ends before it touches the file.
+	m.socket = must(net.ListenUDP("udp4", address(binary.BigEndian.Uint16(me.Context))))
+	m.path = fmt.Sprintf("member-%d.log", m.id)
+	file, err := os.ReadFile(m.path)
+	if !errors.Is(err, os.ErrNotExist) && !load(must(file, err), m.storage) {
+		log.Fatalf("%s is damaged: replace this member", m.path)
+	}
+	if snapshot := must(m.storage.Snapshot()); !raft.IsEmptySnap(snapshot) {
+		m.restore(snapshot)
+	}
 	m.node = must(raft.NewRawNode(&raft.Config{
-		ID: self.ID, Storage: m.log.memory, Applied: m.applied,
-		ElectionTick: 10, HeartbeatTick: 1, MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 256,
+		ID: m.id, Storage: m.storage, Applied: m.applied,
+		ElectionTick: 10, HeartbeatTick: 1, MaxSizePerMsg: maxPayloadBytes, MaxInflightMsgs: 256,
 		// These are off in Go, as in etcd's raft, and on in the other languages.
 		CheckQuorum: true, PreVote: true, StepDownOnRemoval: true,
 		VotesWaitForSync: true, AnswerStaleRequests: true, CoalesceAppends: true,
 	}))
 	// A founder's log is empty until its first write is complete. A joiner has no list.
-	if len(founders) > 0 && must(m.log.memory.LastIndex()) == 0 {
+	if len(founders) > 0 && must(m.storage.LastIndex()) == 0 {
 		check(m.node.Bootstrap(founders))
 	}
 	return m
@@ -268,18 +178,9 @@ func start(self raft.Peer, founders []raft.Peer) *member {
 
 // ANCHOR_END: start
 
-func (m *member) learnAddress(text string) {
-	if peer, ok := parsePeer(text); ok {
-		m.addresses[peer.ID] = string(peer.Context)
-	}
-}
-
 func (m *member) restore(snapshot *pb.Snapshot) {
-	peers, words, _ := strings.Cut(string(snapshot.GetData()), "\n")
-	for _, peer := range strings.Fields(peers) {
-		m.learnAddress(peer)
-	}
-	m.words, m.members = []byte(words), snapshot.GetMetadata().GetConfState()
+	size := must(binary.Decode(snapshot.GetData(), binary.BigEndian, &m.ports))
+	m.words, m.members = string(snapshot.GetData()[size:]), snapshot.GetMetadata().GetConfState()
 	m.applied = snapshot.GetMetadata().GetIndex()
 	m.snapshotIndex, m.membersChanged = m.applied, false
 }
@@ -287,51 +188,64 @@ func (m *member) restore(snapshot *pb.Snapshot) {
 func (m *member) compact() {
 	// A joiner ignores a snapshot that does not name it, so a change needs a new one.
 	isOutdated := m.membersChanged && m.snapshotIndex > 0
-	if !isOutdated && m.applied < m.snapshotIndex+snapshotEvery {
-		return
+	if isOutdated || m.applied >= m.snapshotIndex+snapshotEvery {
+		data := append(must(binary.Append(nil, binary.BigEndian, m.ports)), m.words...)
+		must(m.storage.CreateSnapshot(m.applied, m.members, data))
+		check(m.storage.Compact(m.applied))
+		m.snapshotIndex, m.membersChanged = m.applied, false
 	}
-	var peers []byte
-	for _, id := range slices.Concat(m.members.GetVoters(), m.members.GetLearners()) {
-		peers = fmt.Appendf(peers, "%d=%s ", id, m.addresses[id])
-	}
-	must(m.log.memory.CreateSnapshot(m.applied, m.members, fmt.Appendf(peers, "\n%s", m.words)))
-	m.log.rewrite()
-	if m.applied >= must(m.log.memory.FirstIndex())+keptEntries {
-		check(m.log.memory.Compact(m.applied - keptEntries))
-	}
-	m.snapshotIndex, m.membersChanged = m.applied, false
 }
 
-func (m *member) apply(entry *pb.Entry) {
-	if entry.GetType() == pb.EntryConfChange {
-		change := &pb.ConfChange{}
-		check(proto.Unmarshal(entry.GetData(), change))
-		m.members, m.membersChanged = m.node.ApplyConfChange(change), true
-		if len(change.GetContext()) > 0 {
-			m.addresses[change.GetNodeId()] = string(change.GetContext())
-		}
-		if change.GetId() == m.request {
-			m.answer("ok " + m.describeMembers())
-		}
-	} else if len(entry.GetData()) > 0 { // A new leader's first entry is empty.
-		request, word, _ := strings.Cut(string(entry.GetData()), " ")
-		m.words = append(m.words, " "+word...)
-		if request == fmt.Sprint(m.request) {
-			m.answer("ok")
-		}
+func (m *member) sendDatagram(port uint16, data []byte) bool {
+	if port == 0 {
+		return false
 	}
-	m.applied = entry.GetIndex()
+	_, err := m.socket.WriteToUDP(data, address(port))
+	return err == nil
+}
+
+func (m *member) answer(line string) { m.sendDatagram(m.client, []byte(line+"\n")) }
+
+func (m *member) answerStatus() {
+	m.answer(fmt.Sprintf("ok leader %d applied %d snapshot %d voters %v learners %v",
+		m.node.BasicStatus().Lead, m.applied, m.snapshotIndex,
+		m.members.GetVoters(), m.members.GetLearners()))
 }
 
 func (m *member) send(messages []*pb.Message) {
 	for _, message := range messages {
+		data := append([]byte{0, byte(m.id)}, must(proto.Marshal(message))...)
 		status := raft.SnapshotFinish
-		if !m.deliver(message.GetTo(), must(proto.Marshal(message))) {
+		if !m.sendDatagram(m.ports[message.GetTo()], data) {
 			m.node.ReportUnreachable(message.GetTo())
 			status = raft.SnapshotFailure
 		}
 		if message.GetType() == pb.MsgSnap {
 			m.node.ReportSnapshot(message.GetTo(), status)
+		}
+	}
+}
+
+func (m *member) apply(entry *pb.Entry) {
+	m.applied = entry.GetIndex()
+	if entry.GetType() == pb.EntryConfChange {
+		change := &pb.ConfChange{}
+		check(proto.Unmarshal(entry.GetData(), change))
+		m.members, m.membersChanged = m.node.ApplyConfChange(change), true
+		if len(change.GetContext()) == 2 {
+			m.ports[change.GetNodeId()] = binary.BigEndian.Uint16(change.GetContext())
+		}
+		if change.GetId() == m.request {
+			m.answerStatus()
+		}
+	} else if len(entry.GetData()) > 0 { // A new leader's first entry is empty.
+		request, word, _ := strings.Cut(string(entry.GetData()), " ")
+		result := "error: the list is full"
+		if len(m.words)+1+len(word) <= maxPayloadBytes {
+			m.words, result = m.words+" "+word, "ok"
+		}
+		if request == fmt.Sprint(m.request) {
+			m.answer(result)
 		}
 	}
 }
@@ -344,13 +258,16 @@ func (m *member) handleReady(rd raft.Ready) {
 		m.send(rd.Messages)
 	}
 	// 2. Write snapshot, entries and hard state, and sync. A failure ends the process.
-	m.log.save(rd)
+	hasSnapshot := !raft.IsEmptySnap(rd.Snapshot)
+	if hasSnapshot || len(rd.Entries) > 0 || !raft.IsEmptyHardState(rd.HardState) {
+		save(m.path, m.storage, rd)
+	}
 	// 3. Send what depends on step 2.
 	if !isLeader {
 		m.send(rd.Messages)
 	}
 	// 4. Apply the snapshot, then the committed entries.
-	if !raft.IsEmptySnap(rd.Snapshot) {
+	if hasSnapshot {
 		m.restore(rd.Snapshot)
 	}
 	for _, entry := range rd.CommittedEntries {
@@ -363,7 +280,8 @@ func (m *member) handleReady(rd raft.Ready) {
 		}
 	}
 	if m.readAt > 0 && m.readAt <= m.applied {
-		m.answer("ok" + string(m.words))
+		m.answer("ok" + m.words)
+		m.readAt = 0
 	}
 	// 6. Advance. Err has the errors of the calls that return none.
 	m.node.Advance(rd)
@@ -372,27 +290,8 @@ func (m *member) handleReady(rd raft.Ready) {
 
 // ANCHOR_END: ready
 
-func (m *member) describeMembers() string {
-	text := "voters"
-	for _, id := range m.members.GetVoters() {
-		text += fmt.Sprint(" ", id)
-	}
-	text += " learners"
-	for _, id := range m.members.GetLearners() {
-		text += fmt.Sprint(" ", id)
-	}
-	return text
-}
-
-func (m *member) answer(line string) {
-	if m.ticksLeft > 0 { // Otherwise the command has timed out.
-		must(fmt.Println(line))
-		m.ticksLeft, m.readAt = 0, 0
-	}
-}
-
-func (m *member) proposeChange(kind pb.ConfChangeType, id uint64, address []byte) error {
-	change := &pb.ConfChange{Type: &kind, NodeId: &id, Context: address, Id: new(m.request)}
+func (m *member) proposeChange(kind pb.ConfChangeType, id uint64, port []byte) error {
+	change := &pb.ConfChange{Type: &kind, NodeId: &id, Context: port, Id: new(m.request)}
 	outcome, err := m.node.ProposeConfChangeOutcome(change)
 	if err == nil && outcome.Replaced {
 		return fmt.Errorf("the change is not possible now: %v", outcome.Reason)
@@ -400,101 +299,68 @@ func (m *member) proposeChange(kind pb.ConfChangeType, id uint64, address []byte
 	return err
 }
 
-func (m *member) onCommand(line string) {
-	m.request++
-	m.ticksLeft, m.readAt = commandTimeoutTicks, 0
-	var verb, argument string
-	words := strings.Fields(line)
-	if len(words) == 2 {
-		verb, argument = words[0], words[1]
-	}
-	id, isID := parseID(argument)
+func (m *member) onCommand(command string, port uint16) {
+	m.request, m.client, m.readAt = m.request+1, port, 0
+	command = strings.Join(strings.Fields(command), " ")
+	verb, argument, _ := strings.Cut(command, " ")
+	id, isID := parseNumber(argument, 8)
 	peer, isPeer := parsePeer(argument)
 	var err error
-	switch whole := strings.Join(words, " "); {
-	case verb == "put":
-		err = m.node.Propose(fmt.Appendf(nil, "%d %s", m.request, argument))
-	case whole == "list":
+	switch leader := m.node.BasicStatus().Lead; {
+	case command == "status":
+		m.answerStatus()
+	case command == "list" && leader != raft.None:
 		m.node.ReadIndex(fmt.Append(nil, m.request))
+	case leader != m.id:
+		err = fmt.Errorf("the leader is %d", leader)
+	case verb == "put" && isWord(argument):
+		err = m.node.Propose(fmt.Appendf(nil, "%d %s", m.request, argument))
 	case verb == "learner" && isPeer:
 		err = m.proposeChange(pb.ConfChangeAddLearnerNode, peer.ID, peer.Context)
-	case verb == "voter" && isID && !slices.Contains(m.members.GetLearners(), id):
-		err = errors.New("add it as a learner first")
-	case verb == "voter" && isID:
-		err = m.proposeChange(pb.ConfChangeAddNode, id, []byte(m.addresses[id]))
+	case verb == "voter" && isID && slices.Contains(m.members.GetLearners(), id):
+		err = m.proposeChange(pb.ConfChangeAddNode, id, nil)
 	case verb == "remove" && isID:
 		err = m.proposeChange(pb.ConfChangeRemoveNode, id, nil)
-	case whole == "lead":
-		m.node.TransferLeader(m.node.BasicStatus().ID)
+	case verb == "lead" && isID && slices.Contains(m.members.GetVoters(), id):
+		m.node.TransferLeader(id)
 		m.answer("ok") // It was asked for: status shows the result.
-	case whole == "status":
-		m.answer(fmt.Sprintf("ok leader %d applied %d snapshot %d %s",
-			m.node.BasicStatus().Lead, m.applied, m.snapshotIndex, m.describeMembers()))
 	default:
-		err = errUsage
+		m.answer(usage)
 	}
 	if err != nil {
 		m.answer("error: " + err.Error())
 	}
 }
 
-func (m *member) onFrame(f frame) {
-	if f.isGreeting { // A joiner must answer before the log tells it any address.
-		m.learnAddress(string(f.data))
-		return
-	}
+func (m *member) onMessage(sender byte, data []byte, port uint16) {
 	message := &pb.Message{}
-	err := proto.Unmarshal(f.data, message)
-	if err == nil {
-		err = m.node.Step(message)
-	}
-	if err != nil {
+	if err := proto.Unmarshal(data, message); err != nil {
 		log.Print("dropped a message: ", err)
+	} else if err := m.node.Step(message); err != nil {
+		log.Print("dropped a message: ", err)
+	} else {
+		m.ports[sender] = port // A joiner must answer before its log tells it any port.
 	}
 }
 
-func (m *member) onTick() {
-	m.node.Tick()
-	if m.ticksLeft == 1 {
-		m.answer("unknown: no result in time; a write or a change may still take effect")
-	} else if m.ticksLeft > 1 {
-		m.ticksLeft--
-	}
-}
-
-func readCommands(commands chan<- string) {
-	lines := bufio.NewScanner(os.Stdin)
-	lines.Buffer(nil, maxFrameBytes)
-	for lines.Scan() {
-		commands <- lines.Text()
-	}
-	check(lines.Err())
-	close(commands)
-}
-
-func (m *member) run(listener net.Listener) {
-	ticks, frames, commands := time.Tick(tick), make(chan frame, 1024), make(chan string)
-	go acceptPeers(listener, frames)
-	go readCommands(commands)
+func (m *member) run() {
+	data := make([]byte, datagramBytes)
+	check(m.socket.SetReadDeadline(time.Now())) // The deadline is the time of the next tick.
 	for {
+		switch size, from, err := m.socket.ReadFromUDPAddrPort(data); {
+		case errors.Is(err, os.ErrDeadlineExceeded):
+			check(m.socket.SetReadDeadline(time.Now().Add(tick)))
+			m.node.Tick()
+		case err != nil:
+			log.Fatal(err)
+		case size > 2 && data[0] == 0: // A zero and the sender's id precede a message.
+			m.onMessage(data[1], data[2:size], from.Port())
+		default:
+			m.onCommand(string(data[:size]), from.Port())
+		}
 		for m.node.HasReady() {
 			m.handleReady(m.node.Ready())
 			m.compact()
-		}
-		next := commands
-		if m.ticksLeft > 0 {
-			next = nil // One command at a time.
-		}
-		select {
-		case <-ticks:
-			m.onTick()
-		case f := <-frames:
-			m.onFrame(f)
-		case line, ok := <-next:
-			if !ok {
-				return
-			}
-			m.onCommand(line)
 		}
 	}
 }
@@ -507,9 +373,7 @@ func main() {
 		}
 	}
 	if len(peers) == 0 || len(peers) != len(os.Args)-1 {
-		log.Fatal("usage: member ID=ADDRESS [ID=ADDRESS ...]")
+		log.Fatal("usage: member ID=PORT [ID=PORT ...]")
 	}
-	// Listen first: a second process of this member then ends before it touches the file.
-	listener := must(net.Listen("tcp", string(peers[0].Context)))
-	start(peers[0], peers[1:]).run(listener)
+	start(peers[0], peers[1:]).run()
 }
