@@ -145,15 +145,31 @@ def services(release: str) -> list[list[str]]:
     return [[str(folder / "kv-c")], *(build(release, path) for path in SERVICES[1:])]
 
 
+def native_module(release: str) -> Path:
+    """The library of a release's Python package. It is built once.
+
+    cargo gives this file the same name for all versions, so they would replace each other in the
+    shared folder. Therefore it is linked into a new folder, which also makes cargo link it.
+    """
+    built = ROOT / "target/releases/built" / release
+    module = built / "_raftcore.so"
+    if not module.exists():
+        built.mkdir(parents=True, exist_ok=True)
+        with tempfile.TemporaryDirectory(dir=built) as folder:
+            linked = Path(folder, module.name)
+            cargo = ["cargo", "rustc", "--locked", "--quiet", "-p", "raftcore-python", "--lib"]
+            options = ["--target-dir", str(built), "--", f"--emit=link={linked}"]
+            run(*cargo, *options, folder=sources(release), **SHARED_BUILD)
+            linked.rename(module)
+    return module
+
+
 @cache
 def python_package(release: str) -> Path:
     """Builds the release's own Python package, with its own library. Returns its PYTHONPATH."""
     tree, folder = sources(release), output(release, "python")
-    built = ROOT / "target/releases/built" / release
-    cargo = ["cargo", "build", "--locked", "--quiet", "-p", "raftcore-python"]
-    run(*cargo, "--target-dir", str(built), folder=tree, **SHARED_BUILD)
     shutil.copytree(tree / "python/raftcore", folder / "raftcore")
-    shutil.copy(built / "debug/lib_raftcore.so", folder / "raftcore/_raftcore.abi3.so")
+    shutil.copy(native_module(release), folder / "raftcore/_raftcore.abi3.so")
     return folder
 
 
