@@ -23,6 +23,7 @@ static void start(void)
         config.max_pending_reads = 1;
         config.max_uncommitted_bytes = 64;
         config.forward_proposals = id != 3;
+        config.step_down_on_removal = 0; /* only such a leader drops proposals as no member */
         OK(raftcore_storage_create_memory(NULL, &new->storage, &error));
         OK(raftcore_node_create(&config, new->storage, &new->node, &error));
         OK(raftcore_node_bootstrap(new->node, peers, 3, &error));
