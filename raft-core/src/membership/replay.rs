@@ -145,16 +145,18 @@ impl Membership {
         changes.into_iter().fold(self.clone(), |now, change| now.apply(change).unwrap_or(now))
     }
 
-    /// The changes that make this node the only member, for a log that ends with `entries`, which
-    /// are not applied yet.
+    /// The changes that make this node the only member, for a log that ends with `tail`, which is
+    /// not applied yet. `priors` are the memberships that the node may take from the tail.
     ///
     /// The program may still reject any change in the tail. Therefore everyone is removed whom the
     /// tail may leave in the group, and an order to leave a joint configuration is added when there
     /// may be one: removing a stranger and leaving a simple configuration change nothing.
-    pub(crate) fn to_only_member(&self, own: NodeId, entries: &[Entry]) -> Vec<AnyConfChange> {
-        let tail = &changes_in(entries);
-        // A node that has joined may take its members from any of these.
-        let priors: Vec<Self> = entries.iter().filter_map(prior_membership::read).collect();
+    pub(crate) fn to_only_member(
+        &self,
+        own: NodeId,
+        tail: &[ConfChangeV2],
+        priors: &[Self],
+    ) -> Vec<AnyConfChange> {
         let mut changes = Vec::new();
         if self.is_joint() || tail.iter().any(|change| change.enters_joint().is_some()) {
             changes.push(ConfChangeV2::leave_joint().into());

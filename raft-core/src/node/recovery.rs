@@ -4,7 +4,9 @@ use super::Node;
 use crate::error::{Error, Misuse};
 use crate::ids::{Index, Position};
 use crate::log::Storage;
-use crate::membership::{ConfChange, ConfChangeV2, Joiner, Membership, begins_bootstrap};
+use crate::membership::{
+    ConfChange, ConfChangeV2, Joiner, Membership, begins_bootstrap, changes_in,
+};
 use crate::pending::Pending;
 use crate::wire::{self, prior_membership};
 
@@ -42,7 +44,9 @@ impl<S: Storage> Node<S> {
         }
         let is_in_log = core.founding.is_in_log()
             || (joiner.is_some() && tail.first().is_some_and(begins_bootstrap));
-        let mut changes = known.to_only_member(own, &tail);
+        let priors = tail.iter().filter_map(prior_membership::read);
+        let priors: Vec<_> = priors.filter(|it| joiner.is_some() || !it.contains(own)).collect();
+        let mut changes = known.to_only_member(own, &changes_in(&tail), &priors);
         let add_own = ConfChange { node: own.get(), ..ConfChange::default() };
         if joiner.is_some() && !is_in_log && changes.is_empty() {
             // This entry establishes the membership.
@@ -57,23 +61,26 @@ impl<S: Storage> Node<S> {
         self.raft.become_follower(term, None);
         let core = &mut self.raft.core;
         core.vote_for(own);
+        let alone = Membership::default().apply_or_skip(&add_own.into()).0;
         let mut prior = tail.iter().fold(known, Membership::after_entry);
-        if prior.is_empty() {
-            prior = prior.apply_or_skip(&add_own.into()).0;
-        }
         let last = core.log.last_index().plus(changes.len() as u64);
         for change in changes {
             let (kind, mut data) = wire::encode_conf_change(&change);
             let change = ConfChangeV2::from(change);
             let at = Position { term, index: core.log.last_index().next() };
-            // The program may still veto changes in the tail. Only the result of the last change
-            // does not depend on that.
-            let is_certain = tail.is_empty() || at.index == last;
-            if is_certain && !is_in_log && !change.is_leave_joint() {
-                data = prior_membership::write(&data, at, &prior);
+            let next = prior.apply_or_skip(&change).0;
+            // The program may still veto changes in the tail, so the memberships on the way are
+            // not certain then. The last entry must always leave this node as the only member.
+            let field = if at.index < last {
+                tail.is_empty().then_some(&prior)
+            } else {
+                Some(if next == alone && !prior.is_empty() { &prior } else { &alone })
+            };
+            if let Some(field) = field.filter(|_| !is_in_log && !change.is_leave_joint()) {
+                data = prior_membership::write(&data, at, field);
             }
             core.log.append_own(term, [(kind, data)]);
-            prior = prior.apply_or_skip(&change).0;
+            prior = next;
         }
         core.commit_to(last);
         self.debug_check();

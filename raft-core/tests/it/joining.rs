@@ -536,6 +536,17 @@ fn any_survivor_is_recovered_and_known_to_the_next_joiner() {
 }
 
 #[test]
+fn a_second_recovery_on_the_stored_result_of_the_first_does_nothing() {
+    let mut group = founders();
+    recover(&mut group, 1);
+    group[1].storage_mut().inner.set_conf_state(voters(&[1]));
+    group[1].restart();
+    let last = group[1].last_index();
+    group[1].recover_lost_quorum().unwrap();
+    assert_eq!(group[1].last_index(), last);
+}
+
+#[test]
 fn a_recovery_at_entry_one_is_not_taken_for_a_bootstrap() {
     let mut group = Group::new(3);
     recover(&mut group, 1);
