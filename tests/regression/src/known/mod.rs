@@ -6,6 +6,7 @@
 
 mod case;
 mod field;
+mod founders;
 mod past;
 mod v9301902;
 mod va6b41e6;
@@ -59,7 +60,7 @@ pub fn of(comparison: Comparison) -> impl Iterator<Item = &'static Known> {
         (Version::Va6b41e6, _) => &[OF_RECOVERY, OF_PROPOSALS, IN_ALL],
         (Version::Today, _) => &[],
     };
-    lists.iter().copied().flatten()
+    lists.iter().copied().flatten().chain(founders::KNOWN)
 }
 
 /// The call as a release gets it.

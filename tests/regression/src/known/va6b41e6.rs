@@ -227,7 +227,7 @@ fn lacks_members(case: &Case<'_>) -> bool {
 }
 
 /// Accepts today's membership, with the events and the result that tell of it.
-fn take_members(case: &mut Case<'_>) -> bool {
+pub(super) fn take_members(case: &mut Case<'_>) -> bool {
     let Some((old, new)) = case.statuses() else { return false };
     let has_differed = adopt(&mut old.members, &new.members);
     if has_differed {
