@@ -175,6 +175,13 @@ pub enum Event {
     /// This node has joined a group whose log does not name the founders, so it does not know the
     /// members. It votes and replicates, but does not campaign. The text names the cures.
     MembershipUnknown,
+    /// This leader sends a member the whole log, which does not name the founders. The member knows
+    /// the membership only if it was started with their list.
+    #[non_exhaustive]
+    LogLacksFounders {
+        /// The member.
+        to: NodeId,
+    },
     /// After a change, this node has other members than the leader that wrote the change.
     #[non_exhaustive]
     MembershipDiffers {
@@ -221,6 +228,7 @@ impl Event {
             | Self::SnapshotMembershipFromLog { .. }
             | Self::SnapshotMembershipTooNew { .. }
             | Self::SnapshotMissing { .. }
+            | Self::LogLacksFounders { .. }
             | Self::SnapshotWithoutThisNode(_)
             | Self::CannotCampaign { .. } => Level::Warn,
             Self::Voted { .. } | Self::ProposalDropped(_) | Self::SnapshotSent { .. } => {
@@ -232,9 +240,12 @@ impl Event {
 }
 
 const NO_SNAPSHOT: &str = "but the storage has none that it can use: make one";
+const LACKS_FOUNDERS: &str = "does not name the founders: make sure that this member was started \
+    with the founders' list in its storage";
 const MEMBERSHIP_UNKNOWN: &str = "does not know the members and cannot lead, because its log does \
-    not name the founders: restart it with the founders' list in its storage (membership_index 0), \
-    or propose an update of any member (not from Go, and not in encoded form)";
+    not name the founders: propose an update of any member (not from Go, and not in encoded form), \
+    or restart it with the founders' list in its storage (membership_index 0), or, if it has \
+    compacted its log, replace it by a member that starts with that list";
 
 impl fmt::Display for Event {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -301,6 +312,7 @@ impl fmt::Display for Event {
                 "takes the stored membership for the one after index {index}: store its index as \
                  membership_index to be sure"
             ),
+            Self::LogLacksFounders { to } => write!(f, "the log for {to} {LACKS_FOUNDERS}"),
             Self::MembershipUnknown => f.write_str(MEMBERSHIP_UNKNOWN),
             Self::MembershipDiffers { index, own, leaders } => {
                 write_difference(f, *index, own, leaders)

@@ -8,7 +8,12 @@
 //! * A node that has no membership yet (`membership::Joiner`) votes and replicates, but does not
 //!   campaign.
 //!
+//! A change in encoded form keeps its bytes. Then the joiner can tell from its leader that the log
+//! lacks a founder: either the leader is one, or it names one in a heartbeat.
+//!
 //! The two ways must not be mixed in one group: both use term 1, for different entries.
+
+use std::collections::BTreeSet;
 
 use crate::core::Core;
 use crate::entry::{Entries, Entry};
@@ -17,15 +22,24 @@ use crate::event::Event;
 use crate::ids::{Index, NodeId, Term};
 use crate::log::{Log, Storage};
 use crate::membership::{
-    ChangeError, ConfChangeV2, Joiner, Membership, begins_bootstrap, changes_in,
+    ChangeError, ConfChangeV2, Joiner, Membership, added_by, begins_bootstrap, changes_in,
 };
-use crate::message::Append;
+use crate::message::{Append, Body, Heartbeat};
 use crate::role::Raft;
 use crate::state::HardState;
 use crate::wire::prior_membership;
 
 /// The term of a bootstrap's entries. A bootstrapped group has no leader in it.
 pub(crate) const BOOTSTRAP_TERM: Term = Term(1);
+
+/// The context of a heartbeat that names a founder begins with this, and ends with the id. Members
+/// of other implementations echo it like any context.
+const FOUNDER_CONTEXT: &[u8] = b"founder:";
+
+/// The founder that a heartbeat with this context names.
+pub(crate) fn founder_in(context: &[u8]) -> Option<NodeId> {
+    NodeId::new(u64::from_le_bytes(context.strip_prefix(FOUNDER_CONTEXT)?.try_into().ok()?))
+}
 
 /// What a node knows about the founding of its group.
 #[derive(Debug, Default)]
@@ -102,6 +116,16 @@ impl Founding {
         self.bootstrap == Bootstrap::Contradicted
     }
 
+    /// The leader of this term has sent a heartbeat with this context.
+    #[inline]
+    pub(crate) fn on_heartbeat(&mut self, context: &[u8], term: Term) {
+        if let Some(joiner) = &mut self.joiner
+            && let Some(founder) = founder_in(context)
+        {
+            joiner.on_missing_founder(founder, term);
+        }
+    }
+
     /// This node asks for a vote.
     pub(crate) fn on_candidate(&mut self, candidate: NodeId) {
         if let Some(joiner) = &mut self.joiner {
@@ -165,6 +189,32 @@ fn read_evidence<S: Storage>(joiner: &mut Joiner, hard_state: &HardState, log: &
 }
 
 impl<S: Storage> Core<S> {
+    /// This leader is about to send its log from entry 1 on. If the log adds the leader but not all
+    /// founders, the member would take it for complete. So the leader names a founder first.
+    #[cold]
+    pub(crate) fn name_missing_founder(&mut self, to: NodeId) {
+        let Some(founder) = self.founder_missing_in_log() else { return };
+        let context = [FOUNDER_CONTEXT, &founder.get().to_le_bytes()].concat().into();
+        self.send(to, Body::Heartbeat(Heartbeat { commit: Index::ZERO, context }));
+        // That message can be lost, and earlier releases ignore it.
+        self.emit(|| Event::LogLacksFounders { to });
+    }
+
+    /// A member that the log does not name, if the log names this node.
+    fn founder_missing_in_log(&mut self) -> Option<NodeId> {
+        if self.founding.is_in_log || self.log.base() > Index::ZERO {
+            return None;
+        }
+        let entries = self.log.conf_changes(Index::ZERO, self.log.last_index()).ok()?;
+        let changes = changes_in(&entries);
+        let added: BTreeSet<NodeId> = changes.iter().flat_map(added_by).map(|(id, _)| id).collect();
+        let has_prior = entries.iter().any(|entry| prior_membership::read(entry).is_some());
+        if has_prior || !added.contains(&self.id()) {
+            return None;
+        }
+        self.membership.members().find(|id| !added.contains(id))
+    }
+
     /// Reports it if this node is a member and does not know the others. Returns whether it is so.
     pub(crate) fn report_unknown_membership(&mut self) -> bool {
         let is_stuck = self.founding.joiner().is_some_and(Joiner::is_stuck);

@@ -6,6 +6,7 @@ use crate::core::Core;
 use crate::entry::Entry;
 use crate::error::{Error, Refusal, StorageError};
 use crate::event::Event;
+use crate::founding::founder_in;
 use crate::ids::{Index, NodeId, Position, Term};
 use crate::log::Storage;
 use crate::message::{Append, AppendResponse, Body, Heartbeat, Rejection};
@@ -98,6 +99,8 @@ impl<S: Storage> Raft<S> {
         let Heartbeat { commit, context } = heartbeat;
         check_limit(commit)?;
         self.core.check_founding(None)?;
+        let term = self.core.term();
+        self.core.founding.on_heartbeat(&context, term);
         self.follow(from);
         let core = &mut self.core;
         let last = core.log.last_index();
@@ -282,6 +285,9 @@ impl Leader {
             if matches!(progress.state(), State::Replicate(_)) {
                 progress.become_probe();
             }
+            if progress.next_index() == Index(1) {
+                core.name_missing_founder(from);
+            }
             core.send_append(from, progress, true);
         }
     }
@@ -307,7 +313,9 @@ impl Leader {
         from: NodeId,
         context: &Context,
     ) -> Result<(), Refusal> {
-        let echo = self.reads.echo_in(context).ok_or(Refusal::BadReadPosition)?;
+        let Some(echo) = self.reads.echo_in(context) else {
+            return founder_in(context).map(drop).ok_or(Refusal::BadReadPosition);
+        };
         let Some(progress) = self.progress_mut(from) else { return Ok(()) };
         progress.mark_active();
         progress.echo.raise_to(echo);

@@ -123,6 +123,14 @@ impl Joiner {
         }
     }
 
+    /// The leader of this term says that the log does not name this founder. The node remembers it
+    /// as it would a leader, and in the place of one that may still be listed.
+    pub(crate) fn on_missing_founder(&mut self, founder: NodeId, term: Term) {
+        if founder != self.own && !self.listed.contains(&founder) {
+            self.unlisted_leader = Some((founder, term));
+        }
+    }
+
     /// This node asks for a vote. It may have joined after the end of this log, so it is no
     /// evidence against the log.
     pub(crate) fn on_candidate(&mut self, candidate: NodeId) {
@@ -180,7 +188,7 @@ impl Joiner {
 }
 
 /// The steps of a change that add a voter or a learner.
-fn added_by(change: &ConfChangeV2) -> impl Iterator<Item = (NodeId, ConfChangeKind)> {
+pub(crate) fn added_by(change: &ConfChangeV2) -> impl Iterator<Item = (NodeId, ConfChangeKind)> {
     let adds = |kind| matches!(kind, ConfChangeKind::AddVoter | ConfChangeKind::AddLearner);
     let steps = change.changes.iter().filter(move |step| adds(step.kind));
     steps.filter_map(|step| Some((NodeId::new(step.node)?, step.kind)))

@@ -18,7 +18,7 @@ use bytes::Bytes;
 
 pub use changer::ChangeError;
 pub use configuration::Membership;
-pub(crate) use joiner::{Joiner, begins_bootstrap};
+pub(crate) use joiner::{Joiner, added_by, begins_bootstrap};
 pub(crate) use replay::{change_in, changes_in};
 pub use restore::ConfStateError;
 

@@ -312,6 +312,24 @@ fn a_joiner_that_cannot_know_the_founders_is_cured_by_an_update_or_by_their_list
     assert_eq!(group[5].members(), "voters=(1 2 3 4 5)");
 }
 
+#[test]
+fn a_leader_that_has_joined_tells_the_next_joiners_that_the_log_lacks_a_founder() {
+    let mut group = founders();
+    group.join(Member::new(4, &[1, 2, 3]));
+    change_encoded(&mut group, "v4");
+    group.elect(4);
+    let (send, events) = channel();
+    group[4].set_observer(Some(Box::new(move |event| drop(send.send(event.to_string())))));
+    start(&mut group, 5);
+    start(&mut group, 6);
+    let errors = errors(&mut group[5]);
+    change_encoded(&mut group, "v5 v6");
+    assert_eq!((errors.try_recv(), &group.refused[..]), (Ok(Event::MembershipUnknown), &[][..]));
+    assert!(events.try_iter().any(|it| it.starts_with("the log for 5 does not name the founders")));
+    group.members.values_mut().for_each(Member::restart);
+    assert!(!campaigns_apart(&mut group, &[5, 6]));
+}
+
 /// Restarts a member with the storage that an earlier release would have written.
 fn restart_without_vote(member: &mut Member) {
     let storage = &mut member.storage_mut().inner;
