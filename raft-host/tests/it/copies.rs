@@ -140,6 +140,8 @@ fn a_clone_beside_the_running_original_stops_and_the_group_goes_on() {
     cluster.stop(3);
     cluster.write(2, "c");
     assert_eq!(cluster.list(1), "a b c");
+    // A member registers its address some time after its start.
+    wait_for("an address", || !cluster.member(1, 2).unwrap().address.is_empty());
     assert_eq!(cluster.member(1, 2).unwrap().address, cluster.addresses[&2]);
 }
 
