@@ -11,7 +11,7 @@
 //! A change in encoded form keeps its bytes. Then the joiner can tell from its leader that the log
 //! lacks a founder: either the leader is one, or it names one in a heartbeat.
 //!
-//! The two ways must not be mixed in one group: both use term 1, for different entries.
+//! A group must not mix bootstrapped founders with others: both use term 1, for different entries.
 
 use std::collections::BTreeSet;
 
@@ -49,6 +49,8 @@ pub(crate) struct Founding {
     /// Whether the node got its whole membership from a bootstrap and the later entries. Then a
     /// member that joins can do the same.
     is_in_log: bool,
+    /// Whether the node has applied an entry with a prior membership since its start.
+    has_seen_prior: bool,
     bootstrap: Bootstrap,
 }
 
@@ -76,10 +78,7 @@ impl Founding {
         let is_compacted = log.base() > Index::ZERO;
         // Only a log without later terms needs the check for mixed foundings.
         let is_first_term = log.last().term == BOOTSTRAP_TERM;
-        let is_bootstrapped = (is_first_term || stored.is_empty())
-            && log.term(Index(1)) == Some(BOOTSTRAP_TERM)
-            && !is_compacted
-            && log.slice(Index(1), Index(2), 0).is_ok_and(|it| it.iter().any(begins_bootstrap));
+        let is_bootstrapped = (is_first_term || stored.is_empty()) && is_bootstrap(log);
         let joiner = stored.is_empty().then(|| {
             let mut joiner = Joiner::new(own, is_compacted);
             if !is_compacted && !is_bootstrapped {
@@ -88,12 +87,12 @@ impl Founding {
             Box::new(joiner)
         });
         let bootstrap = if is_bootstrapped { Bootstrap::Stored } else { Bootstrap::None };
-        Self { joiner, is_in_log: false, bootstrap }
+        Self { joiner, bootstrap, ..Self::default() }
     }
 
     /// The node is bootstrapped now.
     pub(crate) fn on_bootstrap(&mut self) {
-        *self = Self { joiner: None, is_in_log: true, bootstrap: Bootstrap::Complete };
+        *self = Self { is_in_log: true, bootstrap: Bootstrap::Complete, ..Self::default() };
     }
 
     /// A snapshot has replaced the log and the membership.
@@ -155,7 +154,9 @@ impl Founding {
         let Some(joiner) = &mut self.joiner else {
             // For the time before it joined, a member takes the leader's word: the list that it was
             // started with may be that of a later time.
-            let prior = entry.and_then(prior_membership::read).filter(|it| !it.contains(own));
+            let prior = entry.and_then(prior_membership::read);
+            self.has_seen_prior |= prior.is_some();
+            let prior = prior.filter(|prior| !prior.contains(own));
             return prior.as_ref().unwrap_or(now).apply_or_skip(change);
         };
         // The node's own copy comes first: a program that encodes an entry again loses the field.
@@ -177,6 +178,13 @@ impl Founding {
     }
 }
 
+/// Whether entry 1 can be read, and begins a bootstrap.
+fn is_bootstrap<S: Storage>(log: &mut Log<S>) -> bool {
+    log.base() == Index::ZERO
+        && log.term(Index(1)) == Some(BOOTSTRAP_TERM)
+        && log.slice(Index(1), Index(2), 0).is_ok_and(|first| first.iter().any(begins_bootstrap))
+}
+
 /// Lets a node that starts look for its vote in the whole log, so that the first change that it
 /// applies has the right result. If the log cannot be read, the node looks while it applies.
 fn read_evidence<S: Storage>(joiner: &mut Joiner, hard_state: &HardState, log: &mut Log<S>) {
@@ -193,23 +201,29 @@ impl<S: Storage> Core<S> {
     /// founders, the member would take it for complete. So the leader names a founder first.
     #[cold]
     pub(crate) fn name_missing_founder(&mut self, to: NodeId) {
-        let Some(founder) = self.founder_missing_in_log() else { return };
+        let Some(founder) = self.founder_missing_in_log(to) else { return };
         let context = [FOUNDER_CONTEXT, &founder.get().to_le_bytes()].concat().into();
         self.send(to, Body::Heartbeat(Heartbeat { commit: Index::ZERO, context }));
         // That message can be lost, and earlier releases ignore it.
         self.emit(|| Event::LogLacksFounders { to });
     }
 
-    /// A member that the log does not name, if the log names this node.
-    fn founder_missing_in_log(&mut self) -> Option<NodeId> {
-        if self.founding.is_in_log || self.log.base() > Index::ZERO {
+    /// A member that the log does not name, if the log adds this node and the joiner.
+    fn founder_missing_in_log(&mut self, joiner: NodeId) -> Option<NodeId> {
+        // These cases need no search of the whole log.
+        let Founding { is_in_log, has_seen_prior, .. } = self.founding;
+        if is_in_log
+            || has_seen_prior
+            || self.log.base() > Index::ZERO
+            || is_bootstrap(&mut self.log)
+        {
             return None;
         }
         let entries = self.log.conf_changes(Index::ZERO, self.log.last_index()).ok()?;
         let changes = changes_in(&entries);
         let added: BTreeSet<NodeId> = changes.iter().flat_map(added_by).map(|(id, _)| id).collect();
         let has_prior = entries.iter().any(|entry| prior_membership::read(entry).is_some());
-        if has_prior || !added.contains(&self.id()) {
+        if has_prior || !added.contains(&self.id()) || !added.contains(&joiner) {
             return None;
         }
         self.membership.members().find(|id| !added.contains(id))
