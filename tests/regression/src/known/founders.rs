@@ -1,7 +1,7 @@
 //! Further effects of the prior membership, on storages, recoveries and starts.
 
 use super::Then::{EndSeed, StopNode};
-use super::case::Case;
+use super::case::{Case, receiver, stepped};
 use super::{Known, field, rare};
 use crate::call::{Call, LaterCall, NodeCall, Setting, StorageCall};
 
@@ -14,6 +14,7 @@ pub const KNOWN: &[Known] = &[
         "a joiner reads its log up to the membership index",
         &[(falling_terms, StopNode), (members_up_to_index, StopNode)],
     ),
+    rare("a leader that has joined names a missing founder", &[(missing_founder, StopNode)]),
     rare("a bootstrap keeps a later term", &[(later_term, StopNode)]),
 ];
 
@@ -83,6 +84,19 @@ fn members_up_to_index(case: &mut Case<'_>) -> bool {
                 matches!(call, Call::Storage(StorageCall::SetConfState { index: 1.., .. }))
             }))
         && super::va6b41e6::take_members(case)
+}
+
+/// A leader warns when a member rejects its way back to entry 1 of a log without the founders. Its
+/// next Ready has one more heartbeat.
+fn missing_founder(case: &mut Case<'_>) -> bool {
+    let Some(rejection) = stepped(case.call()) else { return false };
+    let count = case.new.events.len();
+    case.new.events.retain(|it| receiver(it, "LogLacksFounders") != Some(rejection.from.get()));
+    let has_warned = case.new.events.len() < count;
+    if has_warned && let Some((old, new)) = case.statuses() {
+        old.has_ready = new.has_ready;
+    }
+    has_warned
 }
 
 /// A node that has seen a later term keeps it, and its vote. A release went back to term 1.
