@@ -1,6 +1,7 @@
 //! A log in memory: what most applications use, filled from their own log at start.
 
 use std::ops::RangeInclusive;
+use std::panic::{RefUnwindSafe, UnwindSafe};
 
 use bytes::Bytes;
 
@@ -55,6 +56,10 @@ struct Rare {
     /// A warning about the members of a snapshot, until it is reported.
     unreported: Option<Box<Event>>,
 }
+
+// Some events hold a storage's error, which is not unwind safe. The warning that is kept has none.
+impl UnwindSafe for MemoryStorage {}
+impl RefUnwindSafe for MemoryStorage {}
 
 impl Default for MemoryStorage {
     fn default() -> Self {
