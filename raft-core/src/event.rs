@@ -239,9 +239,6 @@ impl Event {
     }
 }
 
-const NO_SNAPSHOT: &str = "but the storage has none that it can use: make one";
-const LACKS_FOUNDERS: &str = "does not name the founders: make sure that this member was started \
-    with the founders' list in its storage";
 const MEMBERSHIP_UNKNOWN: &str = "does not know the members and cannot lead, because its log does \
     not name the founders: propose an update of any member (not from Go, and not in encoded form), \
     or restart it with the founders' list in its storage (membership_index 0), or, if it has \
@@ -286,7 +283,7 @@ impl fmt::Display for Event {
                 write!(f, "ignored the snapshot at {at}: this node is no member in it")
             }
             Self::SnapshotSent { to, at } => write!(f, "sent the snapshot at {at} to {to}"),
-            Self::SnapshotMissing { to } => write!(f, "{to} needs a snapshot, {NO_SNAPSHOT}"),
+            Self::SnapshotMissing { to } => write_snapshot_missing(f, *to),
             Self::SendSkipped { to, error } => write!(f, "skipped a message to {to}: {error}"),
             Self::TransferStarted { to } => write!(f, "hands leadership over to {to}"),
             Self::TransferAborted { to } => write!(f, "gave up handing leadership over to {to}"),
@@ -312,7 +309,7 @@ impl fmt::Display for Event {
                 "takes the stored membership for the one after index {index}: store its index as \
                  membership_index to be sure"
             ),
-            Self::LogLacksFounders { to } => write!(f, "the log for {to} {LACKS_FOUNDERS}"),
+            Self::LogLacksFounders { to } => write_lacks_founders(f, *to),
             Self::MembershipUnknown => f.write_str(MEMBERSHIP_UNKNOWN),
             Self::MembershipDiffers { index, own, leaders } => {
                 write_difference(f, *index, own, leaders)
@@ -363,5 +360,17 @@ fn write_difference(
         f,
         "has {own} after the change at index {index}, but the leader had {leaders}: the group can \
          split. Compare the membership of all members, and replace those that are wrong"
+    )
+}
+
+fn write_snapshot_missing(f: &mut fmt::Formatter<'_>, to: NodeId) -> fmt::Result {
+    write!(f, "{to} needs a snapshot, but the storage has none that it can use: make one")
+}
+
+fn write_lacks_founders(f: &mut fmt::Formatter<'_>, to: NodeId) -> fmt::Result {
+    write!(
+        f,
+        "the log for {to} does not name the founders: make sure that this member was started with \
+         the founders' list in its storage"
     )
 }

@@ -125,7 +125,7 @@ impl Founding {
         }
     }
 
-    /// This node asks for a vote.
+    /// A candidate asks for the node's vote.
     pub(crate) fn on_candidate(&mut self, candidate: NodeId) {
         if let Some(joiner) = &mut self.joiner {
             joiner.on_candidate(candidate);

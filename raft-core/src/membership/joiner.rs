@@ -15,7 +15,7 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::slice;
 
-use super::{ChangeError, ConfChangeKind, ConfChangeV2, Membership, change_in};
+use super::{ChangeError, ConfChangeKind, ConfChangeV2, Membership, added_by, change_in};
 use crate::entry::Entry;
 use crate::ids::{Index, NodeId, Term};
 use crate::wire::prior_membership;
@@ -40,6 +40,7 @@ pub(crate) struct Joiner {
     added: BTreeSet<NodeId>,
     /// Whether the first voter is this node, or was added as a learner or with others before.
     begins_with_joiner: bool,
+    /// The first voter in `replayed`. It is a founder if the founders were added again.
     first_voter: Option<NodeId>,
     /// The changes that were handed out and are not applied yet.
     pending: VecDeque<Entry>,
@@ -131,8 +132,8 @@ impl Joiner {
         }
     }
 
-    /// This node asks for a vote. It may have joined after the end of this log, so it is no
-    /// evidence against the log.
+    /// A candidate asks for the node's vote. It may have joined after the end of this log, so an
+    /// unlisted one is no evidence against the log.
     pub(crate) fn on_candidate(&mut self, candidate: NodeId) {
         self.has_listed_leader |= self.listed.contains(&candidate);
     }
@@ -185,13 +186,6 @@ impl Joiner {
         self.replayed = next?;
         Ok(())
     }
-}
-
-/// The steps of a change that add a voter or a learner.
-pub(crate) fn added_by(change: &ConfChangeV2) -> impl Iterator<Item = (NodeId, ConfChangeKind)> {
-    let adds = |kind| matches!(kind, ConfChangeKind::AddVoter | ConfChangeKind::AddLearner);
-    let steps = change.changes.iter().filter(move |step| adds(step.kind));
-    steps.filter_map(|step| Some((NodeId::new(step.node)?, step.kind)))
 }
 
 /// Whether a program that decoded `logged` can apply it as `applied`: it may veto single steps.

@@ -18,8 +18,8 @@ use bytes::Bytes;
 
 pub use changer::ChangeError;
 pub use configuration::Membership;
-pub(crate) use joiner::{Joiner, added_by, begins_bootstrap};
-pub(crate) use replay::{change_in, changes_in};
+pub(crate) use joiner::{Joiner, begins_bootstrap};
+pub(crate) use replay::{added_by, change_in, changes_in};
 pub use restore::ConfStateError;
 
 /// What to do with one member.

@@ -32,6 +32,11 @@ fn steps(changes: &[ConfChangeV2]) -> impl DoubleEndedIterator<Item = (NodeId, C
     steps.filter_map(|step| Some((NodeId::new(step.node)?, step.kind)))
 }
 
+/// The steps of a change that add a voter or a learner.
+pub(crate) fn added_by(change: &ConfChangeV2) -> impl Iterator<Item = (NodeId, ConfChangeKind)> {
+    steps(slice::from_ref(change)).filter(|(_, kind)| *kind != ConfChangeKind::Remove)
+}
+
 impl Membership {
     /// Whether this can be the configuration right after these changes, none of them rejected.
     pub(crate) fn reflects(&self, changes: &[ConfChangeV2]) -> bool {
@@ -165,11 +170,8 @@ impl Membership {
         if !self.surely_votes(own, tail) || priors.iter().any(|prior| !prior.contains(own)) {
             changes.push(one(ConfChangeKind::AddVoter, own).into());
         }
-        let added = tail.iter().flat_map(|change| &change.changes).filter(|step| {
-            matches!(step.kind, ConfChangeKind::AddVoter | ConfChangeKind::AddLearner)
-        });
-        let mut others: Vec<NodeId> =
-            self.members().chain(added.filter_map(|step| NodeId::new(step.node))).collect();
+        let added = tail.iter().flat_map(added_by).map(|(id, _)| id);
+        let mut others: Vec<NodeId> = self.members().chain(added).collect();
         others.extend(priors.iter().flat_map(Self::members));
         others.sort_unstable();
         others.dedup();
