@@ -105,15 +105,15 @@ test-platforms: ## build and test for Windows, macOS, musl, ARM and others: unde
 
 test-etcd: lib ## run etcd's server, 3.7 and 3.6, on raftcore under faults: ten minutes
 	tools/setup parts
-	tests/replace/run etcd
+	tests/peers/replace/run etcd
 
 dist: ## everything that a release publishes, in dist: packages for every language
 	tools/setup platforms
 	tools/dist/run
 
 test-dist: ## install and use what make dist has written, also under emulators
-	tests/dist/release
-	tests/dist/c dist
+	tests/packages/dist/release
+	tests/packages/dist/c dist
 	tools/platforms/run --packages
 
 check: ## format, lints and tidy: under a minute
@@ -141,7 +141,7 @@ soak: ## as sim, on all cores, past failures and with a summary: MINUTES=M (120)
 
 soak-services: kv-c kv-go ## test mixed clusters of the services under faults: MINUTES=M (60)
 	tools/python-env
-	tests/linearizability/run -for $(or $(MINUTES),60)m
+	tests/services/linearizability/run -for $(or $(MINUTES),60)m
 
 explore: ## visit every state of a small group; ARGS="--terms 2 --crashes 1" makes it another
 	cargo run --release --locked --quiet -p raft-sim --bin explore -- \
@@ -186,13 +186,13 @@ flames: ## where the time goes, as flame graphs in target/flames; needs perf
 	benches/flames
 
 abi: lib ## what programs were compiled against: ACCEPT=1 takes in an addition
-	tests/abi/run $(if $(ACCEPT),--accept)
+	tests/releases/abi/run $(if $(ACCEPT),--accept)
 
 semver: ## the API of the crates against each release; compiles cargo-semver-checks if it is missing
-	tests/api/run rust
+	tests/releases/api/run rust
 
 picture: demo ## the guide's pictures of the demo and of the page, in four minutes
-	tests/page/run picture
+	tests/services/page/run picture
 	cp target/demo/demo.svg docs/src/demo.svg
 
 header: ## write include/raftcore.h from the sources of raft-ffi

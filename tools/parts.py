@@ -12,7 +12,7 @@ KV_C = "target/kv-c/kv-c"
 KV_GO = "target/kv-go/kv-go"
 PYTHON = "target/python-env/bin/python"
 KV_PYTHON = f"{PYTHON} examples/core/kv-python/main.py"
-BAD_INPUT = "python3 tests/demo/bad_input.py"
+BAD_INPUT = "python3 tests/services/requests/bad_input.py"
 DEMO = f"python3 examples/core/demo/demo.py --binary {KV_C} --binary {KV_GO} --binary '{KV_PYTHON}'"
 SIM = "cargo run --release --locked --quiet -p raft-sim --bin sim --"
 SIM_DEBUG = SIM.replace("--release ", "")
@@ -82,9 +82,9 @@ PARTS = [
     part("c-api", 30, "cargo build --locked --quiet -p raftcore-ffi",
          "NO_VALGRIND=1 raft-ffi/tests/c/run", quick=True, load=Load.WAITING),
     part("demo", 20, DEMO, after="build", quick=True, load=Load.WAITING),
-    part("member", 10, "tests/examples/member.py", after="build", quick=True, load=Load.WAITING),
+    part("member", 10, "tests/services/member/run", after="build", quick=True, load=Load.WAITING),
     part("conformance", 20, "make --silent conformance", after="rust", quick=True),
-    part("snippets", 20, "tools/snippets.py", after="build rust", quick=True),
+    part("snippets", 20, "tests/guide/run", after="build rust", quick=True),
     part("mutants", 5, "tests/mutants/run --check", quick=True),
 
     part("sim-long", 30, f"{SIM_DEBUG} {HASHES} > target/sim-debug.txt",
@@ -93,34 +93,37 @@ PARTS = [
          f"for f in raft-sim/tests/schedules/*.txt; do {SIM} --replay $f || exit 1; done",
          f"{SIM} --seconds 300 --jobs 1 --summary", load=Load.TIMED),
     part("fuzz", 20, "fuzz/run 12", load=Load.TIMED),
-    part("raft-rs", 20, "tests/differential/run", load=Load.TIMED),
+    part("raft-rs", 20, "tests/peers/raft-rs/run", load=Load.TIMED),
     part("sanitize", 30, "tests/sanitize/run"),
-    part("linearizability", 20, "tests/linearizability/run planted", "tests/linearizability/run",
+    part("linearizability", 20, "tests/services/linearizability/run planted",
+         "tests/services/linearizability/run",
          after="build", load=Load.WAITING),
     part("kills", 20, f"{DEMO} --kills 5", after="build", load=Load.WAITING),
     part("kv-go", 20, f"KV_BINARY=$PWD/{KV_GO} {BAD_INPUT}", after="build", load=Load.WAITING),
     # It starts hundreds of times, and aiohttp would load the system's certificates each time.
     part("kv-python", 20, f"SSL_CERT_FILE=/dev/null KV_BINARY='{KV_PYTHON}' {BAD_INPUT}",
          after="build", load=Load.WAITING),
-    part("page", 20, "tests/page/run", after="build", load=Load.WAITING),
+    part("page", 20, "tests/services/page/run", after="build", load=Load.WAITING),
     part("host-faults", 20,
          "cargo build --locked --quiet --workspace --example queue --example shards "
-         "--bin store-axum", f"{ALONE} tests/examples/stores",
-         "make --silent --old-file=lib queue-cpp", f"{ALONE} tests/examples/run",
+         "--bin store-axum", f"{ALONE} tests/host/examples/stores.py",
+         "make --silent --old-file=lib queue-cpp", f"{ALONE} tests/host/examples/queues.py",
          f"{ALONE} {KILLS} --rounds 10 target/debug/examples/queue",
          f"{ALONE} {KILLS} --rounds 5 {QUEUES}",
          f"python3 raft-ffi/tests/c/certificates.py {CERTIFICATES}",
          f"{ALONE} {KILLS} --rounds 10 --tls {TLS_FILES} {QUEUES}",
-         "tests/examples/python_services.py",
-         "tests/linearizability/hosts/run", after="build", load=Load.WAITING),
-    part("operations", 20, "tests/operations/run", load=Load.WAITING),
-    part("growth", 30, *(f"KV_BINARY={service} python3 tests/demo/growth.py"
+         "tests/host/examples/python_services.py",
+         "tests/host/linearizability/run", after="build", load=Load.WAITING),
+    part("operations", 20, "tests/host/operations/run", load=Load.WAITING),
+    part("growth", 30, *(f"KV_BINARY={service} python3 tests/services/requests/growth.py"
                          for service in (f"$PWD/{KV_C}", f"$PWD/{KV_GO}", f"'{KV_PYTHON}'")),
          after="build", load=Load.WAITING),
-    part("dist", 30, *(f"tests/dist/{what}" for what in ("c", "cmake", "go", "crates", "commands")),
+    part("dist", 30, *(f"tests/packages/dist/{what}"
+                       for what in ("c", "cmake", "go", "crates", "commands")),
          after="build"),
-    part("go-sanitizers", 30, "bindings/go/run sanitizers", "tests/ported/run", after="build"),
-    part("go-replace", 30, "tests/replace/run", after="build"),
+    part("go-sanitizers", 30, "bindings/go/run sanitizers", "tests/peers/ported/run",
+         after="build"),
+    part("go-replace", 30, "tests/peers/replace/run", after="build"),
     part("python-types", 20, "python/check types", after="build"),
     part("host", 20,
          "HOST_SIM_EVENTS=50000000 cargo test --release --locked --workspace "
@@ -130,17 +133,17 @@ PARTS = [
          'test -z "$(gofmt -l benches/host/go)"',
          "benches/bench.py --smoke --only raftcore,raftcore-c", "make --silent bench-check"),
     part("explore", 20, f"{EXPLORE} --proposals 1", f"{EXPLORE} --proposals 0 --crashes 1"),
-    part("compat", 20, "tests/compat/run", after="build", load=Load.WAITING),
-    part("scenarios", 20, "tests/scenarios/run", after="build", load=Load.WAITING),
-    part("regression", 20, "tests/regression/run"),
-    part("api", 20, "tests/api/run python go", after="build"),
-    part("interop", 30, "tests/interop/run"),
+    part("compat", 20, "tests/releases/upgrade/run", after="build", load=Load.WAITING),
+    part("scenarios", 20, "tests/host/languages/run", after="build", load=Load.WAITING),
+    part("regression", 20, "tests/releases/behaviour/run"),
+    part("api", 20, "tests/releases/api/run python go", after="build"),
+    part("interop", 30, "tests/peers/etcd/run"),
     part("guarding", 30, "raft-ffi/tests/c/guarding/run", load=Load.WAITING),
     part("c-memory", 30, "cargo build --locked --quiet -p raftcore-ffi",
          "ONLY_VALGRIND=1 raft-ffi/tests/c/run"),
-    part("abi", 20, "tests/abi/run",
+    part("abi", 20, "tests/releases/abi/run",
          "cargo test --locked --quiet -p raftcore-ffi --test abi -- --ignored", after="build"),
-    part("install", 10, "tests/install/run", after="build"),
+    part("install", 10, "tests/packages/install/run", after="build"),
     part("examples", 10, *(f"cargo run --locked --quiet --example {name}" for name in EXAMPLES)),
 ]
 

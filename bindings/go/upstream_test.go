@@ -1,6 +1,6 @@
 package raft_test
 
-// Single results that must be upstream's. tests/replace compares long sequences of calls.
+// Single results that must be upstream's. tests/peers/replace compares long sequences of calls.
 
 import (
 	"fmt"

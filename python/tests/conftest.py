@@ -11,7 +11,7 @@ import pytest
 
 import raftcore as raft
 
-sys.path.append(str(Path(__file__).resolve().parents[2] / "tools"))
+sys.path.append(str(Path(__file__).resolve().parents[2] / "tests/support/python"))
 
 import processes
 

@@ -1,4 +1,4 @@
-"""What Python adds to the calls of tests/scenarios: timers, `lead`, opening, and threads."""
+"""What Python adds to the calls of tests/host/languages: timers, `lead`, opening, and threads."""
 
 import asyncio
 import contextlib

@@ -1,5 +1,5 @@
 """The service in examples/core/kv-python: what only it can do wrong. What it shares with the
-services in C and Go is tested in tests/demo."""
+services in C and Go is tested in tests/services/requests."""
 
 import gzip
 import http.server

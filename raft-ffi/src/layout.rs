@@ -226,7 +226,7 @@ fn no_struct_that_grows_ends_in_padding() {
 #[test]
 #[cfg(target_pointer_width = "64")]
 fn the_layout_is_the_committed_one() {
-    let committed = include_str!("../../tests/abi/abi.txt");
+    let committed = include_str!("../../tests/releases/abi/abi.txt");
     let of_structs = |line: &&str| line.starts_with("struct ") || line.starts_with("  ");
     let mut committed = committed.lines().filter(of_structs);
     let mut layouts = layouts();

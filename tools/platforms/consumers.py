@@ -12,7 +12,7 @@ from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[1]))
+sys.path.append(str(Path(__file__).resolve().parents[2] / "tests/support/python"))
 
 from commands import Failed, check, running, script, wait_for_text
 from interpreters import Interpreter
@@ -94,7 +94,8 @@ class Consumers:
         if self.platform.is_macos and not self.platform.is_here:
             # CMake asks this command for the version of macOS before it allows run paths.
             script(folder / "sw_vers", ["sh", "-c", "echo 11.0", "sh"])
-        self.call(folder, "cmake", ROOT / "tests/install/consumer", *self.platform.cmake_options,
+        self.call(folder, "cmake", ROOT / "tests/packages/install/consumer",
+                  *self.platform.cmake_options,
                   f"-DCMAKE_PREFIX_PATH={self.prefix}",
                   variables={"PATH": f"{os.environ['PATH']}{os.pathsep}{folder}"})
         self.call(folder, "cmake", "--build", ".")
@@ -104,7 +105,7 @@ class Consumers:
     def go(self, proxy: Path | None = None) -> None:
         """With the module of this clone and pkg-config, or with the released one of a proxy."""
         folder = self.folder("go")
-        shutil.copy(ROOT / "tests/install/consumer/go/main.go", folder)
+        shutil.copy(ROOT / "tests/packages/install/consumer/go/main.go", folder)
         system, processor = self.platform.go
         variables = {"GOOS": system, "GOARCH": processor, "CGO_ENABLED": "1", "GOSUMDB": "off",
                      "GOFLAGS": "-modcacherw -trimpath -mod=mod"}

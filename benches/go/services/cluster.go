@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/raftcore/raftcore/tests/processes"
+	"github.com/raftcore/raftcore/tests/support/go/processes"
 )
 
 const members = 3

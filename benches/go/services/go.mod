@@ -76,6 +76,6 @@ require (
 	sigs.k8s.io/yaml v1.4.0 // indirect
 )
 
-require github.com/raftcore/raftcore/tests/processes v0.0.0
+require github.com/raftcore/raftcore/tests/support/go v0.0.0
 
-replace github.com/raftcore/raftcore/tests/processes => ../../../tests/processes
+replace github.com/raftcore/raftcore/tests/support/go => ../../../tests/support/go

@@ -1,4 +1,4 @@
-//! What the histograms observe. `tests/operations` gives the text to promtool.
+//! What the histograms observe. `tests/host/operations` gives the text to promtool.
 
 use std::io::{self, Read, Write};
 use std::time::Duration;

@@ -1,0 +1,42 @@
+"""Builds the drivers, against the library and the Python package of this tree."""
+
+import subprocess
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+ROOT = HERE.parents[2]
+OUT = ROOT / "target/scenarios"
+
+FORMS = {
+    "rust": ("blocking", "future"),
+    "c": ("blocking", "callback"),
+    "cpp": ("blocking", "future"),
+    "go": ("blocking", "async"),
+    "python": ("blocking", "asyncio"),
+}
+"""The forms of the calls that each driver has."""
+
+STRICT = "-Wall -Wextra -Wpedantic -Wshadow -Werror -Iinclude"
+LIBRARY = "target/release/libraftcore.a -pthread -ldl -lm"
+COMMANDS = {
+    # With `--workspace`, `cargo test` has compiled all of it already.
+    "rust": "cargo build --locked --quiet --workspace --example scenario-driver "
+    '&& cp target/debug/examples/scenario-driver "$1"',
+    "c": f"cc -std=c99 -D_POSIX_C_SOURCE=200809L {STRICT} tests/host/languages/drivers/driver.c "
+    f'{LIBRARY} -o "$1"',
+    "cpp": f'c++ -std=c++17 {STRICT} tests/host/languages/drivers/driver.cpp {LIBRARY} -o "$1"',
+    "go": 'cd tests/host/languages/drivers/go && test -z "$(gofmt -l .)" && go vet . && '
+    'go build -o "$1" .',
+}
+
+
+def build(language: str) -> list[str]:
+    """Returns the command that starts the driver."""
+    if language == "python":
+        return [str(ROOT / "target/python-env/bin/python"), str(HERE / "drivers/driver.py")]
+    program = OUT / language
+    OUT.mkdir(parents=True, exist_ok=True)
+    # The library may be new, which Go does not notice.
+    program.unlink(missing_ok=True)
+    subprocess.run(["bash", "-c", COMMANDS[language], "-", program], cwd=ROOT, check=True)
+    return [str(program)]

@@ -1,0 +1,161 @@
+package interop
+
+import (
+	"fmt"
+	"os"
+	"runtime/debug"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// Scenario is a test for clusters of both kinds. It runs once for each of its lineups and seeds.
+type Scenario struct {
+	Name    string
+	Lineups []Lineup
+	Seeds   uint64
+	// Config changes the configuration. Nil: the defaults.
+	Config func(*Config)
+	// Faults is the network's quality from the start.
+	Faults Faults
+	Run    func(*Cluster)
+}
+
+// Each kind is the first member, which leads first, in one lineup, and the last in another.
+var (
+	three = []Lineup{"ouu", "uoo"}
+	both  = []Lineup{"ouu", "uoo", "oou", "uuo"}
+	five  = []Lineup{"oouuu", "uuooo"}
+	// With upstream's previous version, where there is a host program for it.
+	mixed = []Lineup{"ouv", "vou", "uvo", "vovuo"}
+	all   = slices.Concat(both, five, mixed)
+)
+
+// Scenarios returns all scenarios in order.
+func Scenarios() (scenarios []Scenario) {
+	for _, chapter := range [][]Scenario{
+		elections(), replication(), snapshots(), membership(), transfers(), reads(),
+		restarts(), upgrades(), wire(), chaos(),
+	} {
+		scenarios = append(scenarios, chapter...)
+	}
+	return scenarios
+}
+
+// Run runs all scenarios with this version of upstream.
+func Run(t *testing.T, up Upstream) {
+	if os.Getenv(hostVariable) == "" {
+		t.Fatalf("%s does not name the host program: use tests/peers/etcd/run", hostVariable)
+	}
+	defer closeHosts()
+	runAll(t, up, nil, Scenarios())
+}
+
+// RunInProcess runs the scenarios with members of raftcore in this process. It leaves out the wire
+// scenarios, which need the host program.
+func RunInProcess(t *testing.T, up Upstream, ours Kind) {
+	runAll(t, up, ours, slices.DeleteFunc(Scenarios(), func(s Scenario) bool {
+		return slices.ContainsFunc(wire(), func(w Scenario) bool { return w.Name == s.Name })
+	}))
+}
+
+func runAll(t *testing.T, up Upstream, ours Kind, scenarios []Scenario) {
+	more := seedFactor(t)
+	runs := 0
+	for _, scenario := range scenarios {
+		t.Run(scenario.Name, func(t *testing.T) {
+			for _, lineup := range scenario.Lineups {
+				if strings.Contains(string(lineup), "v") && os.Getenv(hostBeforeVariable) == "" {
+					continue
+				}
+				seeds := scenario.Seeds * more
+				if slices.Contains(mixed, lineup) {
+					seeds = (seeds + 1) / 2
+				}
+				t.Run(string(lineup), func(t *testing.T) {
+					for seed := uint64(1); seed <= seeds; seed++ {
+						runs++
+						t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
+							runScenario(t, up, ours, scenario, lineup, seed)
+						})
+					}
+				})
+			}
+		})
+	}
+	t.Logf("%d scenarios, runs %d times with %s", len(scenarios), runs, up.Name())
+}
+
+// seedFactor returns the factor for the number of seeds, from INTEROP_SEEDS.
+func seedFactor(t *testing.T) uint64 {
+	text := os.Getenv("INTEROP_SEEDS")
+	if text == "" {
+		return 1
+	}
+	factor, err := strconv.ParseUint(text, 10, 16)
+	if err != nil {
+		t.Fatalf("INTEROP_SEEDS=%s: %v", text, err)
+	}
+	return factor
+}
+
+// runScenario runs a scenario once, and returns the trace of its last events.
+func runScenario(
+	t *testing.T, up Upstream, ours Kind, scenario Scenario, lineup Lineup, seed uint64,
+) string {
+	var hosts []*Host
+	if ours == nil {
+		hosts = append(hosts, host(t, hostVariable, seed))
+	}
+	if strings.Contains(string(lineup), "v") {
+		hosts = append(hosts, host(t, hostBeforeVariable, seed))
+	}
+	config := DefaultConfig()
+	if scenario.Config != nil {
+		scenario.Config(&config)
+	}
+	c := NewCluster(t, up, ours, hosts, seed, config)
+	c.lineup = lineup
+	defer func() {
+		if reason := recover(); reason != nil {
+			t.Errorf("panic: %v\n%s", reason, debug.Stack())
+		}
+		if t.Failed() {
+			t.Logf("the last that happened:\n%s", c.trace.String())
+			t.Logf("you can reproduce this failure with: tests/peers/etcd/run '^%s$'", t.Name())
+			// The host program may have crashed.
+			closeHosts()
+		}
+	}()
+	if scenario.Faults != (Faults{}) {
+		c.Net.Faults = scenario.Faults
+	}
+	scenario.Run(c)
+	return c.trace.String()
+}
+
+// The running host programs, by their environment variable.
+var running = map[string]*Host{}
+
+// host returns a host program without members, and starts it if necessary.
+func host(t *testing.T, variable string, seed uint64) *Host {
+	h := running[variable]
+	if h == nil {
+		var err error
+		if h, err = StartHost(os.Getenv(variable)); err != nil {
+			t.Fatal(err)
+		}
+		running[variable] = h
+	}
+	// Not the seed of this program: its members would have the same timeouts.
+	h.Reset(seed ^ 0x686f_7374)
+	return h
+}
+
+func closeHosts() {
+	for _, h := range running {
+		h.Close()
+	}
+	clear(running)
+}

@@ -1,3 +1,0 @@
-module github.com/raftcore/raftcore/tests/processes
-
-go 1.26

@@ -1,0 +1,103 @@
+//! Makes the same seeded calls on each released core and on today's, and compares the answers.
+//!
+//! `scenario` and `program` choose the calls, `versions` carries them out, `pair` compares, and
+//! `known` lists the differences that are meant. `run` says how to start it.
+
+mod arguments;
+mod call;
+mod known;
+mod pair;
+mod program;
+mod random;
+mod scenario;
+mod versions;
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::process::ExitCode;
+
+use crate::pair::{CALLS, Comparison, Counts, Difference, End, Pair};
+use crate::versions::{StorageKind, Version};
+
+const COMPARISONS: [Comparison; 5] = [
+    Comparison { old: Version::V9301902, new: Version::Today, storage: StorageKind::Memory },
+    Comparison { old: Version::Vd8f9060, new: Version::Today, storage: StorageKind::Memory },
+    Comparison { old: Version::Vd8f9060, new: Version::Today, storage: StorageKind::Durable },
+    Comparison { old: Version::Va6b41e6, new: Version::Today, storage: StorageKind::Memory },
+    Comparison { old: Version::Va6b41e6, new: Version::Today, storage: StorageKind::Durable },
+];
+const SEEDS: u64 = 400;
+/// From so many seeds on, everything that is not rare must have occurred.
+const SEEDS_THAT_REACH_ALL: u64 = 100;
+/// So many of the calls before a difference are printed, unless one seed is asked for.
+const CALLS_SHOWN: usize = 12;
+
+fn main() -> ExitCode {
+    let words: Vec<String> = std::env::args().skip(1).collect();
+    let number = words.get(1).and_then(|word| word.parse::<u64>().ok());
+    let seeds = match (words.first().map(String::as_str), number) {
+        (None, _) => 0..SEEDS,
+        (Some("--seeds"), Some(count)) => 0..count,
+        (Some("--seed"), Some(seed)) => seed..seed.saturating_add(1),
+        _ => {
+            eprintln!(
+                "usage: tests/releases/behaviour/run [--seeds COUNT | --seed SEED | --planted]"
+            );
+            return ExitCode::from(2);
+        }
+    };
+    let failed = COMPARISONS.iter().filter(|each| !compare(**each, seeds.clone())).count();
+    println!("{} passed, {failed} failed", COMPARISONS.len() - failed);
+    ExitCode::from(u8::from(failed > 0))
+}
+
+/// Plays the seeds, and prints one example of each kind of unknown difference.
+fn compare(comparison: Comparison, seeds: Range<u64>) -> bool {
+    let Comparison { old, new, storage } = comparison;
+    println!("--- {} and {}, storage: {storage:?}", old.name(), new.name());
+    let count = seeds.end - seeds.start;
+    let (mut counts, mut kinds, mut failed) = (Counts::new(), BTreeSet::new(), 0);
+    for seed in seeds {
+        let result = scenario::play(Pair::new(comparison, &mut counts), seed);
+        if let Err(End::Unknown(difference)) = result {
+            failed += 1;
+            if kinds.insert((name_of_last_call(&difference), difference.parts.clone())) {
+                print_difference(
+                    seed,
+                    &difference,
+                    if count == 1 { usize::MAX } else { CALLS_SHOWN },
+                );
+            }
+        }
+    }
+    let reached = [CALLS].into_iter().chain(scenario::REACHED).map(|what| (what, true));
+    let mut is_complete = true;
+    for (what, must_occur) in reached.chain(known::of(comparison).map(|k| (k.name, !k.is_rare))) {
+        let times = counts.get(what).copied().unwrap_or(0);
+        println!("{times:>9} {what}");
+        if times == 0 && must_occur && count >= SEEDS_THAT_REACH_ALL {
+            // A known difference that has gone is a fix that was lost, or an entry to delete.
+            println!("FAILED: this did not occur: {what}");
+            is_complete = false;
+        }
+    }
+    if failed > 0 {
+        println!("FAILED: {failed} of {count} seeds show a difference that is not in src/known");
+    }
+    failed == 0 && is_complete
+}
+
+/// Such as `Storage(Append`.
+fn name_of_last_call(difference: &Difference) -> String {
+    let call = format!("{:?}", difference.calls[difference.calls.len() - 1]);
+    call.split(['(', ')', ' ']).take(2).collect::<Vec<_>>().join("(")
+}
+
+fn print_difference(seed: u64, difference: &Difference, calls_shown: usize) {
+    let Difference { node, calls, text, .. } = difference;
+    println!("seed {seed}, node {node}; all its calls: tests/releases/behaviour/run --seed {seed}");
+    for (number, call) in calls.iter().enumerate().skip(calls.len().saturating_sub(calls_shown)) {
+        println!("{number:>6} {call:?}");
+    }
+    println!("the answers to the last call differ in\n{text}");
+}

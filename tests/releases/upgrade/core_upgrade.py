@@ -1,0 +1,305 @@
+"""Groups on the core go on with today's library from the logs that a release has written.
+
+usage: core_upgrade.py FOLDER_OF_THE_RELEASED_PACKAGE [OPTION OF UNITTEST...]
+
+The founders take their members from the storage, so no entry of the release names them. Messages
+and ticks come in a fixed order, and nothing waits for a clock.
+"""
+
+import itertools
+import json
+import sys
+import tempfile
+import unittest
+from collections import deque
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support/python"))
+
+import core_members
+from core_members import Report
+from processes import Process, answer, running
+
+FOUNDERS, JOINERS = [1, 2, 3], [4, 5, 6]
+SAFE_WAYS = ("list given", "founders added again")
+# Each election timeout is shorter.
+TIMEOUT_TICKS = 20
+CURE = "propose an update of any member"
+# The release's entry that adds member 4, and the key of the protobuf field 15.
+ADD_4, FIELD_15 = "1804", "7a"
+
+
+class Group:
+    """The network and the clock of members that run in the process of either version."""
+
+    def __init__(self, folder: str, *, keeps_state: bool) -> None:
+        self.folder, self.keeps_state = folder, keeps_state
+        self.processes: dict[int, Process] = {}
+        self.first_voters: dict[int, list[int]] = {}
+        self.reports: dict[int, Report] = {}
+        self.network: deque[tuple[int, int, str]] = deque()
+        self.cut_off: set[int] = set()
+        self.written: list[str] = []
+        self.errors: list[tuple[int, str]] = []
+
+    def ask(self, id: int, order: str, *arguments: object) -> None:
+        report = json.loads(answer(self.processes[id], json.dumps([id, order, *arguments])))
+        if report is not None:
+            self.reports[id] = report
+            self.network.extend((id, to, message) for to, message in report["sent"])
+            self.errors.extend((id, line) for line in report["errors"])
+
+    def order(self, id: int, order: str, *arguments: object) -> None:
+        """Gives an order, and delivers all messages that follow."""
+        self.ask(id, order, *arguments)
+        for _ in range(10_000):
+            if not self.network:
+                return
+            sender, to, message = self.network.popleft()
+            if to in self.processes and (sender in self.cut_off) == (to in self.cut_off):
+                self.ask(to, "step", message)
+        raise AssertionError("the messages never end")
+
+    def start(self, id: int, process: Process, voters: Iterable[int] = ()) -> None:
+        self.processes[id] = process
+        voters = self.first_voters.setdefault(id, list(voters))
+        self.order(id, "start", f"{self.folder}/{id}", voters, self.keeps_state)
+
+    def stop(self, id: int) -> None:
+        self.ask(id, "stop")
+        del self.processes[id], self.reports[id]
+
+    def restart(self, id: int, process: Process) -> None:
+        self.stop(id)
+        self.start(id, process)
+
+    def restart_all(self, process: Process) -> None:
+        ids = list(self.processes)
+        for id in ids:
+            self.stop(id)
+        for id in ids:
+            self.start(id, process)
+
+    def tick(self, count: int) -> None:
+        for _, id in itertools.product(range(count), self.processes):
+            self.order(id, "tick")
+
+    def leaders(self) -> list[int]:
+        return [id for id, report in self.reports.items() if report["leads"]]
+
+    def leader(self) -> int:
+        for _ in range(10 * TIMEOUT_TICKS):
+            if leaders := self.leaders():
+                return leaders[0]
+            self.tick(1)
+        raise AssertionError(f"no leader is elected: {self.reports}")
+
+    def lead(self, id: int) -> None:
+        self.order(self.leader(), "transfer", id)
+        if self.leaders() != [id]:
+            raise AssertionError(f"{self.leaders()} lead instead of {id}: {self.reports}")
+
+    def write(self) -> None:
+        self.written.append(str(len(self.written)))
+        self.order(self.leader(), "write", self.written[-1])
+        self.tick(2)
+
+    def change(self, kind: str, id: int) -> None:
+        self.order(self.leader(), "change", kind, id)
+        self.write()
+
+    def add(self, id: int, process: Process, voters: Iterable[int] = ()) -> None:
+        self.change("ADD_VOTER", id)
+        # A leader that has compacted its log needs a snapshot that names the new member.
+        self.order(self.leader(), "snapshot")
+        self.start(id, process, voters)
+        self.tick(2)
+
+    def remove_founders(self) -> None:
+        """They leave while a founder leads, and the last one is stopped as it leaves."""
+        self.lead(FOUNDERS[-1])
+        for id in FOUNDERS:
+            self.order(FOUNDERS[-1], "change", "REMOVE", id)
+            self.stop(id)
+
+
+class Upgrade(unittest.TestCase):
+    package: str
+    released: Process
+    today: Process
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        def start(path: str) -> Process:
+            command = ("env", f"PYTHONPATH={path}", sys.executable, core_members.__file__)
+            process = cls.enterClassContext(running(*command, folder=Path.cwd(), stderr=None))
+            if (answer(process) == cls.package) != bool(path):
+                sys.exit("the members run on the wrong package")
+            return process
+
+        cls.released, cls.today = start(cls.package), start("")
+
+    @contextmanager
+    def founded(self, *, keeps_state: bool = False, **case: object) -> Iterator[Group]:
+        """Three released founders, in a subtest."""
+        with self.subTest(keeps_state=keeps_state, **case), tempfile.TemporaryDirectory() as folder:
+            group = Group(folder, keeps_state=keeps_state)
+            for id in FOUNDERS:
+                group.start(id, self.released, FOUNDERS)
+            group.write()
+            yield group
+            for id in list(group.processes):
+                group.stop(id)
+
+    def grow_safely(self, group: Group, way: str) -> None:
+        """Adds released joiners in one of the two ways that are safe on the release."""
+        if way == "founders added again":
+            for id in FOUNDERS:
+                group.change("ADD_VOTER", id)
+        for id in JOINERS:
+            group.add(id, self.released, FOUNDERS if way == "list given" else ())
+
+    def upgrade(self, group: Group, way: str) -> None:
+        """Restarts all members on today's library, and lets them elect a leader."""
+        group.restart_all(self.today)
+        group.leader()
+        if way == "founders added again":
+            # Until it has heard from a founder, a joiner cannot tell its log from an unsafe one.
+            group.errors = [it for it in group.errors if it[0] in FOUNDERS or CURE not in it[1]]
+
+    def assert_works(self, group: Group, voters: list[int]) -> None:
+        """Each member leads and commits, and all have these voters and every write."""
+        group.write()
+        for id in voters:
+            group.lead(id)
+            group.write()
+        states = {id: (it["voters"], it["items"]) for id, it in group.reports.items()}
+        self.assertEqual(states, dict.fromkeys(voters, (voters, group.written)))
+
+    def test_safe_joiners_lead_while_founders_remain_and_after_they_left(self) -> None:
+        for way, keeps_state in itertools.product(SAFE_WAYS, (False, True)):
+            with self.founded(way=way, keeps_state=keeps_state) as group:
+                self.grow_safely(group, way)
+                self.upgrade(group, way)
+                self.assert_works(group, FOUNDERS + JOINERS)
+                group.remove_founders()
+                self.assert_works(group, JOINERS)
+                group.restart_all(self.today)
+                self.assert_works(group, JOINERS)
+                self.assertEqual(group.errors, [])
+
+    def test_safe_joiners_whose_founders_left_before_the_upgrade_elect_a_leader(self) -> None:
+        for way, keeps_state in itertools.product(SAFE_WAYS, (False, True)):
+            with self.founded(way=way, keeps_state=keeps_state) as group:
+                self.grow_safely(group, way)
+                group.remove_founders()
+                group.restart_all(self.today)
+                self.assert_works(group, JOINERS)
+                group.add(7, self.today)
+                self.assert_works(group, [*JOINERS, 7])
+                self.assertEqual(group.errors, [])
+
+    def test_safe_joiners_upgraded_one_by_one_elect_a_leader_when_the_founder_dies(self) -> None:
+        for way in SAFE_WAYS:
+            with self.founded(way=way) as group:
+                group.lead(1)
+                self.grow_safely(group, way)
+                for id in (2, 3):
+                    group.change("REMOVE", id)
+                    group.stop(id)
+                for id in JOINERS:
+                    group.restart(id, self.today)
+                    group.write()
+                group.stop(1)
+                group.restart_all(self.today)
+                group.change("REMOVE", 1)
+                self.assert_works(group, JOINERS)
+                self.assertEqual(group.errors, [])
+
+    def test_leaders_that_compacted_differently_give_joiners_the_same_members(self) -> None:
+        for way in SAFE_WAYS:
+            with self.founded(way=way) as group:
+                # Founder 1 keeps its whole log, 2 keeps all changes, and 3 keeps none.
+                group.order(2, "compact")
+                group.lead(1)
+                self.grow_safely(group, way)
+                group.write()
+                group.order(3, "compact")
+                self.upgrade(group, way)
+                for leader, id in zip(FOUNDERS, (7, 8, 9), strict=True):
+                    group.lead(leader)
+                    group.add(id, self.today)
+                    self.assertEqual(group.reports[id]["voters"], list(range(1, id + 1)))
+                group.remove_founders()
+                group.restart_all(self.today)
+                self.assert_works(group, [*JOINERS, 7, 8, 9])
+                self.assertEqual(group.errors, [])
+
+    def test_empty_joiner_does_not_lead_alone_and_an_update_cures_it(self) -> None:
+        for updated in (*FOUNDERS, 4):
+            with self.founded(updated=updated) as group:
+                group.add(4, self.released)
+                self.assertEqual(group.reports[4]["voters"], [4], "the log must be an unsafe one")
+                group.cut_off = {4}
+                group.restart_all(self.today)
+                group.order(4, "campaign")
+                group.tick(2 * TIMEOUT_TICKS)
+                self.assertNotIn(4, group.leaders())
+                self.assertEqual(group.reports[4]["voters"], [])
+                self.assertEqual({(id, CURE in line) for id, line in group.errors}, {(4, True)})
+
+                group.cut_off = set()
+                group.write()
+                group.order(group.leader(), "transfer", 4)
+                self.assertNotIn(4, group.leaders())
+                self.assertEqual(group.reports[4]["items"], group.written)
+                # The leader takes no proposal until it has given the transfer up.
+                group.tick(TIMEOUT_TICKS)
+
+                group.change("UPDATE", updated)
+                self.assert_works(group, [*FOUNDERS, 4])
+                group.restart_all(self.today)
+                self.assert_works(group, [*FOUNDERS, 4])
+
+    def test_two_empty_joiners_do_not_form_a_second_group(self) -> None:
+        with self.founded() as group:
+            for id in (4, 5):
+                group.add(id, self.released)
+            group.cut_off = {4, 5}
+            group.restart_all(self.today)
+            group.tick(3 * TIMEOUT_TICKS)
+            self.assertLessEqual(set(group.leaders()), set(FOUNDERS))
+            self.assertEqual({id for id, line in group.errors if CURE in line}, {4, 5})
+            group.cut_off = set()
+            group.change("UPDATE", 1)
+            self.assert_works(group, [*FOUNDERS, 4, 5])
+
+    def test_released_members_carry_and_ignore_the_prior_membership(self) -> None:
+        with self.founded() as group:
+            group.restart(1, self.today)
+            group.write()
+            group.lead(1)
+            group.change("ADD_VOTER", 4)
+            (change,) = group.reports[1]["changes"]
+            self.assertRegex(change, f"^{ADD_4}{FIELD_15}")
+
+            # The joiner can learn the founders only from what the release has stored and sent.
+            group.stop(1)
+            group.start(4, self.today)
+            group.restart(2, self.released)
+            group.restart(3, self.released)
+            self.assertIn(group.leader(), (2, 3))
+            group.write()
+            for id in (2, 3, 4):
+                report = group.reports[id]
+                self.assertEqual((report["changes"], report["voters"]), ([change], [1, 2, 3, 4]))
+            group.start(1, self.today)
+            self.assert_works(group, [*FOUNDERS, 4])
+            self.assertEqual(group.errors, [])
+
+
+if __name__ == "__main__":
+    Upgrade.package = str(Path(sys.argv.pop(1)).resolve())
+    unittest.main()

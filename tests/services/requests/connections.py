@@ -1,0 +1,80 @@
+"""Connections that carry many requests, and what requests leave behind. A part of bad_input.py."""
+
+import os
+import shlex
+import socket
+import sys
+import unittest
+
+sys.path.insert(
+    0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../examples/core/demo")
+)
+
+from cluster import Client, Cluster, free_port  # noqa: E402
+
+COMMAND = shlex.split(os.environ.get("KV_BINARY", "kv-c"))
+
+
+class Connections(unittest.TestCase):
+    """A node alone."""
+
+    def start(self, *arguments):
+        cluster = Cluster([COMMAND], 1, arguments)
+        self.addCleanup(cluster.clean_up)
+        cluster.start(cluster.nodes[1])
+        return cluster.wait_for_leader()[0]
+
+    def test_a_head_request_leaves_its_connection_intact(self):
+        """Its response has no body. A client would take one for the next response."""
+        one = self.start()
+        self.assertEqual(one.ask("PUT", "/key", b"value").status, 204)
+        for port, path, status in (
+            (one.client_port, "/key", 200),
+            (one.client_port, "/key?stale=1", 200),
+            (one.client_port, "/no-key", 404),
+            (one.client_port, "/_/status", 200),
+            (one.client_port, "/_/status?of=9", 404),
+            (one.client_port, "/_/", 200),
+            (one.client_port, "/_/leader", 405),
+            (one.peer_port, "/status", 405),
+            (one.peer_port, "/nothing", 404),
+        ):
+            with self.subTest(path=path), socket.create_connection(("127.0.0.1", port)) as stream:
+                stream.settimeout(10)
+                request = f" {path} HTTP/1.1\r\nHost: x\r\nRaft-Cluster: kv\r\n\r\n".encode()
+                stream.sendall(b"HEAD" + request)
+                answer = b""
+                while b"\r\n\r\n" not in answer:
+                    answer += stream.recv(65536)
+                self.assertEqual(int(answer.split()[1]), status)
+                stream.sendall(b"HEAD" + request)
+                rest = answer.partition(b"\r\n\r\n")[2] + stream.recv(65536)
+                self.assertTrue(rest.startswith(b"HTTP/1.1 "), rest[:100])
+
+    def test_asking_for_a_dead_member_costs_no_memory(self):
+        one = self.start()
+        self.assertEqual(one.ask("POST", "/2", f"http://127.0.0.1:{free_port()}").status, 204)
+        client = Client(one.client_port)
+        self.addCleanup(client.close)
+
+        def memory_after(requests):
+            for _ in range(requests):
+                self.assertEqual(client.request("GET", "/_/status?of=2").status, 503)
+            with open(f"/proc/{one.process.pid}/status", encoding="ascii") as file:
+                return next(int(line.split()[1]) for line in file if line.startswith("VmRSS"))
+
+        before = memory_after(2000)
+        after = memory_after(6000)
+        self.assertLess(after - before, 3000, "KiB more after 6,000 requests")
+
+    def test_a_value_that_no_service_can_store_is_refused(self):
+        """Whatever --max-value says."""
+        one = self.start("--max-value", str(1 << 30), "--max-peer-body", str((1 << 31) - 1))
+        if one.status()["language"] != "c":
+            self.skipTest("its HTTP library keeps a gigabyte in memory before the service sees it")
+        with socket.create_connection(("127.0.0.1", one.client_port), timeout=60) as stream:
+            stream.sendall(b"PUT /key HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000000\r\n\r\n")
+            for _ in range(1000):
+                stream.sendall(bytes(1_000_000))
+            self.assertIn(b" 413 ", stream.recv(65536).split(b"\r\n")[0])
+        self.assertEqual(one.ask("PUT", "/key", b"value").status, 204)

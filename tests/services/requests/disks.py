@@ -1,0 +1,442 @@
+"""Disks that are full or damaged, and directories that are not a node's: a part of bad_input.py."""
+
+import ctypes
+import glob
+import os
+import random
+import resource
+import shlex
+import shutil
+import struct
+import subprocess
+import sys
+import tempfile
+import unittest
+
+sys.path.insert(
+    0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../examples/core/demo")
+)
+
+from cluster import Cluster, NoAnswer, free_port, wait_until  # noqa: E402
+
+COMMAND = shlex.split(os.environ.get("KV_BINARY", "kv-c"))
+SHIM = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "linearizability", "shim")
+
+
+def obey_permissions():
+    """Runs in the child process: root must obey the permissions of files, too.
+
+    The node could be an interpreter that only root can read, so it cannot run as somebody else.
+    """
+    pr_capbset_drop, cap_dac_override = 24, 1
+    if ctypes.CDLL(None).prctl(pr_capbset_drop, cap_dac_override, 0, 0, 0) != 0:
+        raise OSError("root cannot give up CAP_DAC_OVERRIDE here")
+
+
+class Disks(unittest.TestCase):
+    """A disk that is full, and directories that are not this node's."""
+
+    def setUp(self):
+        self.cluster = Cluster([COMMAND], arguments=["--timeout-ms", "1500"])
+        self.addCleanup(self.cluster.clean_up)
+
+    def start_all(self):
+        for node in self.cluster.nodes.values():
+            self.cluster.start(node)
+        return self.cluster.wait_for_leader()[0]
+
+    def refused(self, node, code, text, *arguments, **popen):
+        """Starts another process and expects it to end with this code and text."""
+        with open(node.log_path, "ab") as log:
+            log.write(b"--- now a start that must be refused\n")
+        process = subprocess.run(
+            [*COMMAND, "--listen", f"http://127.0.0.1:{free_port()}", *arguments],
+            timeout=10,
+            capture_output=True,
+            text=True,
+            check=False,
+            **popen,
+        )
+        self.assertEqual(process.returncode, code, process.stderr)
+        self.assertIn(text, process.stderr)
+
+    def test_a_full_disk_loses_nothing(self):
+        leader = self.start_all()
+        acknowledged = {}
+        for i in range(50):
+            self.assertEqual(leader.ask("PUT", f"/before-{i}", b"x" * 500).status, 204)
+            acknowledged[f"before-{i}"] = b"x" * 500
+
+        # From now on the leader's disk is full. It refuses writes or ends, and the others elect
+        # another leader.
+        limit(leader, 3000)
+        refused = None
+        for i in range(500):
+            try:
+                answer = leader.ask("PUT", f"/during-{i}", b"y" * 500, timeout=5)
+            except NoAnswer:
+                if not leader.running:
+                    break
+                continue
+            if answer.status == 204:
+                acknowledged[f"during-{i}"] = b"y" * 500
+            elif "SQLite" in answer.reason or "disk" in answer.reason:
+                refused = answer
+                break
+        if leader.running:
+            self.assertIsNotNone(refused, "the full disk was not noticed")
+            self.assertEqual(refused.status, 503)
+            status = leader.status()
+            self.assertFalse(status["storage"]["ok"])
+            self.assertGreater(status["storage"]["errors"], 0)
+            self.assertIn("disk", status["storage"]["error"])
+        else:
+            self.assertEqual(leader.process.returncode, 1)
+            self.assertIn("disk", leader.log_tail(3))
+
+        other, _ = self.cluster.wait_for_leader(other_than=leader)
+        self.assertEqual(other.ask("PUT", "/meanwhile", b"z").status, 204)
+        acknowledged["meanwhile"] = b"z"
+
+        # With space again, it continues, without a restart if it still runs.
+        if leader.running:
+            limit(leader, None)
+        else:
+            self.cluster.start(leader)
+        wait_until(
+            lambda: (s := leader.status()) and s["storage"]["ok"],
+            20,
+            "the node to write again",
+            self.cluster,
+        )
+        self.cluster.wait_caught_up(leader, other.status()["commit"])
+        for key, value in acknowledged.items():
+            answer = leader.ask("GET", f"/{key}")
+            self.assertEqual((answer.status, answer.body), (200, value), key)
+        self.assertEqual(leader.ask("PUT", "/after", b"a").status, 204)
+
+    def test_a_disk_that_fills_up_everywhere_loses_nothing_over_a_restart(self):
+        leader = self.start_all()
+        for node in self.cluster.nodes.values():
+            limit(node, 400_000)
+        acknowledged = []
+        for i in range(300):
+            try:
+                answer = leader.ask("PUT", f"/key-{i}", b"y" * 5000, timeout=5)
+            except NoAnswer:
+                break
+            if answer.status != 204:
+                break
+            acknowledged.append(f"key-{i}")
+        self.assertLess(len(acknowledged), 300)
+        self.assertGreater(len(acknowledged), 3)
+        for node in self.cluster.nodes.values():
+            node.kill()
+        leader = self.start_all()
+        for key in acknowledged:
+            self.assertEqual(leader.ask("GET", f"/{key}").status, 200, key)
+
+    def test_directories_that_are_not_this_nodes(self):
+        leader = self.start_all()
+        one = self.cluster.nodes[1]
+        members = ["--cluster", self.cluster.members]
+        self.refused(one, 3, "in use by another process", "--id", "1", "--data", one.data, *members)
+        one.stop()
+        self.refused(one, 3, "belongs to node 1", "--id", "2", "--data", one.data, *members)
+        self.refused(
+            one,
+            3,
+            "belongs to cluster 'kv'",
+            "--id",
+            "1",
+            "--data",
+            one.data,
+            "--cluster-id",
+            "other",
+            *members,
+        )
+        self.refused(
+            one,
+            3,
+            "--cluster says",
+            "--id",
+            "1",
+            "--data",
+            one.data,
+            "--cluster",
+            "1=http://127.0.0.1:1",
+        )
+        empty = os.path.join(self.cluster.directory, "empty")
+        self.refused(one, 3, "must contain this node", "--id", "9", "--data", empty, *members)
+        self.assertTrue(leader.running or leader is one)
+
+    def test_a_directory_that_cannot_be_written(self):
+        if os.geteuid() != 0:
+            self.skipTest("needs root, to give up a part of its rights")
+        with tempfile.TemporaryDirectory() as directory:
+            os.chmod(directory, 0o555)
+            for data in (directory, os.path.join(directory, "below")):
+                self.refused(
+                    self.cluster.nodes[1],
+                    1,
+                    directory,
+                    "--id",
+                    "1",
+                    "--data",
+                    data,
+                    "--cluster",
+                    f"1=http://127.0.0.1:{free_port()}",
+                    preexec_fn=obey_permissions,
+                )
+
+    def test_a_file_that_is_something_else(self):
+        self.start_all()
+        one = self.cluster.nodes[1]
+        for i in range(20):
+            self.assertEqual(one.ask("PUT", f"/{i}", b"x" * 1000).status, 204)
+        one.stop()
+        path, end = max(written(one.data), key=lambda found: found[1])
+        with open(path, "rb") as file:
+            whole = file.read()
+        middle = end // 2
+        for damaged in (
+            b"no log and no database" * 100,
+            whole[:middle] + b"\xa5" * 4096 + whole[middle + 4096 :],
+        ):
+            with open(path, "wb") as file:
+                file.write(damaged)
+            self.refused(one, 1, one.data, "--id", "1", "--data", one.data)
+        with open(path, "wb") as file:
+            file.write(whole)
+        self.cluster.start(one)
+        self.cluster.wait_caught_up(one, self.cluster.wait_for_leader()[1]["commit"])
+
+    def test_damaged_bits_are_noticed_or_do_no_harm(self):
+        """With a flipped bit in any file, the node refuses to start or still has everything."""
+        chance = random.Random(9)
+        self.cluster.arguments += ["--snapshot-entries", "40", "--catch-up-entries", "10"]
+        leader = self.start_all()
+        for i in range(150):
+            headers = {"Request-Id": f"id-{i}"}
+            self.assertEqual(leader.ask("PUT", f"/{i}", b"x" * 200, headers).status, 204)
+        one = self.cluster.nodes[1]
+        before = self.cluster.wait_caught_up(one, leader.status()["commit"])
+        for node in self.cluster.nodes.values():
+            node.kill()
+        kept = one.data + ".kept"
+        shutil.copytree(one.data, kept)
+        refused = 0
+        for _ in range(25):
+            path = damage(kept, one.data, chance)
+            self.cluster.start(one)
+            wait_until(lambda: not one.running or one.status(), 20, "the node", self.cluster)
+            if one.running:
+                after = one.status()
+                self.assertGreaterEqual(after["last_index"], before["last_index"], path)
+                self.assertGreaterEqual(after["term"], before["term"], path)
+                for i in range(150):
+                    answer = one.ask("GET", f"/{i}?stale=1")
+                    self.assertIn((answer.status, answer.body), self.may_be(i, after), path)
+                one.kill()
+            else:
+                refused += 1
+                self.assertIn(one.process.returncode, (1, 3), path)
+                self.assertIn(one.data, one.log_tail(3), path)
+        # Some files of kv-go have been replaced by newer ones.
+        self.assertGreater(refused, 2)
+
+    def test_a_flipped_bit_in_the_last_writes_loses_nothing(self):
+        """They look like a write that a power loss has interrupted, but they were synced."""
+        chance = random.Random(5)
+        self.cluster = Cluster([COMMAND], 1)
+        self.addCleanup(self.cluster.clean_up)
+        one = self.start_all()
+        for i in range(20):
+            self.assertEqual(one.ask("PUT", f"/{i}", b"x" * 300).status, 204)
+        one.kill()
+        kept = one.data + ".kept"
+        shutil.copytree(one.data, kept)
+        path, end = max(written(one.data), key=lambda found: found[1])
+        refused = 0
+        for _ in range(25):
+            shutil.rmtree(one.data)
+            shutil.copytree(kept, one.data)
+            at = end - 1 - chance.randrange(min(30_000, end // 2))
+            flip_bit(path, at, chance)
+            self.cluster.start(one)
+            wait_until(
+                lambda: not one.running or self.cluster.find_leader(), 20, "the node", self.cluster
+            )
+            if one.running:
+                for i in range(20):
+                    self.assertEqual(one.ask("GET", f"/{i}").status, 200, f"{path} at {at}")
+                one.kill()
+            else:
+                refused += 1
+                self.assertEqual(one.process.returncode, 1, f"{path} at {at}")
+                self.assertIn(one.data, one.log_tail(3))
+        self.assertGreater(refused, 2)
+
+    @staticmethod
+    def may_be(i, status):
+        """A node that replays its log has the last keys a little later."""
+        there = (200, b"x" * 200)
+        return (there,) if status["applied"] > i + 10 else (there, (404, b"no such key\n"))
+
+    def test_a_torn_tail_is_repaired(self):
+        """The power fails during a write that was not acknowledged."""
+        leader = self.start_all()
+        for i in range(50):
+            self.assertEqual(leader.ask("PUT", f"/{i}", b"x" * 200).status, 204)
+        others = [n for n in self.cluster.nodes.values() if n is not leader]
+        for node in others:
+            node.kill()
+        mark = mark_of(leader)
+        self.assertEqual(leader.ask("PUT", "/long", b"x" * 5000).status, 503)
+        leader.kill()
+        mark_of(leader, mark)
+        path, _ = max(written(leader.data), key=lambda found: os.stat(found[0]).st_mtime_ns)
+        with open(path, "r+b") as file:
+            size = os.fstat(file.fileno()).st_size
+            # Some sectors of the long value are on the disk; the rest of the file is zeros.
+            file.truncate((file.read().index(b"x" * 600) + 600) // 512 * 512)
+            file.truncate(size)
+        for node in self.cluster.nodes.values():
+            self.cluster.start(node)
+        self.cluster.wait_caught_up(leader, self.cluster.wait_for_leader()[1]["commit"])
+        self.assertEqual(leader.ask("GET", "/49").body, b"x" * 200)
+        self.assertEqual(leader.ask("GET", "/long").status, 404)
+
+    def test_a_new_directory_survives_a_power_loss(self):
+        """Its name is in the parent directory, which has to be synced."""
+        with tempfile.TemporaryDirectory() as directory:
+            shim, synced = os.path.join(directory, "shim.so"), os.path.join(directory, "synced")
+            sources = glob.glob(os.path.join(SHIM, "*.c"))
+            subprocess.run(["cc", "-shared", "-fPIC", "-o", shim, *sources, "-ldl"], check=True)
+            environment = {"LD_PRELOAD": shim, "DISK_SYSCALLS": "1", "DISK_SYNCED": synced}
+            one = self.cluster.nodes[1]
+            self.cluster.start(one, env={**os.environ, **environment})
+            wait_until(one.status, 20, "the node", self.cluster)
+            with open(synced, encoding="utf-8") as file:
+                paths = file.read().splitlines()
+        self.assertIn(os.path.realpath(os.path.dirname(one.data)), paths)
+
+    def test_a_power_loss_after_a_large_transaction_was_killed(self):
+        """What the killed transaction left behind is not taken for acknowledged writes."""
+        self.cluster = Cluster([COMMAND], 1, ["--max-value", "8000000", "--timeout-ms", "1000"])
+        self.addCleanup(self.cluster.clean_up)
+        one, wal = self.cluster.nodes[1], os.path.join(self.cluster.nodes[1].data, "kv.sqlite-wal")
+        self.start_all()
+        if not os.path.exists(wal):
+            self.skipTest("this service does not use SQLite")
+        self.assertEqual(one.ask("PUT", "/before", b"x").status, 204)
+        limit(one, 4_000_000)
+        self.assertEqual(one.ask("PUT", "/large", b"x" * 7_000_000).status, 503)
+        one.kill()
+
+        self.start_all()
+        self.assertEqual(one.ask("PUT", "/first", b"1").status, 204)
+        with open(wal, "rb") as file:
+            before = file.read()
+        self.assertEqual(one.ask("PUT", "/second", b"2").status, 204)
+        mark = mark_of(one)
+        self.assertEqual(one.ask("PUT", "/third", b"2").status, 204)
+        one.kill()
+        lose_power(wal, before)
+        mark_of(one, mark)
+
+        self.start_all()
+        for key in ("/before", "/first", "/second"):
+            self.assertEqual(one.ask("GET", key).status, 200, key)
+
+    def test_wrong_usage(self):
+        for arguments in (
+            [],
+            ["--id", "1"],
+            ["--id", "0"],
+            ["--id", "x"],
+            ["--what"],
+            ["word"],
+            ["--id", "1", "--data", "d", "--cluster", "1"],
+            ["--id", "1", "--data", "d", "--cluster", "1=http://h:1,1=http://h:2"],
+            ["--id", "1", "--data", "d", "--cluster", "1=http://h:1,2=http://h:1"],
+            ["--id", "1", "--data", "d", "--cluster", "0=http://h:1"],
+            ["--id", "1", "--data", "d", "--tick-ms", "0"],
+            ["--id", "1", "--data", "d", "--cluster-id", "a b"],
+            ["--id", "1", "--data", "d", "--secret-file", "/does/not/exist"],
+            ["--id", "1", "--data", "d", "--secret-file", os.devnull],
+            ["--id", "1", "--data", "d", "--join", "--force-new-cluster"],
+            ["--id", "1", "--data", "d", "--max-value", "500000000"],
+        ):
+            with self.subTest(arguments=arguments):
+                self.refused(self.cluster.nodes[1], 2, "", *arguments)
+
+
+def limit(node, room):
+    """Limits how much a node's files can grow; None removes the limit."""
+    end = resource.RLIM_INFINITY
+    if room is not None:
+        end = max(end for _, end in written(node.data)) + room
+    resource.prlimit(node.process.pid, resource.RLIMIT_FSIZE, (end, resource.RLIM_INFINITY))
+
+
+def written(directory):
+    """The files below a directory, and where their content ends: zeros may follow."""
+    for where, _, names in os.walk(directory):
+        for name in names:
+            path = os.path.join(where, name)
+            with open(path, "rb") as file:
+                end = len(file.read().rstrip(b"\0"))
+            if end > 200:
+                yield path, end
+
+
+def mark_of(node, mark=None):
+    """What a node has noted about its last sync. With `mark` it is as it was before a later one."""
+    path = os.path.join(node.data, "lock")
+    if mark is not None:
+        with open(path, "wb") as file:
+            file.write(mark)
+    if not os.path.exists(path):
+        return b""
+    with open(path, "rb") as file:
+        return file.read()
+
+
+def lose_power(wal, before):
+    """Undoes a part of what was written to SQLite's write-ahead log since it was `before`.
+
+    Each write of a key is a transaction that is synced, with the entry, and one that is not, in
+    which it is applied. The power fails during the second sync: of the transactions since the
+    first one, a page is lost in the first, and all of the last.
+    """
+    with open(wal, "rb") as file:
+        after = bytearray(file.read())
+    before = before.ljust(len(after), b"\0")
+    size = 24 + struct.unpack(">I", after[8:12])[0]
+    frames = [at for at in range(32, len(after), size) if after[at:][:size] != before[at:][:size]]
+    ends = [at for at in frames if after[at + 4 : at + 8] != bytes(4)][:4]
+    lost = [ends[0] + size, *(at for at in frames if at > ends[2])]
+    for at in lost:
+        after[at : at + size] = before[at : at + size]
+    with open(wal, "wb") as file:
+        file.write(after)
+
+
+def damage(whole, copy, chance):
+    """Copies a directory and flips a bit in one file, not near its end: the last record could be
+    taken for a torn one. Returns the place."""
+    shutil.rmtree(copy)
+    shutil.copytree(whole, copy)
+    path, end = chance.choice(sorted(written(copy)))
+    at = chance.randrange(end // 2)
+    flip_bit(path, at, chance)
+    return f"{path} at {at}"
+
+
+def flip_bit(path, at, chance):
+    with open(path, "r+b") as file:
+        file.seek(at)
+        byte = file.read(1)[0]
+        file.seek(at)
+        file.write(bytes([byte ^ 1 << chance.randrange(8)]))

@@ -1,0 +1,190 @@
+#!/usr/bin/env python3
+"""What a service's operations cost when everything is ten times as large.
+
+    KV_BINARY=path/to/kv-c python3 tests/services/requests/growth.py
+
+Costs are CPU time of the node's process, so that they hardly depend on the machine or on what else
+it does. Each test compares the cost of the same work at two sizes.
+"""
+
+import os
+import shlex
+import socket
+import sys
+import threading
+import time
+import unittest
+
+sys.path.insert(
+    0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../examples/core/demo")
+)
+
+from cluster import Client, Cluster, free_port, wait_until  # noqa: E402
+
+COMMAND = shlex.split(os.environ.get("KV_BINARY", "kv-c"))
+CLIENTS = 64
+
+
+def cpu_seconds(node):
+    """What a node's process has used so far, in all of its threads."""
+    return time.clock_gettime(~node.process.pid << 3 | 2)  # as clock_getcpuclockid(3) makes it
+
+
+class Growth(unittest.TestCase):
+    """One node, or three."""
+
+    def start(self, size=1, *arguments):
+        self.cluster = Cluster([COMMAND], size, ["--timeout-ms", "20000", *arguments])
+        self.addCleanup(self.cluster.clean_up)
+        for node in self.cluster.nodes.values():
+            self.cluster.start(node)
+        return self.cluster.wait_for_leader()[0]
+
+    def send(self, node, requests, clients=CLIENTS):
+        """Sends (method, path, body), from several clients at once. Each must succeed."""
+        problems = []
+
+        def work(share):
+            client = Client(node.client_port, timeout=30)
+            for method, path, body in share:
+                answer = client.request(method, path, body)
+                if answer.status >= 300:
+                    problems.append(f"{method} {path}: {answer.status} {answer.reason}")
+                    break
+            client.close()
+
+        threads = [
+            threading.Thread(target=work, args=(requests[i::clients],)) for i in range(clients)
+        ]
+        for thread in threads:
+            thread.start()
+        for thread in threads:
+            thread.join()
+        self.assertEqual(problems, [])
+
+    def cost(self, node, requests, clients=CLIENTS):
+        """The CPU time of one of these requests."""
+        before = cpu_seconds(node)
+        self.send(node, requests, clients)
+        return (cpu_seconds(node) - before) / len(requests)
+
+    def expect_ratio(self, what, small, large, most):
+        ratio = large / max(small, 1e-6)
+        print(f"\n    {what}: {small * 1e6:.0f} us, then {large * 1e6:.0f} us: {ratio:.2f} times")
+        self.assertLess(ratio, most, what)
+
+    def test_ten_times_the_keys(self):
+        """Writes (with snapshots), reads and the status cost nearly the same."""
+        one = self.start(1, "--snapshot-entries", "50", "--catch-up-entries", "10")
+
+        def costs(keys):
+            self.send(one, [("PUT", f"/{i}", b"x" * 1000) for i in range(keys)])
+            there = [f"/{i * keys // 1000}" for i in range(1000)]
+            return {
+                "a write": self.cost(one, [("PUT", path, b"y" * 1000) for path in there]),
+                "a read": self.cost(one, [("GET", path, None) for path in there]),
+                "a status": self.cost(one, [("GET", "/_/status", None)] * 1000),
+            }
+
+        small, large = costs(1000), costs(10_000)
+        for what, cost in small.items():
+            self.expect_ratio(what, cost, large[what], 2.5)
+
+    def burst(self, node, count, head, body=b""):
+        """The cost of one of so many requests that wait at the same time."""
+        streams = [socket.create_connection(("127.0.0.1", node.client_port)) for _ in range(count)]
+        before = cpu_seconds(node)
+        for i, stream in enumerate(streams):
+            line = f"{head} HTTP/1.1\r\nHost: x\r\nContent-Length: {len(body)}\r\n\r\n"
+            stream.sendall(line.replace("*", str(i)).encode() + body)
+        for stream in streams:
+            stream.settimeout(30)
+            self.assertIn(stream.recv(65536).split()[1], (b"200", b"204"))
+            stream.close()
+        return (cpu_seconds(node) - before) / count
+
+    def test_ten_times_the_requests_at_once(self):
+        one = self.start()
+        for what, head, body in (("a write", "PUT /*", b"x"), ("a read", "GET /*", b"")):
+            small = sum(self.burst(one, 90, head, body) for _ in range(10)) / 10
+            large = sum(self.burst(one, 900, head, body) for _ in range(3)) / 3
+            self.expect_ratio(f"{what} among others", small, large, 2.5)
+
+    def test_ten_times_the_value(self):
+        one = self.start(1, "--snapshot-entries", "20", "--catch-up-entries", "5")
+        small = self.cost(one, [("PUT", f"/{i}", b"x" * 100_000) for i in range(200)], 4)
+        large = self.cost(one, [("PUT", f"/{i}", b"x" * 1_000_000) for i in range(60)], 4)
+        self.expect_ratio("a write of a value", small, large, 15)
+
+    def test_ten_times_the_members(self):
+        """They are not there, so that a node alone decides."""
+        one = self.start()
+
+        def add(first, count):
+            urls = [(i, f"http://127.0.0.1:{free_port()}") for i in range(first, first + count)]
+            return self.cost(one, [("POST", f"/{i}", url.encode()) for i, url in urls], 1)
+
+        small = add(2, 5)
+        add(7, 45)
+        self.expect_ratio("adding a member", small, add(52, 5), 10)
+
+    def test_ten_times_the_store_at_a_restart(self):
+        one = self.start(1, "--snapshot-entries", "100", "--catch-up-entries", "10")
+
+        def restart(keys):
+            self.send(one, [("PUT", f"/{i}", b"x" * 1000) for i in range(keys)])
+            one.stop(20)
+            self.cluster.start(one)
+            wait_until(one.status, 60, "the node to answer", self.cluster)
+            used = cpu_seconds(one)
+            self.cluster.wait_for_leader()
+            return used
+
+        small, large = restart(1000), restart(10_000)
+        self.expect_ratio("a restart", small, large, 15)
+
+    def test_the_disk_holds_a_small_multiple_of_the_store(self):
+        """However often its keys are written."""
+        one = self.start(1, "--snapshot-entries", "50", "--catch-up-entries", "10")
+        self.send(one, [("PUT", f"/{i % 10}", b"x" * 100_000) for i in range(1000)], 4)
+        size = sum(
+            os.stat(os.path.join(where, name)).st_blocks * 512
+            for where, _, names in os.walk(one.data)
+            for name in names
+        )
+        print(f"\n    {size / 1e6:.0f} MB after 100 MB of writes")
+        self.assertLess(size, 50_000_000)
+
+    def test_writes_go_on_while_a_large_snapshot_is_made(self):
+        one = self.start(1, "--snapshot-entries", "10", "--catch-up-entries", "5")
+        self.send(one, [("PUT", f"/{i}", b"x" * 1_000_000) for i in range(80)], 4)
+        done = threading.Event()
+
+        def write():
+            client = Client(one.client_port)
+            while not done.is_set():
+                client.request("PUT", "/busy", b"x")
+            client.close()
+
+        def settled():
+            status = one.status()
+            return status["snapshot_index"] > 0 and status
+
+        wait_until(settled, 20, "a first snapshot", self.cluster)
+        writers = [threading.Thread(target=write) for _ in range(4)]
+        for writer in writers:
+            writer.start()
+        # A new member needs a snapshot that names it.
+        answer = one.ask("POST", "/2", f"http://127.0.0.1:{free_port()}".encode())
+        added, during, end = int(answer.headers["Raft-Index"]), 0, time.monotonic() + 30
+        while (status := one.status())["snapshot_index"] < added and time.monotonic() < end:
+            during = status["applied"] - added
+        done.set()
+        for writer in writers:
+            writer.join()
+        self.assertGreaterEqual(status["snapshot_index"], added, "there is no new snapshot")
+        self.assertGreater(during, 5, "no write was applied while the snapshot was made")
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)

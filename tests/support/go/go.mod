@@ -1,0 +1,5 @@
+module github.com/raftcore/raftcore/tests/support/go
+
+go 1.26
+
+require github.com/anishathalye/porcupine v1.3.1
