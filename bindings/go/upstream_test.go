@@ -46,8 +46,8 @@ func (f fixture) lead(t *testing.T) {
 	f.drain(t)
 }
 
-// expectSame runs a scenario with upstream and with this package, and compares the results.
-func expectSame(t *testing.T, members *pb.ConfState, scenario func(fixture) any) {
+// expectSame makes the calls with upstream and with this package, and compares the results.
+func expectSame(t *testing.T, members *pb.ConfState, calls func(fixture) any) {
 	t.Helper()
 	quiet := &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}
 	both := storages()
@@ -62,8 +62,8 @@ func expectSame(t *testing.T, members *pb.ConfState, scenario func(fixture) any)
 		Storage: both["ours"], MaxSizePerMsg: 4096, MaxInflightMsgs: 8, Logger: quiet})
 	must(t, err)
 	defer mine.Close()
-	want := fmt.Sprint(scenario(fixture{theirs, both["upstream"]}))
-	if got := fmt.Sprint(scenario(fixture{mine, both["ours"]})); got != want {
+	want := fmt.Sprint(calls(fixture{theirs, both["upstream"]}))
+	if got := fmt.Sprint(calls(fixture{mine, both["ours"]})); got != want {
 		t.Errorf("upstream: %s\nraftcore: %s", want, got)
 	}
 }

@@ -93,7 +93,7 @@ class TcpGroup:
 @pytest.mark.parametrize("compacts", [False, True], ids=["log", "snapshot"])
 def test_joiners_replace_all_founders_and_restart_they_find_each_other(compacts):
     @run
-    async def scenario():
+    async def main():
         async with TcpGroup() as group:
             await group.all_get("founded")
             for i in (4, 5):
@@ -113,7 +113,7 @@ def test_joiners_replace_all_founders_and_restart_they_find_each_other(compacts)
                 assert set(member.words) == {"founded", "replaced", "restarted"}
                 assert member.node.status().conf_state.voters == (4, 5)
 
-    scenario()
+    main()
 
 
 @run
@@ -141,13 +141,13 @@ async def test_a_member_is_removed_the_connections_to_it_end():
 @pytest.mark.parametrize("context", [b"", b"\xff", b"[]", b'{"4": 1}', b'{"x": [1, 2]}'])
 def test_a_change_has_no_address_the_group_goes_on(context, caplog):
     @run
-    async def scenario():
+    async def main():
         async with TcpGroup() as group:
             await group.on_leader(lambda node: node.add_learner(4, context))
             await group.all_get("added")
             await until(lambda: "messages to 4 are lost" in caplog.text)
 
-    scenario()
+    main()
 
 
 def test_many_groups_are_ticked_the_loop_goes_on():
@@ -186,7 +186,7 @@ def stored_indexes(i):
 @pytest.mark.parametrize("keep", [0, 2])
 def test_a_node_compacts_the_storage_of_the_guide_restarts_from_the_snapshot(keep):
     @run
-    async def scenario():
+    async def main():
         async with on_sqlite(Counter()) as node:
             await node.wait_for_leader()
             await node.propose_many([b"a", b"b", b"c"])
@@ -198,7 +198,7 @@ def test_a_node_compacts_the_storage_of_the_guide_restarts_from_the_snapshot(kee
             await node.propose(b"e")
         assert machine.log == [b"A", b"B", b"C", b"d", b"e"]
 
-    scenario()
+    main()
 
 
 @run

@@ -387,7 +387,7 @@ def test_a_member_that_is_behind_gets_a_snapshot(is_stream, tmp_path):
     lines = [b"line %200d" % n for n in range(300)]
 
     @run
-    async def scenario():
+    async def main():
         network, nodes, machines = aio.LocalNetwork(), {}, {}
         async with contextlib.AsyncExitStack() as stack:
             for i in (1, 2, 3):
@@ -420,7 +420,7 @@ def test_a_member_that_is_behind_gets_a_snapshot(is_stream, tmp_path):
             assert machines[behind.id].log == [*lines, b"after the snapshot"]
             assert (len(machines[behind.id].received.data) < 100) == is_stream
 
-    scenario()
+    main()
     # Each of them restarts from its snapshot.
     for i in (1, 2, 3):
         with raft.DurableStorage(tmp_path / str(i)) as storage:
@@ -441,7 +441,7 @@ def test_entries_in_the_snapshot_are_not_applied_again(is_durable, tmp_path):
     memory = raft.MemoryStorage(voters=[1])
 
     @run
-    async def scenario():
+    async def main():
         for life in range(3):
             storage = raft.DurableStorage(tmp_path, voters=[1]) if is_durable else memory
             applied = []
@@ -459,7 +459,7 @@ def test_entries_in_the_snapshot_are_not_applied_again(is_durable, tmp_path):
             if is_durable:
                 storage.close()
 
-    scenario()
+    main()
 
 
 FULL = """

@@ -13,7 +13,7 @@ from raftcore.testing.stateful import ClusterStateMachine
 pytest_plugins = ["raftcore.testing.plugin", "pytester"]
 
 
-def fault_scenario(cluster):
+def run_faults(cluster):
     cluster.run_until(SimCluster.leader)
     for n in range(5):
         cluster.propose(b"%d" % n)
@@ -39,7 +39,7 @@ def fault_scenario(cluster):
 
 @pytest.mark.parametrize("seed", range(40))
 def test_a_group_survives_and_agrees(seed, sim_cluster):
-    cluster = fault_scenario(sim_cluster(3, seed=seed, snapshot_entries=3 if seed % 2 else 0))
+    cluster = run_faults(sim_cluster(3, seed=seed, snapshot_entries=3 if seed % 2 else 0))
     logs = {tuple(cluster.machine(i).log) for i in cluster.members}
     (log,) = logs
     assert b"kept" in log
@@ -47,13 +47,13 @@ def test_a_group_survives_and_agrees(seed, sim_cluster):
 
 
 def test_the_same_seed_is_the_same_run():
-    one, other = fault_scenario(SimCluster(seed=7)), fault_scenario(SimCluster(seed=7))
+    one, other = run_faults(SimCluster(seed=7)), run_faults(SimCluster(seed=7))
     assert one.trace == other.trace
-    assert one.trace != fault_scenario(SimCluster(seed=8)).trace
+    assert one.trace != run_faults(SimCluster(seed=8)).trace
 
 
 def test_a_run_is_replayed_from_its_json():
-    cluster = fault_scenario(SimCluster(seed=3, snapshot_entries=4))
+    cluster = run_faults(SimCluster(seed=3, snapshot_entries=4))
     text = cluster.to_json()
     again = SimCluster.replay(text)
     assert again.now == cluster.now
@@ -74,7 +74,7 @@ def test_members_join_and_leave():
 
 
 def test_a_run_is_drawn():
-    svg = fault_scenario(SimCluster(seed=2)).svg()
+    svg = run_faults(SimCluster(seed=2)).svg()
     root = ET.fromstring(svg)
     titles = [element.text for element in root.iter("{http://www.w3.org/2000/svg}title")]
     assert any(title.startswith("leader, term") for title in titles)

@@ -84,7 +84,7 @@ class FailingCluster(Cluster):
 @pytest.mark.parametrize("error", [KeyError, OSError, raft.StoppedError, asyncio.CancelledError])
 def test_send_raises_for_one_member_the_others_commit_and_it_catches_up_later(error):
     @run
-    async def scenario():
+    async def main():
         async with FailingCluster(error=error) as cluster:
             leader, transport, follower = await cluster.roles()
             transport.broken = {follower}
@@ -93,12 +93,12 @@ def test_send_raises_for_one_member_the_others_commit_and_it_catches_up_later(er
             transport.broken = set()
             await until(lambda: cluster.machines[follower].log == [b"first", b"second"])
 
-    scenario()
+    main()
 
 
 def test_send_keeps_raising_each_member_gets_one_warning_in_a_period(caplog):
     @run
-    async def scenario():
+    async def main():
         transport = Failing(None, KeyError)
         transport.broken = {2, 3}
         storage = raft.MemoryStorage(conf_state=raft.ConfState([1], learners=[2, 3]))
@@ -110,7 +110,7 @@ def test_send_keeps_raising_each_member_gets_one_warning_in_a_period(caplog):
             await until(lambda: node.status() and len(warnings(caplog)) >= 4)
         assert transport.failures > 100
 
-    scenario()
+    main()
     assert [record.args[1] for record in warnings(caplog)[:4]] == [2, 3, 2, 3]
     assert {(r.levelname, r.exc_info[0]) for r in warnings(caplog)} == {("WARNING", KeyError)}
 
@@ -118,7 +118,7 @@ def test_send_keeps_raising_each_member_gets_one_warning_in_a_period(caplog):
 @pytest.mark.parametrize("transport", [FailsForFirstSnapshot, FailsForFirstStream])
 def test_sending_a_snapshot_raises_the_leader_repeats_it(transport, caplog):
     @run
-    async def scenario():
+    async def main():
         async with FailingCluster(transport, OSError) as cluster:
             leader, _, follower = await cluster.roles()
             cluster.network.isolate(follower)
@@ -128,7 +128,7 @@ def test_sending_a_snapshot_raises_the_leader_repeats_it(transport, caplog):
             log = [b"from", b"snapshot"]
             await until(lambda: leader.status() and cluster.machines[follower].log == log)
 
-    scenario()
+    main()
     assert len(warnings(caplog)) == 1
 
 

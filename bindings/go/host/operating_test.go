@@ -279,7 +279,7 @@ func TestABatchThatFailsAsAWholeNamesNoCommand(t *testing.T) {
 	fails(t, err, ErrNotAccepted, "not stopped at a command")
 }
 
-// The scenarios have a group that has lost its quorum.
+// tests/host/languages has a group that has lost its quorum.
 func TestASurvivorWithAQuorumStaysAndAWrongReportIsRefused(t *testing.T) {
 	folder := t.TempDir()
 	h, group := open(t, folder, alone(), &list{})

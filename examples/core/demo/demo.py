@@ -19,7 +19,7 @@ import sys
 from cluster import Cluster, Failure
 from plot import Plot
 from soak import soak
-from scenario import Scenario
+from steps import Demo
 
 # Frequent snapshots, so that a node that was down for a moment needs one to catch up.
 SNAPSHOT_ARGUMENTS = ["--snapshot-entries", "300", "--catch-up-entries", "50"]
@@ -42,13 +42,13 @@ def parse_arguments():
     parser.add_argument(
         "--seed", type=int, default=None, help="the soak's random choices (default: a new one)"
     )
-    parser.add_argument("--plot", type=pathlib.Path, help="where to draw the scenario, an SVG file")
+    parser.add_argument("--plot", type=pathlib.Path, help="where to draw the timeline, an SVG file")
     return parser.parse_args()
 
 
-def keep(scenario):
+def keep(demo):
     """Leaves the cluster running and prints how to use and stop it."""
-    cluster = scenario.cluster
+    cluster = demo.cluster
     cluster.keep = True
     running = cluster.running()
     print("\nThe cluster stays up:")
@@ -61,22 +61,22 @@ def keep(scenario):
     print(f"  stop    kill {pids}; sleep 1; rm -r {cluster.directory}")
 
 
-def report(scenario, path):
+def report(demo, path):
     """Prints a summary in two lines and draws the picture."""
-    end = scenario.line.now()
-    times = scenario.seconds_of(scenario.times)
-    leaderships = scenario.elections.leaderships(scenario.line)
-    scenario.line.summary(times, leaderships)
+    end = demo.line.now()
+    times = demo.seconds_of(demo.times)
+    leaderships = demo.elections.leaderships(demo.line)
+    demo.line.summary(times, leaderships)
     if path is None:
         return
-    nodes = list(scenario.cluster.nodes.values())
+    nodes = list(demo.cluster.nodes.values())
     end = max(times, default=end) + 0.5
     languages = list(dict.fromkeys(node.language for node in nodes))
     spoken = " and ".join(filter(None, [", ".join(languages[:-1]), languages[-1]]))
-    text = Plot(nodes, times, leaderships, scenario.line.events, end).draw(
+    text = Plot(nodes, times, leaderships, demo.line.events, end).draw(
         f"One cluster in {spoken}",
         f"{len(times):,} writes acknowledged to clients, none lost. At most "
-        f"{max(scenario.outages, default=0):.1f} s without a leader.",
+        f"{max(demo.outages, default=0):.1f} s without a leader.",
     )
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_text(text, encoding="utf-8")
@@ -89,12 +89,12 @@ def main():
     seed = arguments.seed if arguments.seed is not None else random.SystemRandom().randrange(10**9)
     commands = [shlex.split(binary) for binary in arguments.binary]
     cluster = Cluster(commands, arguments=SNAPSHOT_ARGUMENTS)
-    scenario = Scenario(cluster, seed)
+    demo = Demo(cluster, seed)
     try:
         if arguments.kills:
-            soak(scenario, arguments.kills)
+            soak(demo, arguments.kills)
         else:
-            scenario.play()
+            demo.play()
         for node in cluster.nodes.values() if not arguments.keep else ():
             if node.running and node.stop() != 0:
                 raise Failure(
@@ -102,20 +102,20 @@ def main():
                     f"{node.log_tail()}"
                 )
     except (Failure, OSError) as problem:
-        scenario.line.verdict(False, f"{problem}\n      (seed {seed})")
+        demo.line.verdict(False, f"{problem}\n      (seed {seed})")
         return 1
-    outage = f", {max(scenario.outages):.2f} s without a leader" if scenario.outages else ""
-    seconds = scenario.line.now()
-    report(scenario, arguments.plot)
-    scenario.line.verdict(
+    outage = f", {max(demo.outages):.2f} s without a leader" if demo.outages else ""
+    seconds = demo.line.now()
+    report(demo, arguments.plot)
+    demo.line.verdict(
         True,
-        f"{len(scenario.acknowledged):,} keys acknowledged, none lost; "
-        f"{scenario.keys_checked:,} values read and compared, "
-        f"{scenario.checks:,} counters right at once{outage}; "
+        f"{len(demo.acknowledged):,} keys acknowledged, none lost; "
+        f"{demo.keys_checked:,} values read and compared, "
+        f"{demo.checks:,} counters right at once{outage}; "
         f"{seconds:.1f} s",
     )
     if arguments.keep:
-        keep(scenario)
+        keep(demo)
     return 0
 
 

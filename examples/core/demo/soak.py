@@ -7,14 +7,14 @@ from cluster import Failure
 from load import Load
 
 
-def soak(scenario, kills):
-    """Runs the soak test on the scenario's cluster."""
-    chance = random.Random(scenario.seed)
-    cluster, line = scenario.cluster, scenario.line
+def soak(demo, kills):
+    """Runs the soak test on the demo's cluster."""
+    chance = random.Random(demo.seed)
+    cluster, line = demo.cluster, demo.line
     nodes = cluster.nodes
-    scenario.step_start()
-    line.title(f"{kills} kills at random moments under load, seed {scenario.seed}")
-    scenario.load = load = Load(cluster.running(), "soak", seed=scenario.seed)
+    demo.step_start()
+    line.title(f"{kills} kills at random moments under load, seed {demo.seed}")
+    demo.load = load = Load(cluster.running(), "soak", seed=demo.seed)
     done = 0
     while done < kills and not load.problems:
         time.sleep(chance.uniform(0.05, 1.5))
@@ -38,11 +38,11 @@ def soak(scenario, kills):
         broken = [n for n in nodes.values() if not n.running]
         if broken:
             raise Failure(f"node {broken[0].id} ended by itself\n{broken[0].log_tail()}")
-    scenario.wait_for_writes(20, 30)
-    scenario.finish(load)
+    demo.wait_for_writes(20, 30)
+    demo.finish(load)
     line.say(
         f"{load.count():,} writes acknowledged, {load.retries:,} retries, "
         f"{load.checks:,} counters read and right"
     )
     for node in nodes.values():
-        scenario.check_local(node)
+        demo.check_local(node)

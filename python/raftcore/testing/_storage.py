@@ -36,10 +36,10 @@ def check_storage(
     a node on the storage leads, is cut off with entries that no other node has, has them replaced,
     falls behind a snapshot, and goes on after it.
     """
-    _Scenario(make, persist, reopen).run()
+    _Check(make, persist, reopen).run()
 
 
-class _Scenario:
+class _Check:
     def __init__(
         self,
         make: Callable[[ConfState], _Own],

@@ -332,7 +332,7 @@ static void a_batch_that_fails_as_a_whole_names_no_command(raftcore_host *host)
     close_group(group);
 }
 
-/* ---- Survivors. The scenarios have a group that has lost its quorum. */
+/* ---- Survivors. tests/host/languages has a group that has lost its quorum. */
 
 static void a_survivor_with_a_quorum_stays_and_a_wrong_report_is_refused(const char *folder)
 {

@@ -5,7 +5,7 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
-OUT = ROOT / "target/scenarios"
+OUT = ROOT / "target/languages"
 
 FORMS = {
     "rust": ("blocking", "future"),
@@ -20,8 +20,8 @@ STRICT = "-Wall -Wextra -Wpedantic -Wshadow -Werror -Iinclude"
 LIBRARY = "target/release/libraftcore.a -pthread -ldl -lm"
 COMMANDS = {
     # With `--workspace`, `cargo test` has compiled all of it already.
-    "rust": "cargo build --locked --quiet --workspace --example scenario-driver "
-    '&& cp target/debug/examples/scenario-driver "$1"',
+    "rust": "cargo build --locked --quiet --workspace --example script-driver "
+    '&& cp target/debug/examples/script-driver "$1"',
     "c": f"cc -std=c99 -D_POSIX_C_SOURCE=200809L {STRICT} tests/host/languages/drivers/driver.c "
     f'{LIBRARY} -o "$1"',
     "cpp": f'c++ -std=c++17 {STRICT} tests/host/languages/drivers/driver.cpp {LIBRARY} -o "$1"',

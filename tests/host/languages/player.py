@@ -1,4 +1,4 @@
-"""Reads a scenario, and plays it through a driver. README.md has the format."""
+"""Reads a script, and plays it through a driver. README.md has the format."""
 
 import re
 import tempfile
@@ -16,7 +16,7 @@ PATIENCE_SECONDS = 120
 ATTEMPT_MS = 5000
 """The timeout of a call that is repeated."""
 QUICK_AND_SMALL = ["election_timeout_ms=300", "segment_bytes=1048576", "reserve_bytes=1048576"]
-"""The options of every host, unless the scenario sets them."""
+"""The options of every host, unless the script sets them."""
 SCRATCH = "/dev/shm" if Path("/dev/shm").is_dir() else None
 """Folders in memory do not wait for a busy disk."""
 STARTING = threading.Lock()
@@ -24,7 +24,7 @@ STARTING = threading.Lock()
 
 
 class Mismatch(Exception):
-    """A driver did not answer as the scenario says."""
+    """A driver did not answer as the script says."""
 
 
 @dataclass(frozen=True)
@@ -100,7 +100,7 @@ def play_step(step: Step, driver: Process, log: Path, names: dict[str, str]) -> 
 
 
 def play(steps: list[Step], command: list[str], tls: Path) -> None:
-    """Plays a scenario in a new process. Raises Mismatch at the first wrong answer."""
+    """Plays a script in a new process. Raises Mismatch at the first wrong answer."""
     with ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=SCRATCH)))
         log = folder / "stderr"

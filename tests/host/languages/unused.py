@@ -1,6 +1,6 @@
-"""Finds the calls, options and fields of the host that no scenario uses.
+"""Finds the calls, options and fields of the host that no script uses.
 
-A language that lacks a name fails the scenario that uses it. So this check makes sure that what
+A language that lacks a name fails the script that uses it. So this check makes sure that what
 Rust or C offers exists in every language.
 """
 
@@ -40,7 +40,7 @@ RUST_NAMES = {
     "MemberStatus.last_contact": "last_contact_ms",
     "Metrics.log": "log_syncs",
 }
-"""What the scenarios, like C, call by another name than Rust."""
+"""What the scripts, like C, call by another name than Rust."""
 
 C_NAMES = {"raftcore_group_close": "close_group", "raftcore_group_delete": "delete_group"}
 """Calls whose name without its prefix would not say what they act on."""
@@ -56,7 +56,7 @@ ONLY_IN_C = re.compile(r"struct_size|reserved\d*|unused|member_count|event_\w+|\
 
 
 def in_rust() -> Iterator[tuple[str, str | None, str]]:
-    """Each name of the API: where it is, the call if it is a field, and its name in scenarios."""
+    """Each name of the API: where it is, the call if it is a field, and its name in scripts."""
     files = [*(ROOT / "raft-host/src").glob("*.rs"), ROOT / "raft-host/src/recover/mod.rs"]
     source = "".join(path.read_text() for path in files)
 
@@ -100,4 +100,4 @@ def unused_names(steps: list[Step]) -> Iterator[str]:
         used |= {(step.call[0], word.partition("=")[0]) for word in pairs}
     for where, call, name in dict.fromkeys([*in_rust(), *in_c()]):
         if (call, name) not in used:
-            yield f"{where} is in no scenario: offer it in every language, and use `{name}` in one"
+            yield f"{where} is in no script: offer it in every language, and use `{name}` in one"

@@ -1,4 +1,4 @@
-/* The driver of the scenarios in C: see ../README.md. Its forms are blocking and callback. */
+/* The driver of the scripts in C: see ../README.md. Its forms are blocking and callback. */
 #include "show.h"
 
 #include <pthread.h>

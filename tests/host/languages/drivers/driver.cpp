@@ -1,4 +1,4 @@
-// The driver of the scenarios in C++: see ../README.md. Its forms are blocking and future.
+// The driver of the scripts in C++: see ../README.md. Its forms are blocking and future.
 #include "show.h"
 
 #include <raftcore_host.hpp>

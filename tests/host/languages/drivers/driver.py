@@ -1,4 +1,4 @@
-"""The driver of the scenarios in Python: see ../README.md. Its forms are blocking and asyncio."""
+"""The driver of the scripts in Python: see ../README.md. Its forms are blocking and asyncio."""
 
 import asyncio
 import inspect

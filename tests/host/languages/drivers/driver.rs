@@ -1,4 +1,4 @@
-//! The driver of the scenarios in Rust: see ../README.md. Its forms are blocking and future.
+//! The driver of the scripts in Rust: see ../README.md. Its forms are blocking and future.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};

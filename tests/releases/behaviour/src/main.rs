@@ -1,15 +1,15 @@
 //! Makes the same seeded calls on each released core and on today's, and compares the answers.
 //!
-//! `scenario` and `program` choose the calls, `versions` carries them out, `pair` compares, and
+//! `plan` and `program` choose the calls, `versions` carries them out, `pair` compares, and
 //! `known` lists the differences that are meant. `run` says how to start it.
 
 mod arguments;
 mod call;
 mod known;
 mod pair;
+mod plan;
 mod program;
 mod random;
-mod scenario;
 mod versions;
 
 use std::collections::BTreeSet;
@@ -58,7 +58,7 @@ fn compare(comparison: Comparison, seeds: Range<u64>) -> bool {
     let count = seeds.end - seeds.start;
     let (mut counts, mut kinds, mut failed) = (Counts::new(), BTreeSet::new(), 0);
     for seed in seeds {
-        let result = scenario::play(Pair::new(comparison, &mut counts), seed);
+        let result = plan::play(Pair::new(comparison, &mut counts), seed);
         if let Err(End::Unknown(difference)) = result {
             failed += 1;
             if kinds.insert((name_of_last_call(&difference), difference.parts.clone())) {
@@ -70,7 +70,7 @@ fn compare(comparison: Comparison, seeds: Range<u64>) -> bool {
             }
         }
     }
-    let reached = [CALLS].into_iter().chain(scenario::REACHED).map(|what| (what, true));
+    let reached = [CALLS].into_iter().chain(plan::REACHED).map(|what| (what, true));
     let mut is_complete = true;
     for (what, must_occur) in reached.chain(known::of(comparison).map(|k| (k.name, !k.is_rare))) {
         let times = counts.get(what).copied().unwrap_or(0);

@@ -1,6 +1,6 @@
 //! A program around one node: it handles Readies, keeps a checkpoint, makes snapshots and restarts.
 //!
-//! It follows the documented order. `scenario` decides when it acts, and adds calls out of order.
+//! It follows the documented order. `plan` decides when it acts, and adds calls out of order.
 
 use std::collections::VecDeque;
 

@@ -1,4 +1,4 @@
-// The driver of the scenarios in Go: see ../../README.md. Its forms are blocking and async.
+// The driver of the scripts in Go: see ../../README.md. Its forms are blocking and async.
 //
 // It finds options, fields and the calls of a group by their names.
 package main

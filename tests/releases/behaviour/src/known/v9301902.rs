@@ -125,7 +125,7 @@ fn order_of_async_votes(case: &mut Case<'_>) -> bool {
 /// member that cannot win keeps the others from campaigning.
 fn timeout_after_vote(case: &mut Case<'_>) -> bool {
     let is_tick = |call: &Call| matches!(call, Call::Node(NodeCall::Tick));
-    // The longest timeout of the scenarios is below 20 ticks.
+    // The longest timeout of the plans is below 20 ticks.
     let mut ticks = 0;
     let mut recent = case.calls.iter().rev().take_while(|call| {
         ticks += u32::from(is_tick(call));

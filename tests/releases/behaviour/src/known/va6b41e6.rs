@@ -195,7 +195,7 @@ fn shorter_batch(case: &mut Case<'_>) -> bool {
 
 /// A new leader that inherits such entries counts more uncommitted bytes.
 fn more_bytes(case: &mut Case<'_>) -> bool {
-    // A field with the members of the scenarios is no longer than this.
+    // A field with the members of the plans is no longer than this.
     let most = 40 * case.past.own_entries.len() as u64;
     let Some((old, new)) = case.statuses() else { return false };
     (old.uncommitted_bytes..=old.uncommitted_bytes + most).contains(&new.uncommitted_bytes)

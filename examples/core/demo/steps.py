@@ -16,7 +16,7 @@ LED = 1.5  # seconds that each node leads before it is killed
 FROZEN = 2.5
 
 
-class Scenario:
+class Demo:
     """The demo: a cluster, its faults, and the writes that it acknowledged."""
 
     def __init__(self, cluster, seed):

@@ -11,7 +11,7 @@ use crate::program::{Program, World};
 use crate::random::Random;
 use crate::versions::Version;
 
-/// What the seeds of a comparison must have reached, or the scenarios have stopped testing it.
+/// What the seeds of a comparison must have reached, or the plans have stopped testing it.
 pub const REACHED: [&str; 7] = [
     "compactions",
     "membership changes",
