@@ -1,26 +1,31 @@
-//! Runs all scenarios: the given ones, if they exist, and the project's own.
+//! Runs the scenarios: the project's own, and those of etcd's raft in the folder that
+//! `RAFTCORE_ETCD_SCENARIOS` names.
 
+use std::io::Write as _;
 use std::path::Path;
 
 use raft_sim::scenario::Folder;
 
-fn check(folder: &Path) {
-    let report = Folder::open(folder).expect("the folder can be read").play();
+/// Plays a folder. A relative path begins at the root of the repository, as with `make`.
+fn check(folder: impl AsRef<Path>) {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(folder);
+    let files = Folder::open(&folder).unwrap_or_else(|why| panic!("{}: {why}", folder.display()));
+    let report = files.play();
     assert_eq!(report.failed, 0, "{}{}", report.text, report.summary());
-    assert!(report.passed > 0, "no scenarios in {}", folder.display());
 }
 
 #[test]
-fn the_given_scenarios_pass() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared/conformance");
-    if folder.is_dir() {
-        check(&folder);
-    } else {
-        println!("skipped: there is no {}", folder.display());
-    }
+fn the_scenarios_of_etcd_pass() {
+    let Some(folder) = std::env::var_os("RAFTCORE_ETCD_SCENARIOS") else {
+        // The test harness would capture `eprintln!`.
+        let line = "skipped: the_scenarios_of_etcd_pass: RAFTCORE_ETCD_SCENARIOS is not set";
+        return writeln!(std::io::stderr(), "{line}").unwrap();
+    };
+    assert!(!folder.is_empty(), "RAFTCORE_ETCD_SCENARIOS is empty");
+    check(folder);
 }
 
 #[test]
 fn our_own_scenarios_pass() {
-    check(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/scenarios"));
+    check("raft-sim/tests/scenarios");
 }

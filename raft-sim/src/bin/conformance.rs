@@ -1,9 +1,9 @@
 //! Runs scenario files: `conformance [FOLDER or FILE]`.
 //!
-//! Without an argument, the folder is that in `RAFTCORE_CONFORMANCE_DIR`, or else
-//! `../shared/conformance` beside the repository, if it exists. The project's own scenarios are run
-//! with any folder; a file is run alone. With `REWRITE=1`, the expected outputs of the project's
-//! own files are replaced by the actual ones; other files are never changed.
+//! Without an argument, the folder is that in `RAFTCORE_CONFORMANCE_DIR`, or else that of etcd's
+//! scenarios in `RAFTCORE_ETCD_SCENARIOS`. The project's own scenarios are run with any folder; a
+//! file is run alone. With `REWRITE=1`, the expected outputs of the project's own files are
+//! replaced by the actual ones; other files are never changed.
 
 use std::env;
 use std::path::{Path, PathBuf};
@@ -12,16 +12,14 @@ use std::process::ExitCode;
 use raft_sim::scenario::{Folder, Report};
 
 fn main() -> ExitCode {
-    let named = env::args_os().nth(1).or_else(|| env::var_os("RAFTCORE_CONFORMANCE_DIR"));
-    let here = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let own = here.join("tests/scenarios");
-    let shared = here.join("../../shared/conformance");
+    let variables = ["RAFTCORE_CONFORMANCE_DIR", "RAFTCORE_ETCD_SCENARIOS"];
+    let named = env::args_os().nth(1).or_else(|| variables.into_iter().find_map(env::var_os));
+    let own = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/scenarios");
     let paths = match named.map(PathBuf::from) {
         Some(file) if file.is_file() => vec![file],
         Some(folder) => vec![folder, own.clone()],
-        None if shared.is_dir() => vec![shared, own.clone()],
         None => {
-            println!("skipped: there is no {}", shared.display());
+            eprintln!("skipped: etcd's scenarios: RAFTCORE_ETCD_SCENARIOS is not set");
             vec![own.clone()]
         }
     };
@@ -35,7 +33,7 @@ fn main() -> ExitCode {
     if report.failed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-/// Runs a folder or file. If it cannot be read, this counts as a failure.
+/// Runs a folder or file. If it cannot be read or has no scenario, this counts as a failure.
 fn play(path: &Path, rewrite: bool) -> Report {
     match Folder::open(path) {
         Ok(folder) => folder.rewriting(rewrite).play(),

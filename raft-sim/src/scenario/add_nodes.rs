@@ -8,8 +8,8 @@ use super::error::told_by_storage;
 use super::node::{Disk, TestNode};
 use super::parser::Directive;
 
-/// The configuration in which a node behaves as one of etcd's raft, where the given scenarios come
-/// from: no limits, and only what is on by default there.
+/// The configuration in which a node behaves as one of etcd's raft, whose scenarios it plays:
+/// no limits, and only what is on by default there.
 fn plain_config() -> Config {
     let mut config = Config::new(0, 0);
     config.election_timeout_ticks = 3;

@@ -49,11 +49,13 @@ impl Folder {
     /// file.
     ///
     /// # Errors
-    /// A folder cannot be read.
-    /// When a folder cannot be read.
+    /// A folder cannot be read, or there is no such file.
     pub fn open(path: &Path) -> io::Result<Self> {
         let mut files = Vec::new();
         collect(path, &mut files)?;
+        if files.is_empty() {
+            return Err(io::Error::new(io::ErrorKind::NotFound, "there is no .txt file in it"));
+        }
         files.sort();
         Ok(Self { files, rewrite: false })
     }
@@ -187,6 +189,12 @@ mod tests {
         assert_eq!(after, RIGHT);
         let (report, _) = played("right", RIGHT, false);
         assert_eq!(report.summary(), "1 scenarios passed, 0 failed");
+    }
+
+    #[test]
+    fn a_folder_without_scenarios_is_an_error() {
+        let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+        assert_eq!(Folder::open(&sources).unwrap_err().to_string(), "there is no .txt file in it");
     }
 
     #[test]

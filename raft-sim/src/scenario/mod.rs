@@ -2,8 +2,8 @@
 //!
 //! A file is a list of directives ([`Script`]), each with its expected output. [`play`] runs one
 //! file, [`Folder`] all files of a folder. The format and the commands are those of the scenarios
-//! of etcd's raft, so that the same files test both libraries; `tests/scenarios/README.md` lists
-//! the additional commands.
+//! of etcd's raft, so that the same files test both libraries; `tests/scenarios/README.md`
+//! describes them.
 //!
 //! `Stage::run` maps each command to its function, which is in the file of its family. The three
 //! families (a cluster, membership changes, quorum decisions) have different commands, so a file
