@@ -29,6 +29,19 @@ fn run(command: &mut Command) -> Output {
     output
 }
 
+/// Whether the test must be skipped because this tool is missing. Says so on standard error, or
+/// panics if `RAFTCORE_TEST_NO_SKIP` is set.
+#[cfg(target_os = "linux")]
+fn skips_without(test: &str, tool: &str) -> bool {
+    use std::io::Write as _;
+    let Err(error) = Command::new(tool).arg("--version").output() else { return false };
+    assert!(std::env::var_os("RAFTCORE_TEST_NO_SKIP").is_none(), "{tool}: {error}");
+    // The test harness would capture `eprintln!`. One write keeps the line whole.
+    let line = format!("skipped: {test}: {tool}: {error}\n");
+    std::io::stderr().write_all(line.as_bytes()).unwrap();
+    true
+}
+
 #[test]
 fn the_headers_fit_the_page_and_are_ascii() {
     for header in HEADERS {
@@ -285,6 +298,9 @@ fn without_the_host_the_library_has_the_first_header_only() {
 #[test]
 #[cfg(target_os = "linux")]
 fn exports_are_those_of_the_headers_and_of_the_list() {
+    if skips_without("exports_are_those_of_the_headers_and_of_the_list", "nm") {
+        return;
+    }
     let declared = declared();
     assert_eq!(exported(&library()), declared, "the library's exports and the headers' functions");
     let list = fs::read_to_string(root().join("raft-ffi/exports.txt")).unwrap();
@@ -303,6 +319,9 @@ fn exports_are_those_of_the_headers_and_of_the_list() {
 #[test]
 #[cfg(target_os = "linux")]
 fn the_library_carries_its_abi_version_in_its_name() {
+    if skips_without("the_library_carries_its_abi_version_in_its_name", "readelf") {
+        return;
+    }
     let output = run(Command::new("readelf").arg("-d").arg(library()));
     let text = String::from_utf8(output.stdout).unwrap();
     assert!(text.contains("Library soname: [libraftcore.so.0]"), "{text}");

@@ -21,4 +21,6 @@ mod support;
 mod system_calls;
 #[cfg(target_os = "linux")]
 mod system_errors;
+#[cfg(target_os = "linux")]
+mod tools;
 mod watched;

@@ -10,6 +10,7 @@ use raftcore::{ConfState, Index, Ready, Storage};
 use raftcore_log::{Error, ErrorKind, Folder, GroupStorage, Options, inspect};
 
 use crate::support::{Group, command_line, entry};
+use crate::tools::skips_without;
 
 const FOLDER: &str = "RAFTCORE_LOG_SMALL_FILE_SYSTEM";
 
@@ -78,7 +79,13 @@ fn in_small_file_system(test: &str, act: fn(&Path)) {
     if let Some(folder) = env::var_os(FOLDER) {
         return act(Path::new(&folder));
     }
-    let folder = env::temp_dir().join(format!("raftcore-log-{test}-{}", std::process::id()));
+    // The mount is seen only in the namespace, which ends with the command.
+    let temporary = env::temp_dir();
+    let mount = ["mount", "-t", "tmpfs", "none", temporary.to_str().unwrap()];
+    if skips_without(test, &[&["unshare", "--map-root-user", "--mount"], &mount[..]].concat()) {
+        return;
+    }
+    let folder = temporary.join(format!("raftcore-log-{test}-{}", std::process::id()));
     fs::create_dir_all(&folder).unwrap();
     let script = format!("mount -t tmpfs -o size=400k none \"${FOLDER}\" && exec \"$0\" \"$@\"");
     let output = Command::new("unshare")
@@ -87,7 +94,7 @@ fn in_small_file_system(test: &str, act: fn(&Path)) {
         .args(["--exact", "--nocapture", &format!("small_file_system::{test}")])
         .env(FOLDER, &folder)
         .output()
-        .expect("this test needs unshare, of util-linux");
+        .unwrap();
     fs::remove_dir(&folder).unwrap();
     let text = [output.stdout, output.stderr].concat();
     let text = String::from_utf8_lossy(&text);

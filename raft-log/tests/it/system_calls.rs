@@ -12,6 +12,7 @@ use raftcore::{ConfState, Index, Ready, Storage};
 use raftcore_log::{Disk, DiskFile, Folder, Options, PowerLoss, SimDisk};
 
 use crate::support::{command_line, entry};
+use crate::tools::skips_without;
 
 const FOLDER: &str = "RAFTCORE_LOG_TEST_FOLDER";
 
@@ -124,7 +125,7 @@ fn record(folder: &Path) -> Vec<Call> {
         .args(["--exact", "--nocapture", "system_calls::a_power_loss_after_every_call"])
         .env(FOLDER, folder)
         .output()
-        .expect("this test needs strace");
+        .unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let text = std::fs::read_to_string(&trace).unwrap();
     std::fs::remove_file(trace).unwrap();
@@ -171,6 +172,9 @@ fn replay(calls: &[Call], disk: &SimDisk) {
 fn a_power_loss_after_every_call() {
     if let Some(folder) = env::var_os(FOLDER) {
         return use_a_log(Path::new(&folder));
+    }
+    if skips_without("a_power_loss_after_every_call", &["strace", "-f", "true"]) {
+        return;
     }
     let folder = env::temp_dir().join(format!("raftcore-log-calls-{}", std::process::id()));
     let _ = std::fs::remove_dir_all(&folder);

@@ -14,6 +14,7 @@ use rustix::fs::FlockOperation;
 use rustix::io::Errno;
 
 use crate::support::{Temporary, command_line, compact_all, entry, small_options, write_entries};
+use crate::tools::skips_without;
 
 const FOLDER: &str = "RAFTCORE_LOG_SYSTEM_ERRORS";
 
@@ -21,6 +22,9 @@ const FOLDER: &str = "RAFTCORE_LOG_SYSTEM_ERRORS";
 fn in_own_process(test: &str, launcher: &[&str], act: fn(&Path)) {
     if let Some(folder) = env::var_os(FOLDER) {
         return act(Path::new(&folder));
+    }
+    if skips_without(test, &[launcher, &["true"]].concat()) {
+        return;
     }
     let folder = Temporary::new(test);
     fs::create_dir(&folder.0).unwrap();
