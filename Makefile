@@ -1,9 +1,6 @@
 # Each line here runs a tool that you could run yourself. `make help` says what there is.
 .DEFAULT_GOAL := help
-.PHONY: help demo queues kv-c kv-go lib install uninstall abi test test-all check conformance scenario sim \
-	soak soak-services explore fuzz sanitize mutants mutants-all coverage picture bench bench-check \
-	bench-baseline flames header reference docs install-deps clean dist test-dist test-platforms \
-	test-etcd test-long semver queue-c queue-cpp queue-go member
+.PHONY: $(shell grep -oE '^[a-z][a-z-]*:' Makefile | tr -d :)
 
 KV_C := target/kv-c/kv-c
 KV_GO := target/kv-go/kv-go
@@ -12,8 +9,18 @@ QUEUE_GO := target/queues/queue-go
 export PYTHONDONTWRITEBYTECODE := 1
 export PREFIX LIBDIR MANDIR DESTDIR
 
-help: ## this list
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' Makefile
+# Two marks before a description put a target into the first list, three into the second.
+list = awk -F ':.* $(1) ' '/^[a-z-]+:.* $(1) / { printf "  make %-15s %s\n", $$1, $$2 }' Makefile
+
+help:
+	@$(call list,##)
+	@printf '\nOther targets; `make help-all` describes them:\n'
+	@awk -F : '/^[a-z-]+:.* ### / { print $$1 }' Makefile | xargs | fold -sw 90 | sed 's/^/  /'
+
+help-all:
+	@$(call list,##)
+	@printf '\nOther targets:\n'
+	@$(call list,###)
 
 # Each step builds only what it runs. The times are those of a first build on two cores.
 STEP := @printf '\n== %s\n'
@@ -40,25 +47,25 @@ demo: ## groups in C, Go and Python live through kills and more; KEEP=1 leaves o
 		--binary $(KV_GO) --binary "target/python-env/bin/python examples/core/kv-python/main.py" \
 		$(if $(KEEP),--keep)
 
-queues: queue-c queue-go ## build the job queues on the host in C and Go, as target/queues/queue-*
+queues: queue-c queue-go ### build the job queues on the host in C and Go, as target/queues/queue-*
 
-queue-c: lib
+queue-c: lib ### build the job queue in C
 	@mkdir -p target/queues
 	cc -O2 -Iinclude examples/host/queue.c target/release/libraftcore.a -lpthread -ldl -lm \
 		-o $(QUEUE_C)
 
-queue-cpp: lib
+queue-cpp: lib ### build the job queue in C++
 	@mkdir -p target/queues
 	c++ -std=c++17 -Iinclude examples/host/queue.cpp target/release/libraftcore.a -lpthread -ldl \
 		-lm -o target/queues/queue-cpp
 
-queue-go: lib
+queue-go: lib ### build the job queue in Go
 	PREFIX=$(CURDIR)/target/go/prefix tools/install
 	@rm -f $(QUEUE_GO) # the library may be new, which Go does not notice
 	eval "$$(bindings/go/run env)" && cd examples/host/queue-go && \
 		go build -tags raftcore_static -o $(CURDIR)/$(QUEUE_GO) .
 
-kv-c: ## build the key-value service in C, as target/kv-c/kv-c
+kv-c: ### build the key-value service in C, as target/kv-c/kv-c
 	tools/setup demo
 	cargo build --release --locked -p raftcore-ffi
 	@rm -f $(KV_C) # the library may be new: link again
@@ -66,13 +73,13 @@ kv-c: ## build the key-value service in C, as target/kv-c/kv-c
 		RAFTCORE_CFLAGS=-I../../../include \
 		RAFTCORE_LIBS="../../../target/release/libraftcore.a -lpthread -ldl -lm"
 
-kv-go: lib ## build the key-value service in Go, as target/kv-go/kv-go
+kv-go: lib ### build the key-value service in Go, as target/kv-go/kv-go
 	PREFIX=$(CURDIR)/target/go/prefix tools/install
 	@rm -f $(KV_GO) # as above
 	eval "$$(bindings/go/run env)" && cd examples/core/kv-go && go vet ./... && \
 		go build -tags raftcore_static -o $(CURDIR)/$(KV_GO) .
 
-member: lib ## build the guide's member on the core in C and Go, as target/member/member-*
+member: lib ### build the guide's member on the core in C and Go, as target/member/member-*
 	@mkdir -p target/member
 	cc -std=c99 -O2 -Wall -Wextra -Wpedantic -Werror -Iinclude examples/core/member/member.c \
 		target/release/libraftcore.a -lpthread -ldl -lm -o target/member/member-c
@@ -87,31 +94,31 @@ lib: ## build the C library, shared and static, and the tool raftcore
 install: lib ## install the C library and the tool: PREFIX=/usr/local LIBDIR=PREFIX/lib DESTDIR=
 	tools/install
 
-uninstall: ## remove what install put there: the same variables
+uninstall: ### remove what install put there: the same variables
 	tools/install --uninstall
 
-test: ## what finds most mistakes, in ten minutes on two cores; PART=name runs one part
+test: ## the main tests, in ten minutes on two cores; PART=folder runs all tests of a folder
 	tools/test.py --setup $(PART)
 
-test-all: ## every part: about an hour
+test-all: ## all tests with fixed seeds: about 45 minutes on two cores
 	tools/test.py --setup --all
 
-test-long: ## the parts that .ci/run leaves out: sanitizers, packages, long runs of the core
+test-long: ### the tests that .ci/run leaves out: see tests/README.md
 	tools/test.py --setup --long
 
-test-platforms: ## build and test for Windows, macOS, musl, ARM and others: under 45 minutes
+test-platforms: ### build and test for Windows, macOS, musl, ARM and others: under 45 minutes
 	tools/setup platforms
 	tools/platforms/run
 
-test-etcd: lib ## run etcd's server, 3.7 and 3.6, on raftcore under faults: ten minutes
+test-etcd: lib ### run etcd's server, 3.7 and 3.6, on raftcore under faults: ten minutes
 	tools/setup parts
 	tests/peers/replace/run etcd
 
-dist: ## everything that a release publishes, in dist: packages for every language
+dist: ### everything that a release publishes, in dist: packages for every language
 	tools/setup platforms
 	tools/dist/run
 
-test-dist: ## install and use what make dist has written, also under emulators
+test-dist: ### install and use what make dist has written, also under emulators
 	tests/packages/dist/release
 	tests/packages/dist/c dist
 	tools/platforms/run --packages
@@ -125,41 +132,40 @@ check: ## format, lints and tidy: under a minute
 	python3 tools/test_tidy.py
 	tools/tidy.py
 
-conformance: ## play the scenarios of etcd's raft and our own; DIR=folder plays others
+conformance: ### play our scenarios, and etcd's from RAFTCORE_ETCD_SCENARIOS; or those in DIR=folder
 	cargo run --locked --quiet -p raft-sim --bin conformance -- $(DIR)
 
-scenario: ## play one scenario: F=file; REWRITE=1 accepts what comes out of our own
+scenario: ### play one scenario: F=file; REWRITE=1 accepts what comes out of our own
 	cargo run --locked --quiet -p raft-sim --bin conformance -- $(F)
 
-sim: ## search for a broken rule in random groups: SEED=N replays one, SECONDS=S (60)
+sim: ### search for a broken rule in random groups: SEED=N replays one, SECONDS=S (60)
 	cargo run --release --locked --quiet -p raft-sim --bin sim -- \
 		$(if $(SEED),--seed $(SEED),--seconds $(or $(SECONDS),60) --jobs 0 --summary)
 
-soak: ## as sim, on all cores, past failures and with a summary: MINUTES=M (120)
-	cargo run --release --locked --quiet -p raft-sim --bin sim -- --jobs 0 --keep-going \
-		--summary --seconds $$((60 * $(or $(MINUTES),120)))
+soak: ## new seeds and fuzzing: MINUTES=M (120); PART=folder takes one part, SEED=N repeats
+	tools/test.py --setup --soak $(or $(MINUTES),120) $(PART)
 
-soak-services: kv-c kv-go ## test mixed clusters of the services under faults: MINUTES=M (60)
+soak-services: kv-c kv-go ### test mixed clusters of the services under faults: MINUTES=M (60)
 	tools/python-env
 	tests/services/linearizability/run -for $(or $(MINUTES),60)m
 
-explore: ## visit every state of a small group; ARGS="--terms 2 --crashes 1" makes it another
+explore: ### visit every state of a small group; ARGS="--terms 2 --crashes 1" makes it another
 	cargo run --release --locked --quiet -p raft-sim --bin explore -- \
 		$(or $(ARGS),--terms 2 --proposals 2)
 
-fuzz: ## fuzz each target: SECONDS=S (60)
+fuzz: ### fuzz each target: SECONDS=S (60)
 	fuzz/run $(or $(SECONDS),60)
 
-sanitize: ## the tests of core and C library under ASan, LSan, UBSan, TSan: PART=rust, c or threads
+sanitize: ### the tests of core and C library under ASan, LSan, UBSan, TSan: PART=rust, c or threads
 	tests/sanitize/run $(PART)
 
 mutants: ## plant known mistakes and show which test finds each: SUITE=log or host, ONLY=12, SIM=1
 	tests/mutants/run $(SUITE) $(ONLY) $(if $(SIM),--sim)
 
-mutants-all: ## every small change that cargo-mutants thinks of: MODULE=progress (an hour without)
+mutants-all: ### every small change that cargo-mutants thinks of: MODULE=progress (an hour without)
 	tests/mutants/all $(or $(MODULE),$(ROOM))
 
-coverage: ## which lines of raft-core the tests run; fails below 95 %: LINES=1 names the others
+coverage: ### which lines of raft-core the tests run; fails below 95 %: LINES=1 names the others
 	tools/setup coverage
 	tools/coverage $(if $(LINES),--lines)
 
@@ -176,36 +182,36 @@ ifneq ($(filter $(or $(WORKLOAD),groups),groups),)
 	benches/host/goals
 endif
 
-bench-check: ## instructions per entry, read and tick against the committed baseline, within 3 %
+bench-check: ### instructions per entry, read and tick against the committed baseline, within 3 %
 	benches/instructions.py
 
-bench-baseline: ## write what bench-check compares with: commit it with the reason
+bench-baseline: ### write what bench-check compares with: commit it with the reason
 	benches/instructions.py --write
 
-flames: ## where the time goes, as flame graphs in target/flames; needs perf
+flames: ### where the time goes, as flame graphs in target/flames; needs perf
 	benches/flames
 
-abi: lib ## what programs were compiled against: ACCEPT=1 takes in an addition
+abi: lib ### what programs were compiled against: ACCEPT=1 takes in an addition
 	tests/releases/abi/run $(if $(ACCEPT),--accept)
 
-semver: ## the API of the crates against each release; compiles cargo-semver-checks if it is missing
+semver: ### the API of the crates against each release; compiles cargo-semver-checks if it is missing
 	tests/releases/api/run rust
 
-picture: demo ## the guide's pictures of the demo and of the page, in four minutes
+picture: demo ### the guide's pictures of the demo and of the page, in four minutes
 	tests/services/page/run picture
 	cp target/demo/demo.svg docs/src/demo.svg
 
 header: ## write include/raftcore.h from the sources of raft-ffi
 	cargo run --locked --quiet -p raftcore-header
 
-reference: ## the manual pages of raftcore.h, in target/release/man
+reference: ### the manual pages of raftcore.h, in target/release/man
 	tools/reference target/release/man
 
 docs: ## build the guide into docs/book
 	tools/mdbook build docs
 	tools/book_links.py
 
-install-deps: ## look for what demo and test-all need; apt-get installs what is missing
+install-deps: ### look for what demo and test-all need; apt-get installs what is missing
 	tools/setup test-all
 
 clean: ## remove what was built

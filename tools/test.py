@@ -1,21 +1,23 @@
 #!/usr/bin/env python3
 """Runs parts of the tests, as many at a time as keep two cores busy, and says how each went.
 
-    tools/test.py              what `make test` runs
-    tools/test.py --all        every part
-    tools/test.py --rest       what `make test` leaves out, except the long parts
-    tools/test.py --long       the long parts
-    tools/test.py c-api demo   these parts, and those that build what they need
-    tools/test.py --jobs 1 …   on one core
-    tools/test.py --setup …    first installs what these parts need, with tools/setup
+    tools/test.py                  what `make test` runs
+    tools/test.py --rest           what `.ci/run` runs after that
+    tools/test.py --long           what `.ci/run` leaves out
+    tools/test.py --all            all three
+    tools/test.py python host      all three of the parts in these folders; `tests/` may be left out
+    tools/test.py --soak 60 …      new seeds and fuzzing, for about 60 minutes
+    tools/test.py --jobs 1 …       on one core
+    tools/test.py --setup …        first installs what these parts need, with tools/setup
 
-What a part prints goes to target/test-logs/<part>.log; the end of it is shown when the part fails.
-A part that fails stops no other, except those that need it. The last lines say again which parts
-failed, and why, and end with `N passed, N failed`.
+What a part prints goes to a file in target/test-logs; the end of it is shown when the part fails.
+A part that fails stops no other, except those that need it. The last lines name the checks that
+were skipped and the parts that failed, and end with `N passed, N failed`.
 """
 
 import argparse
 import os
+import random
 import re
 import signal
 import subprocess
@@ -25,48 +27,66 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from parts import LONG, PARTS, ROOT, Load, Part
+from parts import PARTS, ROOT, Level, Part
 
 LOGS = ROOT / "target" / "test-logs"
 TAIL_LINES = 60
+LIMIT_SECONDS = 40 * 60
+"""A part that runs for longer than this hangs, and is stopped."""
+NAME_WIDTH = max(len(part.name) for part in PARTS)
 QUICK_BUILDS = {"CARGO_INCREMENTAL": "0", "CARGO_PROFILE_DEV_DEBUG": "none"}
 """A third less to compile: each crate is compiled once, and a panic names its line by itself."""
 REASON = re.compile(r"FAILED|panicked|^error|Error:|^FAIL|(?<!\b0 )\bfailed\b")
 """What the line that says why a part failed has in it, with most tools."""
+SKIPPED = re.compile(r"\bskipped: .*")
+"""What a test prints if the machine lacks something that it needs."""
+
+
+@dataclass(frozen=True)
+class Job:
+    """A part, with those of its commands that were asked for."""
+
+    part: Part
+    commands: list[str]
+    limit_seconds: float = LIMIT_SECONDS
+
+    @property
+    def log(self) -> Path:
+        return LOGS / f"{self.part.name.replace('/', '-')}.log"
+
+    def printed(self) -> list[str]:
+        text = self.log.read_text(errors="replace") if self.log.exists() else ""
+        return [line for line in text.splitlines() if line.strip()]
 
 
 @dataclass
 class Running:
-    """A part that runs, in a process group of its own, so that nothing it starts outlives it."""
+    """A job that runs, in a process group of its own, so that nothing it starts outlives it."""
 
-    part: Part
+    job: Job
     process: subprocess.Popen[bytes]
     started: float
 
-    @property
-    def log(self) -> Path:
-        return LOGS / f"{self.part.name}.log"
-
     def is_late(self) -> bool:
-        return time.monotonic() - self.started > 60 * self.part.minutes
+        return time.monotonic() - self.started > self.job.limit_seconds
 
     def kill(self) -> None:
         os.killpg(self.process.pid, signal.SIGKILL)
 
 
-def start(part: Part) -> Running:
+def start(job: Job) -> Running:
     environment = dict(os.environ, CARGO_TERM_COLOR="never", NO_COLOR="1",
                        PYTHONDONTWRITEBYTECODE="1", MAKEFLAGS="--no-print-directory",
                        **QUICK_BUILDS)
     environment.pop("KEEP", None)
-    script = "\n".join(f"cat <<'EOT'\n$ {command}\nEOT\n{command}" for command in part.commands)
+    script = "\n".join(f"cat <<'EOT'\n$ {command}\nEOT\n{command}" for command in job.commands)
     # Not in a session of its own: Linux may share the processor equally among sessions.
-    nice = ["nice", "-n", "5"] if part.load is Load.BUSY else []
-    with (LOGS / f"{part.name}.log").open("wb") as log:
+    nice = [] if job.part.waits else ["nice", "-n", "5"]
+    with job.log.open("wb") as log:
         process = subprocess.Popen(
             [*nice, "bash", "-ec", script], cwd=ROOT, env=environment, stdin=subprocess.DEVNULL,
             stdout=log, stderr=subprocess.STDOUT, process_group=0)
-    return Running(part, process, time.monotonic())
+    return Running(job, process, time.monotonic())
 
 
 def wait_for_one(running: list[Running]) -> tuple[Running, int, float]:
@@ -83,122 +103,146 @@ def wait_for_one(running: list[Running]) -> tuple[Running, int, float]:
 
 
 def report(one: Running, code: int, cpu_seconds: float) -> None:
-    seconds = time.monotonic() - one.started
-    lines = [line for line in one.log.read_text(errors="replace").splitlines() if line.strip()]
-    figures = f"{seconds:6.1f} s  {cpu_seconds:6.1f} s CPU"
+    name, lines = f"{one.job.part.name:<{NAME_WIDTH}}", one.job.printed()
+    figures = f"{time.monotonic() - one.started:6.1f} s  {cpu_seconds:6.1f} s CPU"
     if code == 0:
         # Many tools end with the line that matters.
-        print(f"  {one.part.name:<16} passed  {figures}  {lines[-1].strip()[:60] if lines else ''}")
+        print(f"  {name} passed  {figures}  {lines[-1].strip()[:60]}")
     else:
         why = "it took too long" if one.is_late() else f"exit code {code}"
-        print(f"  {one.part.name:<16} FAILED  {figures}  {why}")
+        print(f"  {name} FAILED  {figures}  {why}")
         print("".join(f"    | {line}\n" for line in lines[-TAIL_LINES:]), end="")
-        print(f"    the whole log: {one.log.relative_to(ROOT)}")
+        print(f"    the whole log: {one.job.log.relative_to(ROOT)}")
     sys.stdout.flush()
 
 
-def reasons(part: Part) -> list[str]:
-    """The first and last few lines of a part's log that seem to say why it failed."""
-    log = LOGS / f"{part.name}.log"
-    lines = log.read_text(errors="replace").splitlines() if log.exists() else []
-    printed = (line.strip()[:200] for line in lines if not line.startswith("$ "))
-    found = [line for line in printed if REASON.search(line)]
-    return found[:6] + found[6:][-4:]
+def has_room(job: Job, running: list[Running], cores: int) -> bool:
+    """A part runs on each core, and a waiting one beside them. Two waiting ones share a core."""
+    waits = [job.part.waits, *(one.job.part.waits for one in running)]
+    return waits.count(False) + waits.count(True) // 2 <= cores
 
 
-def has_room(part: Part, running: list[Running], jobs: int) -> bool:
-    """A part runs on each core, and a waiting one beside them unless one of them is timed. Two
-    waiting ones share a core."""
-    loads = [part.load, *(one.part.load for one in running)]
-    waiting = loads.count(Load.WAITING)
-    if part.load is Load.WAITING and Load.TIMED in loads:
-        return len(loads) - waiting / 2 <= jobs
-    return len(loads) - waiting + waiting // 2 <= jobs
-
-
-def run(parts: list[Part], jobs: int) -> Iterator[tuple[Part, bool]]:
-    """Runs the parts, each after those that it needs. Yields how each went."""
+def run(jobs: list[Job], cores: int) -> Iterator[tuple[Job, bool]]:
+    """Runs the jobs, each after those that it needs. Yields whether each passed."""
     # Parts that wait get a core only when no other part wants it.
-    waiting = sorted(parts, key=lambda part: part.load is Load.WAITING)
+    queued = sorted(jobs, key=lambda job: job.part.waits)
     running, failed = list[Running](), set[str]()
     try:
-        while waiting or running:
-            for part in list(waiting):
-                if failed & set(part.after):
-                    print(f"  {part.name:<16} FAILED  it needs {' '.join(part.after)}", flush=True)
-                    waiting.remove(part)
-                    failed.add(part.name)
-                    yield part, False
-                unfinished = {other.name for other in [*waiting, *(r.part for r in running)]}
-                is_ready = part in waiting and not unfinished & set(part.after)
-                if is_ready and has_room(part, running, jobs):
-                    waiting.remove(part)
-                    running.append(start(part))
+        while queued or running:
+            for job in list(queued):
+                needed = set(job.part.after)
+                unfinished = {other.part.name for other in [*queued, *(r.job for r in running)]}
+                if failed & needed:
+                    job.log.write_text(f"FAILED: it needs {' '.join(sorted(failed & needed))}\n")
+                    queued.remove(job)
+                    failed.add(job.part.name)
+                    yield job, False
+                elif not unfinished & needed and has_room(job, running, cores):
+                    queued.remove(job)
+                    running.append(start(job))
             if running:
                 one, code, cpu_seconds = wait_for_one(running)
                 running.remove(one)
                 report(one, code, cpu_seconds)
                 if code != 0:
-                    failed.add(one.part.name)
-                yield one.part, code == 0
+                    failed.add(one.job.part.name)
+                yield one.job, code == 0
     finally:
         for one in running:
             one.kill()
             one.process.wait()
 
 
-def select(options: argparse.Namespace) -> list[Part]:
-    """The parts that are asked for, and those that they need."""
-    if options.names or options.long:
-        wanted = set(options.names or LONG)
-        for part in reversed(PARTS):
-            if part.name in wanted:
-                wanted |= set(part.after)
-        return [part for part in PARTS if part.name in wanted]
-    quick = [part for part in PARTS if part.is_quick]
-    if options.rest:
-        rest = [part for part in PARTS if not part.is_quick and part.name not in LONG]
-        needed = {name for part in rest for name in part.after}
-        return [part for part in quick if part.name in needed] + rest
-    return PARTS if options.all else quick
+def summarize(results: list[tuple[Job, bool]]) -> None:
+    for job, _ in results:
+        skipped = (found[0] for line in job.printed() if (found := SKIPPED.search(line)))
+        for line in dict.fromkeys(skipped):
+            print(f"{job.part.name}: {line}")
+    failed = [job for job, passed in results if not passed]
+    for job in failed:
+        lines = (line.strip()[:200] for line in job.printed() if not line.startswith("$ "))
+        reasons = [line for line in lines if REASON.search(line)]
+        print("\n    ".join([f"failed: {job.part.name}", *reasons[:6], *reasons[6:][-4:]]))
+    print(f"{len(results) - len(failed)} passed, {len(failed)} failed")
 
 
-def setup_purpose(parts: list[Part]) -> str:
-    """The smallest purpose of tools/setup that covers these parts."""
-    if any(part.name == "page" for part in parts):
+def parts_in(folder: str) -> list[Part]:
+    """The parts in a folder or below it."""
+    prefixes = tuple(f"{parent}{Path(folder)}/" for parent in ("", "tests/"))
+    return [part for part in PARTS if f"{part.name}/".startswith(prefixes)]
+
+
+def select(folders: list[str], levels: set[Level]) -> list[Job]:
+    """The parts in these folders, or all, with their commands of these levels."""
+    named = [part for folder in folders for part in parts_in(folder)] or PARTS
+    jobs = (Job(part, part.commands(levels)) for part in PARTS if part in named)
+    return [job for job in jobs if job.commands]
+
+
+def prerequisites(jobs: list[Job]) -> list[Job]:
+    """The parts that must run first, and are not among the jobs."""
+    missing = {name for job in jobs for name in job.part.after} - {job.part.name for job in jobs}
+    return [Job(part, part.commands({Level.QUICK})) for part in PARTS if part.name in missing]
+
+
+def with_new_seed(jobs: list[Job], minutes: float, cores: int) -> list[Job]:
+    """Shares the time of a soak among its jobs. $SEED repeats an earlier soak."""
+    seed = os.environ.get("SEED") or random.randrange(1 << 32)
+    seconds = max(1, round(60 * minutes * min(cores, len(jobs)) / len(jobs)))
+    variables = f"SEED={seed} DURATION={seconds}"
+    print(f"  {variables}", flush=True)
+    return [Job(job.part, [variables, *job.commands], seconds + LIMIT_SECONDS) for job in jobs]
+
+
+def setup_purpose(jobs: list[Job]) -> str:
+    """The smallest purpose of tools/setup that covers these jobs."""
+    if any(job.part.name == "tests/services/page" for job in jobs):
         return "test-all"
-    return "test" if all(part.is_quick for part in parts) else "parts"
+    is_quick = all(job.commands == job.part.commands({Level.QUICK}) for job in jobs)
+    return "test" if is_quick else "parts"
+
+
+def parse_arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(usage=__doc__)
+    parser.add_argument("folders", nargs="*")
+    which = parser.add_mutually_exclusive_group()
+    which.add_argument("--all", action="store_true")
+    which.add_argument("--rest", action="store_true")
+    which.add_argument("--long", action="store_true")
+    which.add_argument("--soak", type=float, metavar="MINUTES")
+    parser.add_argument("--setup", action="store_true")
+    parser.add_argument("--jobs", type=int, default=2)
+    return parser.parse_args()
+
+
+def levels_of(options: argparse.Namespace) -> set[Level]:
+    if options.soak is not None:
+        return {Level.SOAK}
+    if options.rest or options.long:
+        return {Level.CI if options.rest else Level.LONG}
+    return {Level.QUICK, Level.CI, Level.LONG} if options.all or options.folders else {Level.QUICK}
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(usage=__doc__)
-    parser.add_argument("names", nargs="*")
-    parser.add_argument("--all", action="store_true")
-    parser.add_argument("--rest", action="store_true")
-    parser.add_argument("--long", action="store_true")
-    parser.add_argument("--setup", action="store_true")
-    parser.add_argument("--jobs", type=int, default=2)
-    options = parser.parse_args()
-    unknown = set(options.names) - {part.name for part in PARTS}
-    if unknown:
-        print(f"no such part: {', '.join(sorted(unknown))}; the parts are "
-              f"{', '.join(part.name for part in PARTS)}", file=sys.stderr)
-        return 2
-    parts = select(options)
-    if options.setup and subprocess.call([ROOT / "tools/setup", setup_purpose(parts)]):
+    options = parse_arguments()
+    levels, cores = levels_of(options), max(1, options.jobs)
+    for folder in options.folders:
+        if not parts_in(folder) or not select([folder], levels):
+            names = sorted(job.part.name for job in select([], levels))
+            print(f"no part in {folder}; choose from:", *names, sep="\n  ", file=sys.stderr)
+            return 2
+    jobs = select(options.folders, levels)
+    if options.soak is not None:
+        jobs = with_new_seed(jobs, options.soak, cores)
+    jobs = prerequisites(jobs) + jobs
+    if options.setup and subprocess.call([ROOT / "tools/setup", setup_purpose(jobs)]):
         return 1
     LOGS.mkdir(parents=True, exist_ok=True)
     started = time.monotonic()
-    results = list(run(parts, max(1, options.jobs)))
-    failed = [part for part, passed in results if not passed]
-    print(f"  {'':<16} {'':<6} {time.monotonic() - started:8.1f} s in all")
-    names = {part.name for part in failed}
-    for part in failed:
-        needed = sorted(names & set(part.after))
-        why = [f"it needs {' '.join(needed)}"] if needed else reasons(part)
-        print("\n    ".join([f"failed: {part.name}", *why]))
-    print(f"{len(results) - len(failed)} passed, {len(failed)} failed")
-    return 1 if failed else 0
+    results = list(run(jobs, cores))
+    print(f"  {'':<{NAME_WIDTH}} {time.monotonic() - started:14.1f} s in all")
+    summarize(results)
+    return 0 if all(passed for _, passed in results) else 1
 
 
 if __name__ == "__main__":

@@ -172,7 +172,9 @@ class Checks(unittest.TestCase):
         self.check(tidy.check_service_pages({**texts, "kv-go/page.html": "<i>"}), "kv-go/page.html")
 
     def test_every_part_is_explained(self):
-        self.check(tidy.check_parts("`rust`", ["rust", "new"]), "part new")
+        self.check(tidy.check_parts("`rust`", ["rust", "new"], []), "part new")
+        files = ["tests/host/a/run", "tests/host/b/run"]
+        self.check(tidy.check_parts("`host/a`", ["tests/host/a"], files), "tests/host/b/run")
 
     def test_every_folder_is_on_the_map(self):
         self.check(tidy.check_architecture("tools/", ["tools/x", "new/x", ".ci/run"]), "new/")

@@ -349,11 +349,15 @@ def opens_with(text, sentence):
     return " ".join(sentence.split()) in " ".join(comment.split())
 
 
-def check_parts(contributing, names):
-    """Every part of the tests is explained."""
+def check_parts(readme, names, files):
+    """Every part of the tests is explained, and every file below tests/ belongs to a part."""
     for name in names:
-        if f"`{name}`" not in contributing:
-            yield f"CONTRIBUTING.md: part {name} of tools/parts.py is not explained"
+        if f"`{name.removeprefix('tests/')}`" not in readme:
+            yield f"tests/README.md: part {name} of tools/parts.py is not explained"
+    homes = ("tests/README.md", "tests/support/", *(f"{name}/" for name in names))
+    for file in files:
+        if file.startswith("tests/") and not file.startswith(homes):
+            yield f"{file}: no part of tools/parts.py has the name of its folder"
 
 
 SHAPE = [check_columns, check_length, check_whitespace, check_unfinished, check_machine_paths,
@@ -415,7 +419,7 @@ def problems():
     yield from check_snippets("README.md", read("README.md"))
     yield from check_versions(read("CHANGELOG.md"), read("Cargo.toml"), known.header)
     yield from check_license(read("LICENSE"))
-    yield from check_parts(read("CONTRIBUTING.md"), [part.name for part in parts.PARTS])
+    yield from check_parts(read("tests/README.md"), [part.name for part in parts.PARTS], files)
     services = {name.removeprefix("examples/core/"): read(name) for name in files
                 if name.startswith("examples/core/kv-")}
     yield from check_service_files(read("examples/core/SERVICES.md"), services)

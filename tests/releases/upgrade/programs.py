@@ -262,16 +262,16 @@ examples/core/etcd needs etcd's server, which only `make test-etcd` compiles.
 """
 
 IN_OTHER_PARTS = {
-    DEMO: "demo",
-    "examples/host/first.py": "host-faults",
-    "examples/host/job_queue.py": "host-faults",
-    "examples/host/locks.py": "host-faults",
-    "examples/host/queue-go/main.go": "host-faults",
-    "examples/host/queue.c": "host-faults",
-    "examples/host/queue.rs": "host-faults",
-    "examples/host/shards.rs": "host-faults",
-    "examples/host/sql.py": "host-faults",
-    "examples/host/store-axum/src/main.rs": "host-faults",
-    "examples/host/store-go/main.go": "go",
+    DEMO: "examples/core/demo",
+    "examples/host/first.py": "tests/host/examples",
+    "examples/host/job_queue.py": "tests/host/examples",
+    "examples/host/locks.py": "tests/host/examples",
+    "examples/host/queue-go/main.go": "tests/host/examples",
+    "examples/host/queue.c": "tests/host/examples",
+    "examples/host/queue.rs": "tests/host/examples",
+    "examples/host/shards.rs": "tests/host/examples",
+    "examples/host/sql.py": "tests/host/examples",
+    "examples/host/store-axum/src/main.rs": "tests/host/examples",
+    "examples/host/store-go/main.go": "bindings/go",
 }
 """The programs of this tree that a part in tools/parts.py builds and runs."""
