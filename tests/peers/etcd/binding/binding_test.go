@@ -1,4 +1,4 @@
-// Package binding runs the scenarios with raftcore's Go module and upstream in one process.
+// Package binding runs the cases with raftcore's Go module and upstream in one process.
 //
 // `run` writes the folder `ours`: the files of go37 with another import.
 package binding
@@ -17,5 +17,5 @@ type Ours struct{ ours.Upstream }
 // Name implements [interop.Kind].
 func (Ours) Name() string { return "ours" }
 
-// TestInterop runs every scenario with nodes of both libraries in this process.
+// TestInterop runs every case with nodes of both libraries in this process.
 func TestInterop(t *testing.T) { interop.RunInProcess(t, upstream.Upstream{}, Ours{}) }

@@ -1,4 +1,4 @@
-// Package upstream runs the interoperability scenarios with go.etcd.io/raft/v3.
+// Package upstream runs the interoperability cases with go.etcd.io/raft/v3.
 //
 // Both versions of upstream use this file; in go36 it is a link. The types of raftpb differ between
 // them: see convert.go.

@@ -6,7 +6,7 @@ import (
 	"sort"
 )
 
-// Checker checks the rules of Raft while a scenario runs, and compares all nodes at its end.
+// Checker checks the rules of Raft while a case runs, and compares all nodes at its end.
 type Checker struct {
 	c *Cluster
 	// The leader of each term.

@@ -65,7 +65,7 @@ func NewCluster(
 
 const oursLabel = "ours"
 
-// DefaultConfig is the configuration of a scenario without a Config function.
+// DefaultConfig is the configuration of a case without a Config function.
 func DefaultConfig() Config {
 	return Config{
 		PreVote: true, CheckQuorum: true, StepDownOnRemoval: true,

@@ -60,7 +60,7 @@ func (h *Host) Close() {
 	_ = h.cmd.Wait()
 }
 
-// Reset removes all members. A scenario then begins as with a new host program.
+// Reset removes all members. A case then begins as with a new host program.
 func (h *Host) Reset(seed uint64) { h.call(opReset, 0, appendU64(nil, seed)) }
 
 // queue sends a command without waiting for its answer.

@@ -1,14 +1,14 @@
 // Package interop tests that nodes of raftcore and nodes of go.etcd.io/raft/v3 can form one group.
 //
 // It has everything that does not depend on upstream's version: a simulated network and disk, the
-// cluster, the checks, and the scenarios. [Member] is the interface of both kinds of node; they
+// cluster, the checks, and the cases. [Member] is the interface of both kinds of node; they
 // exchange encoded messages. The modules go36 and go37 add upstream's node in its two versions, and
-// run the scenarios.
+// run the cases.
 package interop
 
 import "fmt"
 
-// The kinds of message that the scenarios use, by their number on the wire.
+// The kinds of message that the cases use, by their number on the wire.
 const (
 	MsgProp          = 2
 	MsgApp           = 3

@@ -14,7 +14,7 @@ type Faults struct {
 	MaxDelay int
 }
 
-// The networks of the scenarios.
+// The networks of the cases.
 var (
 	Clean = Faults{MaxDelay: 1}
 	Mild  = Faults{Loss: 0.05, Dup: 0.05, MaxDelay: 4}

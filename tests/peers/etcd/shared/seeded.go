@@ -7,7 +7,7 @@ import (
 
 // seedElectionTimeouts makes upstream's election timeouts depend on the seed. Upstream draws them
 // from crypto/rand, whose reader a program can replace. This affects the whole program, so
-// scenarios cannot run in parallel.
+// cases cannot run in parallel.
 func seedElectionTimeouts(seed uint64) {
 	var key [32]byte
 	for i := range 8 {

@@ -1,9 +1,9 @@
 package interop
 
 // Leadership transfers in both directions.
-func transfers() []Scenario {
+func transfers() []Case {
 	plain := func(c *Config) { c.PreVote, c.CheckQuorum = false, false }
-	return []Scenario{
+	return []Case{
 		{"transfer_around", all, 2, nil, Clean, transferAround},
 		{"transfer_around_without_lease", both, 2, plain, Clean, transferAround},
 		{"transfer_under_faults", all, 3, nil, Mild, transferUnderFaults},

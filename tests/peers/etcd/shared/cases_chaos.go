@@ -1,13 +1,13 @@
 package interop
 
 // Random operations in an order that the seed determines.
-func chaos() []Scenario {
+func chaos() []Case {
 	async := func(c *Config) { c.Async = true }
 	plain := func(c *Config) { c.PreVote, c.CheckQuorum = false, false }
 	tiny := func(c *Config) {
 		c.MaxMessageBytes, c.MaxCommittedBytes, c.MaxInflightMessages = 60, 100, 3
 	}
-	return []Scenario{
+	return []Case{
 		{"chaos", all, 8, nil, Mild, chaotic},
 		{"chaos_harsh", all, 6, nil, Harsh, chaotic},
 		{"chaos_async", all, 6, async, Mild, chaotic},
@@ -140,10 +140,10 @@ func toldTwice(c *Cluster) {
 	}
 	var traces [2]string
 	for i := range traces {
-		scenario := Scenario{Faults: Harsh, Run: chaotic}
-		traces[i] = runScenario(c.T, c.upstream, ours, scenario, c.lineup, 7)
+		testCase := Case{Faults: Harsh, Run: chaotic}
+		traces[i] = runCase(c.T, c.upstream, ours, testCase, c.lineup, 7)
 	}
 	if traces[0] != traces[1] || traces[0] == "" {
-		c.Fatalf("one seed, two scenarios:\n%s\nand\n%s", traces[0], traces[1])
+		c.Fatalf("one seed, two runs:\n%s\nand\n%s", traces[0], traces[1])
 	}
 }

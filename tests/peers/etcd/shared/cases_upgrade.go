@@ -2,10 +2,10 @@ package interop
 
 // Members are replaced one by one by members of the other kind, on the same disk and with the same
 // id: an upgrade of a running group, and the way back.
-func upgrades() []Scenario {
+func upgrades() []Case {
 	same := []Lineup{"uuu", "ooo", "uuuuu", "uou", "vvv", "vvuoo"}
 	lease := func(c *Config) { c.LeaseBasedReads = true }
-	return []Scenario{
+	return []Case{
 		{"rolling_upgrade_and_back", same, 4, nil, Clean, rollingUpgrade},
 		{"rolling_upgrade_under_faults", same, 4, nil, Mild, rollingUpgrade},
 		{"rolling_upgrade_with_leases", same[:2], 2, lease, Clean, rollingUpgrade},

@@ -1,10 +1,10 @@
 package interop
 
 // Linearizable reads at the leader and at followers, in both directions.
-func reads() []Scenario {
+func reads() []Case {
 	lease := func(c *Config) { c.LeaseBasedReads = true }
 	verified := func(c *Config) { c.VerifiedLeases = true }
-	return []Scenario{
+	return []Case{
 		{"reads_at_everybody", all, 2, nil, Clean, readsAtEverybody},
 		{"reads_by_lease", all, 2, lease, Clean, readsAtEverybody},
 		{"reads_by_verified_lease", all, 2, verified, Clean, readsAtEverybody},

@@ -3,14 +3,14 @@ package interop
 import "fmt"
 
 // Elections in both directions: each candidate needs votes of the other kind.
-func elections() (scenarios []Scenario) {
+func elections() (cases []Case) {
 	for _, preVote := range []bool{false, true} {
 		for _, checkQuorum := range []bool{false, true} {
 			switches := func(c *Config) { c.PreVote, c.CheckQuorum = preVote, checkQuorum }
 			suffix := fmt.Sprintf("_prevote_%v_checkquorum_%v", preVote, checkQuorum)
 			add := func(name string, where []Lineup, faults Faults, run func(*Cluster)) {
-				scenarios = append(scenarios,
-					Scenario{name + suffix, where, 2, switches, faults, run})
+				cases = append(cases,
+					Case{name + suffix, where, 2, switches, faults, run})
 			}
 			add("election_won", all, Clean, electionWon)
 			add("election_under_faults", both, Harsh, electionsUnderFaults)
@@ -20,12 +20,12 @@ func elections() (scenarios []Scenario) {
 	}
 	lease := func(c *Config) { c.PreVote = false }
 	switchedOn := func(c *Config) { c.CheckQuorum = false }
-	return append(scenarios,
-		Scenario{"leader_without_quorum_steps_down", all, 2, nil, Clean, leaderWithoutQuorum},
-		Scenario{"lease_denies_votes", both, 2, lease, Clean, leaseDeniesVotes},
-		Scenario{"forgotten_leader_frees_votes", both, 2, nil, Clean, forgottenLeader},
-		Scenario{"prevote_is_switched_on_later", both, 2, switchedOn, Clean, preVoteSwitchedOn},
-		Scenario{"group_given_from_the_start", three, 2, nil, Mild, groupGiven},
+	return append(cases,
+		Case{"leader_without_quorum_steps_down", all, 2, nil, Clean, leaderWithoutQuorum},
+		Case{"lease_denies_votes", both, 2, lease, Clean, leaseDeniesVotes},
+		Case{"forgotten_leader_frees_votes", both, 2, nil, Clean, forgottenLeader},
+		Case{"prevote_is_switched_on_later", both, 2, switchedOn, Clean, preVoteSwitchedOn},
+		Case{"group_given_from_the_start", three, 2, nil, Mild, groupGiven},
 	)
 }
 

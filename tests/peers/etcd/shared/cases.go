@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// Scenario is a test for clusters of both kinds. It runs once for each of its lineups and seeds.
-type Scenario struct {
+// Case is a test for clusters of both kinds. It runs once for each of its lineups and seeds.
+type Case struct {
 	Name    string
 	Lineups []Lineup
 	Seeds   uint64
@@ -32,44 +32,44 @@ var (
 	all   = slices.Concat(both, five, mixed)
 )
 
-// Scenarios returns all scenarios in order.
-func Scenarios() (scenarios []Scenario) {
-	for _, chapter := range [][]Scenario{
+// Cases returns all cases in order.
+func Cases() (cases []Case) {
+	for _, chapter := range [][]Case{
 		elections(), replication(), snapshots(), membership(), transfers(), reads(),
 		restarts(), upgrades(), wire(), chaos(),
 	} {
-		scenarios = append(scenarios, chapter...)
+		cases = append(cases, chapter...)
 	}
-	return scenarios
+	return cases
 }
 
-// Run runs all scenarios with this version of upstream.
+// Run runs all cases with this version of upstream.
 func Run(t *testing.T, up Upstream) {
 	if os.Getenv(hostVariable) == "" {
 		t.Fatalf("%s does not name the host program: use tests/peers/etcd/run", hostVariable)
 	}
 	defer closeHosts()
-	runAll(t, up, nil, Scenarios())
+	runAll(t, up, nil, Cases())
 }
 
-// RunInProcess runs the scenarios with members of raftcore in this process. It leaves out the wire
-// scenarios, which need the host program.
+// RunInProcess runs the cases with members of raftcore in this process. It leaves out the wire
+// cases, which need the host program.
 func RunInProcess(t *testing.T, up Upstream, ours Kind) {
-	runAll(t, up, ours, slices.DeleteFunc(Scenarios(), func(s Scenario) bool {
-		return slices.ContainsFunc(wire(), func(w Scenario) bool { return w.Name == s.Name })
+	runAll(t, up, ours, slices.DeleteFunc(Cases(), func(s Case) bool {
+		return slices.ContainsFunc(wire(), func(w Case) bool { return w.Name == s.Name })
 	}))
 }
 
-func runAll(t *testing.T, up Upstream, ours Kind, scenarios []Scenario) {
+func runAll(t *testing.T, up Upstream, ours Kind, cases []Case) {
 	more := seedFactor(t)
 	runs := 0
-	for _, scenario := range scenarios {
-		t.Run(scenario.Name, func(t *testing.T) {
-			for _, lineup := range scenario.Lineups {
+	for _, testCase := range cases {
+		t.Run(testCase.Name, func(t *testing.T) {
+			for _, lineup := range testCase.Lineups {
 				if strings.Contains(string(lineup), "v") && os.Getenv(hostBeforeVariable) == "" {
 					continue
 				}
-				seeds := scenario.Seeds * more
+				seeds := testCase.Seeds * more
 				if slices.Contains(mixed, lineup) {
 					seeds = (seeds + 1) / 2
 				}
@@ -77,14 +77,14 @@ func runAll(t *testing.T, up Upstream, ours Kind, scenarios []Scenario) {
 					for seed := uint64(1); seed <= seeds; seed++ {
 						runs++
 						t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
-							runScenario(t, up, ours, scenario, lineup, seed)
+							runCase(t, up, ours, testCase, lineup, seed)
 						})
 					}
 				})
 			}
 		})
 	}
-	t.Logf("%d scenarios, runs %d times with %s", len(scenarios), runs, up.Name())
+	t.Logf("%d cases, runs %d times with %s", len(cases), runs, up.Name())
 }
 
 // seedFactor returns the factor for the number of seeds, from INTEROP_SEEDS.
@@ -100,9 +100,9 @@ func seedFactor(t *testing.T) uint64 {
 	return factor
 }
 
-// runScenario runs a scenario once, and returns the trace of its last events.
-func runScenario(
-	t *testing.T, up Upstream, ours Kind, scenario Scenario, lineup Lineup, seed uint64,
+// runCase runs a case once, and returns the trace of its last events.
+func runCase(
+	t *testing.T, up Upstream, ours Kind, testCase Case, lineup Lineup, seed uint64,
 ) string {
 	var hosts []*Host
 	if ours == nil {
@@ -112,8 +112,8 @@ func runScenario(
 		hosts = append(hosts, host(t, hostBeforeVariable, seed))
 	}
 	config := DefaultConfig()
-	if scenario.Config != nil {
-		scenario.Config(&config)
+	if testCase.Config != nil {
+		testCase.Config(&config)
 	}
 	c := NewCluster(t, up, ours, hosts, seed, config)
 	c.lineup = lineup
@@ -128,10 +128,10 @@ func runScenario(
 			closeHosts()
 		}
 	}()
-	if scenario.Faults != (Faults{}) {
-		c.Net.Faults = scenario.Faults
+	if testCase.Faults != (Faults{}) {
+		c.Net.Faults = testCase.Faults
 	}
-	scenario.Run(c)
+	testCase.Run(c)
 	return c.trace.String()
 }
 

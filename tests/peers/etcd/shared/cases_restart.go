@@ -2,14 +2,14 @@ package interop
 
 // Nodes that crash at any step of a Ready and restart from their disks, with and without
 // asynchronous storage writes.
-func restarts() []Scenario {
+func restarts() []Case {
 	plain := func(c *Config) { c.PreVote, c.CheckQuorum = false, false }
 	plainAsync := func(c *Config) { c.PreVote, c.CheckQuorum, c.Async = false, false, true }
 	async := func(c *Config) { c.Async = true }
 	asyncTiny := func(c *Config) {
 		c.Async, c.MaxMessageBytes, c.MaxCommittedBytes, c.MaxInflightMessages = true, 0, 40, 4
 	}
-	return []Scenario{
+	return []Case{
 		{"everybody_restarts_in_turn", all, 3, nil, Clean, restartInTurn},
 		{"crashes_under_load", all, 4, nil, Mild, crashesUnderLoad},
 		{"crashes_under_harsh_faults", both, 6, nil, Harsh, crashesUnderLoad},

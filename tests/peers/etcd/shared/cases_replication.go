@@ -3,7 +3,7 @@ package interop
 import "errors"
 
 // Replication and forwarded proposals in both directions.
-func replication() []Scenario {
+func replication() []Case {
 	tiny := func(c *Config) {
 		c.MaxMessageBytes, c.MaxCommittedBytes, c.MaxInflightMessages = 0, 40, 2
 	}
@@ -12,7 +12,7 @@ func replication() []Scenario {
 	}
 	limited := func(c *Config) { c.MaxUncommittedBytes = 20 }
 	closed := func(c *Config) { c.NoForwarding = true }
-	return []Scenario{
+	return []Case{
 		{"replication_on_a_clean_network", all, 2, nil, Clean, replicationClean},
 		{"replication_under_mild_faults", all, 3, nil, Mild, replicationUnderFaults},
 		{"replication_under_harsh_faults", all, 4, nil, Harsh, replicationUnderFaults},

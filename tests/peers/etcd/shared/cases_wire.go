@@ -3,8 +3,8 @@ package interop
 import "bytes"
 
 // Encodings: each side can read what the other writes, and write it again.
-func wire() []Scenario {
-	return []Scenario{
+func wire() []Case {
+	return []Case{
 		{"bytes_mean_the_same", both, 1, nil, Mild, bytesMeanTheSame},
 		{"bytes_mean_the_same_after_chaos", all, 2, nil, Mild, bytesAfterChaos},
 	}

@@ -1,8 +1,8 @@
 package interop
 
 // Simple and joint changes, proposed by either kind, at the leader or at a follower.
-func membership() []Scenario {
-	return []Scenario{
+func membership() []Case {
+	return []Case{
 		{"learner_joins_and_is_promoted", all, 2, nil, Clean, learnerIsPromoted},
 		{"learner_joins_under_faults", both, 3, nil, Mild, learnerIsPromoted},
 		{"joint_change_is_left_by_itself", all, 2, nil, Clean, jointAuto},

@@ -2,8 +2,8 @@ package interop
 
 // Snapshots in both directions: a member that is behind the beginning of the leader's log is
 // restored from the leader's snapshot.
-func snapshots() []Scenario {
-	return []Scenario{
+func snapshots() []Case {
+	return []Case{
 		{"lagging_follower_gets_a_snapshot", all, 3, nil, Clean, laggingFollower},
 		{"lagging_follower_under_faults", all, 4, nil, Harsh, laggingFollower},
 		{"snapshot_whose_fate_is_not_reported", both, 3, nil, Clean, snapshotNotReported},
