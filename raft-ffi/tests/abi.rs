@@ -287,7 +287,7 @@ fn exported(library: &Path) -> BTreeSet<String> {
 
 /// As the guide says to build it.
 #[test]
-#[ignore = "it compiles the library once more: the part `abi` runs it"]
+#[ignore = "it compiles the library once more: tests/releases/abi runs it"]
 #[cfg(target_os = "linux")]
 fn without_the_host_the_library_has_the_first_header_only() {
     let folder = root().join("target/without-host/debug");
