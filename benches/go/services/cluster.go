@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -111,10 +110,10 @@ func systemOf(name string, number int) (*system, error) {
 }
 
 type node struct {
+	processes.Process
 	id        int
 	url, peer string
 	folder    string
-	process   *exec.Cmd
 }
 
 type cluster struct {
@@ -126,8 +125,9 @@ type cluster struct {
 func startCluster(name, root, folder string) (*cluster, error) {
 	c := &cluster{folder: folder}
 	for number := range members {
-		n := &node{id: number + 1, url: freeURL(), peer: freeURL()}
+		n := &node{id: number + 1, url: processes.FreeURL(), peer: processes.FreeURL()}
 		n.folder = filepath.Join(folder, fmt.Sprintf("node%d", n.id))
+		n.Log = n.folder + ".log"
 		c.nodes = append(c.nodes, n)
 	}
 	for number, n := range c.nodes {
@@ -137,9 +137,9 @@ func startCluster(name, root, folder string) (*cluster, error) {
 		}
 		c.system = s
 		words := append(s.command(root), s.flags(n, c.nodes)...)
-		n.process = exec.Command(words[0], words[1:]...)
-		n.process.Dir = folder
-		if err := processes.Start(n.process, n.folder+".log"); err != nil {
+		process := exec.Command(words[0], words[1:]...)
+		process.Dir = folder
+		if err := n.Start(process); err != nil {
 			c.stop()
 			return nil, err
 		}
@@ -147,23 +147,17 @@ func startCluster(name, root, folder string) (*cluster, error) {
 	return c, nil
 }
 
-func freeURL() string { return "http://" + processes.FreeAddress() }
-
 // waitUntilReady waits until each node takes a write.
-func (c *cluster) waitUntilReady(patience time.Duration) error {
-	end := time.Now().Add(patience)
+func (c *cluster) waitUntilReady() (err error) {
 	for _, n := range c.nodes {
-		for {
+		processes.Await(func() bool {
 			k := c.system.connect(n)
-			err := k.write(fmt.Sprintf("ready-%d", n.id), "yes")
-			k.close()
-			if err == nil {
-				break
-			}
-			if time.Now().After(end) {
-				return errors.Join(errors.New("the cluster does not take writes"), err)
-			}
-			time.Sleep(100 * time.Millisecond)
+			defer k.close()
+			err = k.write(fmt.Sprintf("ready-%d", n.id), "yes")
+			return err == nil || !n.IsRunning()
+		})
+		if err != nil {
+			return fmt.Errorf("the cluster does not take writes: %w", err)
 		}
 	}
 	return nil
@@ -174,7 +168,7 @@ func (c *cluster) cpu() (time.Duration, error) {
 	const perTick = 10 * time.Millisecond // USER_HZ is 100 on Linux
 	var sum time.Duration
 	for _, n := range c.nodes {
-		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n.process.Process.Pid))
+		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n.Pid()))
 		if err != nil {
 			return 0, err
 		}
@@ -190,20 +184,10 @@ func (c *cluster) cpu() (time.Duration, error) {
 	return sum, nil
 }
 
-func (c *cluster) logs() string {
-	var out strings.Builder
-	for _, n := range c.nodes {
-		text, _ := os.ReadFile(n.folder + ".log")
-		fmt.Fprintf(&out, "--- node %d\n%s\n", n.id, text[max(0, len(text)-1500):])
-	}
-	return out.String()
-}
+func (c *cluster) logs() string { return joined(c.nodes, "\n", (*node).Tail) }
 
 func (c *cluster) stop() {
 	for _, n := range c.nodes {
-		if n.process != nil && n.process.Process != nil {
-			_ = n.process.Process.Kill()
-			_ = n.process.Wait()
-		}
+		n.Kill()
 	}
 }

@@ -58,7 +58,7 @@ func run(a map[string]string) error {
 		return err
 	}
 	defer c.stop()
-	if err := c.waitUntilReady(20 * time.Second); err != nil {
+	if err := c.waitUntilReady(); err != nil {
 		return fmt.Errorf("%w\n%s", err, c.logs())
 	}
 	if a["hold"] != "" {
@@ -82,7 +82,7 @@ func run(a map[string]string) error {
 // hold keeps writers going for a profiler, after it said which processes there are.
 func hold(c *cluster, seconds string) error {
 	for _, n := range c.nodes {
-		fmt.Println(n.process.Process.Pid)
+		fmt.Println(n.Pid())
 	}
 	length, err := time.ParseDuration(seconds + "s")
 	if err != nil {

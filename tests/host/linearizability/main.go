@@ -1,24 +1,26 @@
-// Command hosts tests processes of the host under faults and changes of members, and checks that
-// what their clients saw is linearizable: run beside it has the usage.
+// Command linearizability tests processes of the host under faults and changes of members, and
+// checks that what their clients saw is linearizable: README.md.
 package main
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
+	"sync/atomic"
 	"time"
 
 	"github.com/anishathalye/porcupine"
+	"github.com/raftcore/raftcore/tests/support/go/network"
 	"github.com/raftcore/raftcore/tests/support/go/processes"
 	"github.com/raftcore/raftcore/tests/support/go/register"
 )
@@ -31,18 +33,24 @@ const (
 	keys         = 4
 	operations   = 100 // on one key: then a new one takes its place, so that the checker can decide
 	diskBytes    = "12m"
-	firstAnswers = 60 * time.Second
+	senderOffset = 29 // of the sender's number in the first frame of a connection
 )
 
 // cluster is what the faults and the clients share.
 type cluster struct {
 	members []*member
-	network network
+	network network.Network
 	mu      sync.Mutex
 	voters  []*member // those that are known to vote; replaced, never changed in place
 	history []porcupine.Operation
 	counts  map[string]int
 	began   time.Time
+}
+
+func identify(connection io.Reader) (caller uint64, receives bool, err error) {
+	head := make([]byte, senderOffset+8)
+	_, err = io.ReadFull(connection, head)
+	return binary.LittleEndian.Uint64(head[senderOffset:]), false, err
 }
 
 func (c *cluster) now() int64 { return int64(time.Since(c.began)) }
@@ -116,13 +124,13 @@ func (c *cluster) work(ctx context.Context, client int, random *rand.Rand) {
 	}
 }
 
-// fault lets something go wrong for a while.
+// fault lets something go wrong for a while. Kind and length depend on the seed alone.
 func (c *cluster) fault(random *rand.Rand) {
+	kind, while := random.IntN(5), time.Duration(200+random.IntN(2000))*time.Millisecond
 	on := c.switchedOn()
 	random.Shuffle(len(on), func(i, j int) { on[i], on[j] = on[j], on[i] })
 	m := on[0]
-	while := time.Duration(200+random.IntN(2000)) * time.Millisecond
-	switch random.IntN(5) {
+	switch kind {
 	case 0, 1:
 		for _, killed := range on[:1+random.IntN(len(on))] {
 			killed.kill()
@@ -130,15 +138,17 @@ func (c *cluster) fault(random *rand.Rand) {
 		c.count("kills")
 		time.Sleep(while / 4)
 	case 2:
-		m.signal(syscall.SIGSTOP)
+		m.Freeze()
 		time.Sleep(while)
-		m.signal(syscall.SIGCONT)
+		m.Thaw()
 		c.count("stops")
 	case 3:
-		between := link(m.number, on[1].number)
-		c.network.change(between, true)
+		one, other := uint64(m.number), uint64(on[1].number)
+		repairThere := c.network.Link(one, other).Cut()
+		repairBack := c.network.Link(other, one).Cut()
 		time.Sleep(while)
-		c.network.change(between, false)
+		repairThere()
+		repairBack()
 		c.count("cuts")
 	case 4:
 		m.fill()
@@ -148,19 +158,18 @@ func (c *cluster) fault(random *rand.Rand) {
 	}
 }
 
-// start gives each host a small disk and a relay, and starts the founders.
+// start gives each host a small disk and a proxy, and starts the founders.
 func (c *cluster) start(binary, directory string, flags []string) error {
 	var own [hosts]string
 	for place := range hosts {
-		relay, err := net.Listen("tcp", "127.0.0.1:0")
+		own[place] = processes.FreeAddress()
+		proxy, err := c.network.Proxy(uint64(place+1), own[place])
 		if err != nil {
 			return err
 		}
-		own[place] = processes.FreeAddress()
 		disk := filepath.Join(directory, fmt.Sprint(place+1))
-		c.members = append(c.members,
-			&member{number: place + 1, address: relay.Addr().String(), disk: disk})
-		go c.network.serve(relay, place+1, own[place])
+		c.members = append(c.members, &member{Process: processes.Process{Log: disk + ".log"},
+			number: place + 1, address: proxy.Addr().String(), disk: disk})
 	}
 	c.voters = slices.Clone(c.members[:founders])
 	for place, m := range c.members {
@@ -187,28 +196,28 @@ func (c *cluster) start(binary, directory string, flags []string) error {
 
 // settle waits until every voter answers, and reads every key in use from each.
 func (c *cluster) settle() error {
-	end := time.Now().Add(firstAnswers)
 	c.mu.Lock()
 	generation := len(c.history) / (keys * operations)
 	c.mu.Unlock()
 	for _, m := range c.currentVoters() {
-		m.signal(syscall.SIGCONT)
 		for key := range keys {
-			for !c.call(clients, m, fmt.Sprintf("k%d-%d", generation, key), "") {
-				if err := m.ensure(); err != nil {
-					return err
-				}
-				if time.Now().After(end) {
-					return fmt.Errorf("member %d does not answer; see %s.log", m.number, m.disk)
-				}
+			var err error
+			if !processes.Await(func() bool {
+				err = errors.Join(m.ensure(), m.Err())
+				return err != nil || c.call(clients, m, fmt.Sprintf("k%d-%d", generation, key), "")
+			}) {
+				return fmt.Errorf("member %d does not answer: %s", m.number, m.Tail())
+			}
+			if err != nil {
+				return err
 			}
 		}
 	}
 	return nil
 }
 
-// run lets faults come and clients work for as long as operate takes.
-func (c *cluster) run(seed uint64, operate func() error) error {
+// run lets clients work under a number of faults, and under more until operate has returned.
+func (c *cluster) run(seed uint64, faults int, operate func() error) error {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
 	var done sync.WaitGroup
@@ -216,18 +225,20 @@ func (c *cluster) run(seed uint64, operate func() error) error {
 		random := rand.New(rand.NewPCG(seed, uint64(client)+1))
 		done.Go(func() { c.work(ctx, client, random) })
 	}
-	var notStarted error
-	done.Go(func() {
-		random := rand.New(rand.NewPCG(seed, 0))
-		for ctx.Err() == nil && notStarted == nil {
-			c.fault(random)
-			for _, m := range c.members {
-				notStarted = errors.Join(notStarted, m.ensure())
-			}
-			time.Sleep(time.Duration(random.IntN(1000)) * time.Millisecond)
+	var err, notStarted error
+	var hasOperated atomic.Bool
+	done.Go(func() { err = operate(); hasOperated.Store(true) })
+	random := rand.New(rand.NewPCG(seed, 0))
+	for number := 0; notStarted == nil; number++ {
+		if hasOperated.Load() && (number >= faults || err != nil) {
+			break
 		}
-	})
-	err := operate()
+		c.fault(rand.New(rand.NewPCG(seed, random.Uint64())))
+		for _, m := range c.members {
+			notStarted = errors.Join(notStarted, m.ensure())
+		}
+		time.Sleep(time.Duration(random.IntN(1000)) * time.Millisecond)
+	}
 	stop()
 	done.Wait()
 	if err := errors.Join(notStarted, err); err != nil {
@@ -238,9 +249,7 @@ func (c *cluster) run(seed uint64, operate func() error) error {
 	}
 	var ended error
 	for _, m := range c.members {
-		m.mu.Lock()
-		ended = errors.Join(ended, m.err)
-		m.mu.Unlock()
+		ended = errors.Join(ended, m.Err())
 	}
 	return ended
 }
@@ -248,22 +257,25 @@ func (c *cluster) run(seed uint64, operate func() error) error {
 func main() {
 	binary := flag.String("member", "", "the program of a member")
 	directory := flag.String("dir", "", "where everything is written")
-	seed := flag.Uint64("seed", uint64(time.Now().Unix()), "of faults and calls")
-	length := flag.Duration("for", 45*time.Second, "how long faults come, at least")
+	seed := flag.Uint64("seed", 0, "of faults, actions and calls; 0: 1, or a new one with -for")
+	faults := flag.Int("faults", 45, "how many faults come, at least")
+	count := flag.Int("rounds", 11, "how often the operator takes each kind of action")
+	length := flag.Duration("for", 0, "begin more rounds until this time is over")
 	isPlanted := flag.Bool("planted", false, "members answer reads from their own state: find it")
 	flag.Parse()
+	if *seed == 0 && *length > 0 {
+		*seed = uint64(time.Now().Unix())
+	}
+	*seed = max(*seed, 1)
 	c := &cluster{counts: map[string]int{}, began: time.Now()}
-	c.network = network{cut: map[[2]int]bool{}, all: map[net.Conn][2]int{}}
+	c.network.Identify = identify
 	var flags []string
-	o := &operator{cluster: c, random: rand.New(rand.NewPCG(*seed, clients+1))}
-	operate := func() error { return o.run(*length) }
 	if *isPlanted {
 		flags = []string{"stale"}
-		operate = func() error { time.Sleep(*length); return nil }
 	}
 	err := c.start(*binary, *directory, flags)
 	if err == nil {
-		err = c.run(*seed, operate)
+		err = c.run(*seed, *faults, func() error { return operate(c, *seed, *count, *length) })
 	}
 	for _, m := range c.members {
 		m.kill()

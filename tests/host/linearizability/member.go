@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/raftcore/raftcore/tests/support/go/processes"
@@ -18,20 +17,17 @@ import (
 
 // member is a host. While it is switched on, its process is started again whenever it was killed.
 type member struct {
+	processes.Process
 	number  int
-	address string // of its relay
+	address string // of its proxy
 	command []string
 	disk    string     // a small file system of its own
 	power   sync.Mutex // held while a process starts or is killed, and taken before mu
 	mu      sync.Mutex
 	isOn    bool
-	ended   chan struct{} // closed when the last process has ended
-	process *exec.Cmd
-	input   io.WriteCloser
+	input   io.Writer
 	waiting map[int]chan string // by the number of the call; closed when the process ends
 	next    int
-	isFull  bool // it may not start, for there is no space
-	err     error
 }
 
 func (m *member) start() error {
@@ -40,26 +36,24 @@ func (m *member) start() error {
 	if err != nil {
 		return err
 	}
-	output, err := process.StdoutPipe()
+	// StdoutPipe would close when the process ends, perhaps in the middle of an answer.
+	output, answers, err := os.Pipe()
 	if err != nil {
 		return err
 	}
-	if err := processes.Start(process, m.disk+".log"); err != nil {
-		return err
-	}
-	waiting, ended := map[int]chan string{}, make(chan struct{})
+	defer answers.Close()
+	process.Stdout = answers
+	waiting := map[int]chan string{}
+	go m.listen(output, waiting)
 	m.mu.Lock()
-	m.process, m.input, m.waiting, m.ended = process, input, waiting, ended
-	m.mu.Unlock()
-	go func() {
-		m.listen(process, output, waiting)
-		close(ended)
-	}()
-	return nil
+	defer m.mu.Unlock()
+	m.input, m.waiting = input, waiting
+	return m.Start(process)
 }
 
 // listen hands out answers until the process ends.
-func (m *member) listen(process *exec.Cmd, output io.Reader, waiting map[int]chan string) {
+func (m *member) listen(output *os.File, waiting map[int]chan string) {
+	defer output.Close()
 	lines := bufio.NewScanner(output)
 	for lines.Scan() {
 		word, answer, _ := strings.Cut(lines.Text(), " ")
@@ -71,19 +65,10 @@ func (m *member) listen(process *exec.Cmd, output io.Reader, waiting map[int]cha
 		}
 		m.mu.Unlock()
 	}
-	err := process.Wait()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, caller := range waiting {
 		close(caller)
-	}
-	clear(waiting)
-	if m.process == process {
-		// Nobody has killed it.
-		m.process = nil
-		if !m.isFull && m.err == nil {
-			m.err = fmt.Errorf("member %d ended by itself: %v; see %s.log", m.number, err, m.disk)
-		}
 	}
 }
 
@@ -91,7 +76,7 @@ func (m *member) listen(process *exec.Cmd, output io.Reader, waiting map[int]cha
 func (m *member) ask(call string) string {
 	caller := make(chan string, 1)
 	m.mu.Lock()
-	if m.process == nil {
+	if !m.IsRunning() {
 		m.mu.Unlock()
 		time.Sleep(20 * time.Millisecond)
 		return "refused"
@@ -112,36 +97,17 @@ func (m *member) ask(call string) string {
 	}
 }
 
-func (m *member) signal(signal syscall.Signal) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.process != nil {
-		_ = m.process.Process.Signal(signal)
-	}
-}
-
-// kill returns when the folder and the port are free.
 func (m *member) kill() {
 	m.power.Lock()
 	defer m.power.Unlock()
-	m.mu.Lock()
-	process, ended := m.process, m.ended
-	m.process = nil
-	m.mu.Unlock()
-	if process != nil {
-		_ = process.Process.Kill()
-		<-ended
-	}
+	m.Kill()
 }
 
 // ensure starts the process if it is switched on and does not run.
 func (m *member) ensure() error {
 	m.power.Lock()
 	defer m.power.Unlock()
-	m.mu.Lock()
-	isDue := m.isOn && m.process == nil
-	m.mu.Unlock()
-	if !isDue {
+	if !m.isSwitchedOn() || m.IsRunning() {
 		return nil
 	}
 	return m.start()
@@ -173,9 +139,7 @@ func (m *member) ballast() string { return filepath.Join(m.disk, "ballast") }
 
 // fill leaves no space on the disk.
 func (m *member) fill() {
-	m.mu.Lock()
-	m.isFull = true
-	m.mu.Unlock()
+	m.MayEnd(true) // It cannot start without space.
 	if file, err := os.Create(m.ballast()); err == nil {
 		block := make([]byte, 4096)
 		for err == nil {

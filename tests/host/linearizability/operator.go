@@ -8,17 +8,17 @@ import (
 	"strconv"
 	"strings"
 	"time"
-)
 
-// stepLimit is how long one step of an action may take under the faults.
-const stepLimit = 2 * time.Minute
+	"github.com/raftcore/raftcore/tests/support/go/processes"
+)
 
 // operator changes members and wipes disks, one action at a time, while the faults go on. A
 // majority of the voters always keeps its folders. An action counts when every voter shows its
 // result.
 type operator struct {
 	*cluster
-	random *rand.Rand
+	random *rand.Rand // chooses the actions and their hosts
+	asking *rand.Rand // chooses whom to ask, as often as the faults make it necessary
 	// The highest member number so far. A host that joins must get a higher one.
 	lastMember int
 }
@@ -45,15 +45,14 @@ type shown struct {
 	role   string
 }
 
-// run repeats rounds of all actions until the time is over. The first round is always completed.
-func (o *operator) run(length time.Duration) error {
-	o.lastMember = founders
+// operate takes a number of rounds of all actions, and more of them until a time is over.
+func operate(c *cluster, seed uint64, count int, length time.Duration) error {
+	o := &operator{cluster: c, lastMember: founders,
+		random: rand.New(rand.NewPCG(seed, clients+1)),
+		asking: rand.New(rand.NewPCG(seed, clients+2))}
 	until := time.Now().Add(length)
-	for round := 0; ; round++ {
+	for round := 0; round < count || time.Now().Before(until); round++ {
 		for _, name := range rounds[o.random.IntN(len(rounds))] {
-			if round > 0 && time.Now().After(until) {
-				return nil
-			}
 			if err := actions[name](o); err != nil {
 				return fmt.Errorf("%s: %w", name, err)
 			}
@@ -61,7 +60,10 @@ func (o *operator) run(length time.Duration) error {
 			time.Sleep(time.Duration(o.random.IntN(500)) * time.Millisecond)
 		}
 	}
+	return nil
 }
+
+func (o *operator) anyVoter() *member { return pick(o.asking, o.currentVoters()) }
 
 func (o *operator) add() error {
 	joiner, err := o.startSpare()
@@ -75,8 +77,8 @@ func (o *operator) remove() error {
 	leaver := pick(o.random, o.currentVoters())
 	call := fmt.Sprint("remove ", leaver.number)
 	isLeaver := func(s shown) bool { return s.host == leaver.number }
-	err := o.retry(call, func() bool {
-		m := pick(o.random, o.currentVoters())
+	err := o.await(call, func() bool {
+		m := o.anyVoter()
 		if strings.HasPrefix(m.ask(call), "ok") {
 			return true
 		}
@@ -121,8 +123,8 @@ func (o *operator) wipe() error {
 		return err
 	}
 	isLost := func(s shown) bool { return s.host == victim.number && s.role == "lost" }
-	err := o.retry(fmt.Sprint("showing the loss of host ", victim.number), func() bool {
-		return slices.ContainsFunc(status(pick(o.random, o.currentVoters())), isLost)
+	err := o.await(fmt.Sprint("showing the loss of host ", victim.number), func() bool {
+		return slices.ContainsFunc(status(o.anyVoter()), isLost)
 	})
 	if err != nil {
 		return err
@@ -159,9 +161,9 @@ func (o *operator) retire(m *member) {
 
 // repeat makes a call about a joiner on any voter, until it succeeds.
 func (o *operator) repeat(call string, joiner *member) error {
-	return o.retry(call, func() bool {
+	return o.await(call, func() bool {
 		restartIfRemoved(joiner)
-		return strings.HasPrefix(pick(o.random, o.currentVoters()).ask(call), "ok")
+		return strings.HasPrefix(o.anyVoter().ask(call), "ok")
 	})
 }
 
@@ -188,7 +190,7 @@ func (o *operator) verify(joiner *member) error {
 	}
 	var members []shown
 	for _, m := range voters {
-		err := o.retry(fmt.Sprint("showing the result on host ", m.number), func() bool {
+		err := o.await(fmt.Sprint("showing the result on host ", m.number), func() bool {
 			if joiner != nil {
 				restartIfRemoved(joiner)
 			}
@@ -206,17 +208,15 @@ func (o *operator) verify(joiner *member) error {
 	return nil
 }
 
-func (o *operator) retry(what string, isDone func() bool) error {
-	for end := time.Now().Add(stepLimit); !isDone(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(end) {
-			views := ""
-			for _, m := range o.switchedOn() {
-				views += fmt.Sprintf("\nhost %d shows %v; see %s.log", m.number, status(m), m.disk)
-			}
-			return fmt.Errorf("%s has not succeeded in %v%s", what, stepLimit, views)
-		}
+func (o *operator) await(what string, isDone func() bool) error {
+	if processes.Await(isDone) {
+		return nil
 	}
-	return nil
+	views := ""
+	for _, m := range o.switchedOn() {
+		views += fmt.Sprintf("\nhost %d shows %v; see %s", m.number, status(m), m.Log)
+	}
+	return fmt.Errorf("%s has not succeeded in %v%s", what, processes.Patience, views)
 }
 
 func (o *operator) setVoters(voters []*member) {

@@ -14,13 +14,10 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
-	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -42,8 +39,8 @@ func orNotYet(err error) error { return cmp.Or(err, errNotYet) }
 
 type member struct {
 	project
+	process                      processes.Process
 	name, id, clientURL, peerURL string
-	process                      *exec.Cmd
 	// Whether clients use it.
 	isUp atomic.Bool
 }
@@ -74,15 +71,15 @@ func startCluster(t *testing.T, binary string) *cluster {
 	return c
 }
 
-func freeURL() string { return "http://" + processes.FreeAddress() }
-
 func (c *cluster) newMember() *member {
 	m := &member{project: project{t: c.t, folder: c.t.TempDir()},
-		name: fmt.Sprint("member", len(c.members)+1), clientURL: freeURL(), peerURL: freeURL()}
+		name:      fmt.Sprint("member", len(c.members)+1),
+		clientURL: processes.FreeURL(), peerURL: processes.FreeURL()}
+	m.process.Log = m.path("log")
 	c.t.Cleanup(func() {
 		m.kill()
-		if log, err := os.ReadFile(m.path("log")); err == nil && c.t.Failed() {
-			c.t.Logf("the end of the log of %s:\n%s", m.name, log[max(0, len(log)-5000):])
+		if c.t.Failed() {
+			c.t.Log(m.name, m.process.Tail())
 		}
 	})
 	c.mu.Lock()
@@ -105,23 +102,13 @@ func (c *cluster) configure(m *member, state string) {
 }
 
 func (m *member) start(binary string) {
-	m.process = m.command(binary, "config.json")
-	check(m.t, processes.Start(m.process, m.path("log")))
+	check(m.t, m.process.Start(m.command(binary, "config.json")))
 	m.isUp.Store(true)
 }
 
 func (m *member) kill() {
 	m.isUp.Store(false)
-	if m.process != nil {
-		_ = m.process.Process.Kill()
-		_ = m.process.Wait()
-		m.process = nil
-	}
-}
-
-func (m *member) signal(signal syscall.Signal) {
-	m.isUp.Store(signal == syscall.SIGCONT)
-	check(m.t, m.process.Process.Signal(signal))
+	m.process.Kill()
 }
 
 func (m *member) post(call string, request object, result any) error {
@@ -168,12 +155,9 @@ func (c *cluster) acknowledged() []string {
 // await repeats something until it succeeds.
 func (c *cluster) await(what string, try func() error) {
 	c.t.Helper()
-	deadline := time.Now().Add(3 * time.Minute)
-	for err := try(); err != nil; err = try() {
-		if time.Now().After(deadline) {
-			c.t.Fatalf("waiting for %s: %v", what, err)
-		}
-		time.Sleep(100 * time.Millisecond)
+	var err error
+	if !processes.Await(func() bool { err = try(); return err == nil }) {
+		c.t.Fatalf("waiting for %s: %v", what, err)
 	}
 }
 

@@ -5,7 +5,6 @@ package replace
 import (
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 )
 
@@ -91,9 +90,11 @@ func slowMember(c *cluster) {
 	before := snapshots()
 	// etcd does not compact its log for half a minute after it has sent any snapshot.
 	c.await("a snapshot on the slow member", func() error {
-		slow.signal(syscall.SIGSTOP)
+		slow.isUp.Store(false)
+		slow.process.Freeze()
 		c.awaitWrites(800) // More than the 512 appends that can be in flight.
-		slow.signal(syscall.SIGCONT)
+		slow.process.Thaw()
+		slow.isUp.Store(true)
 		c.checkWrites("the pause of a member")
 		if snapshots() == before {
 			return errNotYet

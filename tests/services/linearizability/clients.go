@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
+	"github.com/raftcore/raftcore/tests/support/go/processes"
 	"github.com/raftcore/raftcore/tests/support/go/register"
 )
 
@@ -123,11 +124,13 @@ func get(url string) (string, bool) {
 	return text, response.StatusCode == http.StatusOK
 }
 
-func (c *clients) read(number, slot int, key string) {
+func (c *clients) read(number, slot int, key string) (string, bool) {
 	call := c.now()
-	if value, ok := get(c.keyURL(slot, key)); ok {
+	value, ok := get(c.keyURL(slot, key))
+	if ok {
 		c.note(number, call, register.Input{Key: key}, register.Output{Value: value})
 	}
+	return value, ok
 }
 
 // readStale reads what a node has. Nobody promises that it is new, but it cannot be of the future.
@@ -234,16 +237,30 @@ func (c *clients) note(number int, call int64, in register.Input, out register.O
 	})
 }
 
+// awaitProgress waits until the clients have had more writes and a stale read answered.
+func (c *clients) awaitProgress() error {
+	sofar := func() tally {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return c.tally
+	}
+	before := sofar()
+	if !processes.Await(func() bool {
+		now := sofar()
+		return now.writes >= before.writes+50 && now.stale > before.stale || c.cluster.err() != nil
+	}) {
+		return errors.New("nobody can use the cluster after the faults")
+	}
+	return nil
+}
+
 // readAll reads every key that was ever used from every node, when all is well again.
-func (c *clients) readAll(patience time.Duration) error {
-	end := time.Now().Add(patience)
+func (c *clients) readAll() error {
 	for place := range c.used {
 		for age := range c.used[place].Load()/keyLife + 1 {
-			key := fmt.Sprintf("k%d-%d", place, age)
 			for slot := range c.cluster.nodes() {
-				if !c.readUntil(end, slot, key) {
-					return fmt.Errorf("node %d does not read %s, or its stale reads stay old",
-						c.cluster.at(slot).id, key)
+				if err := c.compareReads(slot, fmt.Sprintf("k%d-%d", place, age)); err != nil {
+					return fmt.Errorf("node %d: %w", c.cluster.at(slot).id, err)
 				}
 			}
 		}
@@ -251,19 +268,23 @@ func (c *clients) readAll(patience time.Duration) error {
 	return nil
 }
 
-// readUntil reads until there is an answer and a stale read agrees: by now all nodes have all.
-func (c *clients) readUntil(end time.Time, slot int, key string) bool {
-	for time.Now().Before(end) {
-		call := c.now()
-		if value, ok := get(c.keyURL(slot, key)); ok {
-			c.note(clientCount, call, register.Input{Key: key}, register.Output{Value: value})
-			if stale, ok := get(c.keyURL(slot, key) + "?stale=1"); ok && stale == value {
-				return true
-			}
-		}
-		time.Sleep(100 * time.Millisecond)
+// compareReads expects that a stale read agrees with the linearizable reads before and after it.
+// Those two differ only if a write of unknown outcome takes effect between them.
+func (c *clients) compareReads(slot int, key string) error {
+	var value, stale string
+	if !processes.Await(func() bool {
+		before, hasBefore := c.read(clientCount, slot, key)
+		between, hasBetween := get(c.keyURL(slot, key) + "?stale=1")
+		after, hasAfter := c.read(clientCount, slot, key)
+		value, stale = after, between
+		return hasBefore && hasBetween && hasAfter && before == after
+	}) {
+		return fmt.Errorf("no answer to reads of %s", key)
 	}
-	return false
+	if stale != value {
+		return fmt.Errorf("%s is %q, but a stale read finds %q", key, value, stale)
+	}
+	return nil
 }
 
 // ended is the whole history. What nobody heard the end of has not ended.

@@ -1,7 +1,7 @@
 package main
 
 import (
-	"bytes"
+	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,10 +17,9 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
-	"syscall"
 	"time"
 
+	"github.com/raftcore/raftcore/tests/support/go/network"
 	"github.com/raftcore/raftcore/tests/support/go/processes"
 )
 
@@ -31,6 +30,7 @@ const (
 
 // node is a process with its addresses. Its id is never used again once it was removed.
 type node struct {
+	processes.Process
 	id       uint64
 	slot     int
 	command  []string
@@ -40,10 +40,7 @@ type node struct {
 	data     string
 	tick     time.Duration
 	joins    bool
-	process  *exec.Cmd
-	gone     chan struct{} // closed when the process has ended
-	mayEnd   atomic.Bool   // the nemesis wants it to end, or knows that it will
-	diskFile string        // what the shim reads its orders from
+	diskFile string // what the shim reads its orders from
 }
 
 // cluster is some slots, each with the node that is in it at the moment.
@@ -51,18 +48,18 @@ type cluster struct {
 	directory string
 	commands  [][]string
 	shim      string
-	network   *network
+	network   network.Network
 
 	mu     sync.Mutex
 	slots  []*node
-	first  string // --cluster of the first members
-	nextID uint64
-	failed error // a node that ended by itself
+	all    []*node // also those that were replaced
+	first  string  // --cluster of the first members
+	failed error   // a fault that could not be played
 }
 
 func newCluster(directory string, commands [][]string, shim string, size int) (*cluster, error) {
 	c := &cluster{directory: directory, commands: commands, shim: shim,
-		network: &network{links: map[[2]uint64]*link{}}}
+		network: network.Network{Identify: identify}}
 	secret := fmt.Sprintf("%x\n", rand.Uint64())
 	if err := os.WriteFile(filepath.Join(directory, "secret"), []byte(secret), 0o600); err != nil {
 		return nil, err
@@ -85,29 +82,35 @@ func newCluster(directory string, commands [][]string, shim string, size int) (*
 	return c, nil
 }
 
-// newNode makes the next node for a slot, which keeps its language.
-func (c *cluster) newNode(slot int) (*node, error) {
-	c.mu.Lock()
-	c.nextID++
-	id := c.nextID
-	c.mu.Unlock()
-	proxy, err := net.Listen("tcp", "127.0.0.1:0")
+// identify finds the caller in the first request of a connection. On a stream, the caller receives.
+func identify(connection io.Reader) (caller uint64, receives bool, err error) {
+	first, err := http.ReadRequest(bufio.NewReader(connection))
 	if err != nil {
+		return 0, false, err
+	}
+	caller, err = strconv.ParseUint(first.Header.Get("Raft-From"), 10, 63)
+	return caller, first.Method == http.MethodGet && first.RequestURI == "/stream", err
+}
+
+// newNode makes the next node for a slot, which keeps its language.
+func (c *cluster) newNode(slot int) (n *node, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	id := uint64(len(c.all) + 1)
+	data := filepath.Join(c.directory, fmt.Sprintf("node%d", id))
+	n = &node{
+		id: id, slot: slot, command: c.commands[slot%len(c.commands)], tick: tick,
+		url: processes.FreeURL(), peers: processes.FreeAddress(),
+		data: data, diskFile: data + ".disk", Process: processes.Process{Log: data + ".log"},
+	}
+	if n.proxy, err = c.network.Proxy(id, n.peers); err != nil {
 		return nil, err
 	}
-	n := &node{
-		id: id, slot: slot, command: c.commands[slot%len(c.commands)], proxy: proxy,
-		url: "http://" + processes.FreeAddress(), peers: processes.FreeAddress(), tick: tick,
-		data:     filepath.Join(c.directory, fmt.Sprintf("node%d", id)),
-		diskFile: filepath.Join(c.directory, fmt.Sprintf("node%d.disk", id)),
-	}
-	go c.network.serve(proxy, id, n.peers)
+	c.all = append(c.all, n)
 	return n, nil
 }
 
 func (n *node) peerURL() string { return "http://" + n.proxy.Addr().String() }
-
-func (n *node) log() string { return n.data + ".log" }
 
 // start starts a node that is not running.
 func (c *cluster) start(n *node) error {
@@ -130,30 +133,8 @@ func (c *cluster) start(n *node) error {
 	if isGo(n) {
 		process.Env = append(process.Env, "DISK_SYSCALLS=1") // it does not sync through libc
 	}
-	process.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	if err := processes.Start(process, n.log()); err != nil {
-		return err
-	}
-	gone := make(chan struct{})
-	c.mu.Lock()
-	n.process, n.gone = process, gone
-	c.mu.Unlock()
-	n.mayEnd.Store(false)
-	go func() {
-		_ = process.Wait()
-		if !n.mayEnd.Load() {
-			c.fail(fmt.Errorf("node %d ended by itself (%v): %s\n%s", n.id, process.ProcessState,
-				n.log(), n.lastWords()))
-		}
-		close(gone)
-	}()
-	return nil
-}
-
-func (n *node) lastWords() string {
-	text, _ := os.ReadFile(n.log())
-	lines := bytes.Split(bytes.TrimSpace(text), []byte("\n"))
-	return string(bytes.Join(lines[max(0, len(lines)-12):], []byte("\n")))
+	n.MayEnd(false)
+	return n.Start(process)
 }
 
 func (c *cluster) fail(err error) {
@@ -162,22 +143,15 @@ func (c *cluster) fail(err error) {
 	c.failed = errors.Join(c.failed, err)
 }
 
-func (n *node) signal(s syscall.Signal) { _ = syscall.Kill(-n.process.Process.Pid, s) }
-
-// kill ends a node's process at once.
-func (n *node) kill() {
-	n.mayEnd.Store(true)
-	n.signal(syscall.SIGKILL)
-	<-n.gone
-}
-
-func (n *node) isRunning() bool {
-	select {
-	case <-n.gone:
-		return false
-	default:
-		return true
+// err is what has gone wrong so far with the faults and the processes.
+func (c *cluster) err() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	err := c.failed
+	for _, n := range c.all {
+		err = errors.Join(err, n.Err())
 	}
+	return err
 }
 
 // at is the node that is in a slot now.
@@ -202,33 +176,20 @@ func (c *cluster) put(n *node) {
 
 // stop asks all nodes to stop, and says who did not.
 func (c *cluster) stop() error {
-	for _, n := range c.nodes() {
-		n.mayEnd.Store(true)
-		n.signal(syscall.SIGTERM)
+	problems := make([]error, len(c.nodes()))
+	var stopping sync.WaitGroup
+	for slot, n := range c.nodes() {
+		stopping.Go(func() { problems[slot] = n.Stop() })
 	}
-	var problem error
-	for _, n := range c.nodes() {
-		select {
-		case <-n.gone:
-			if code := n.process.ProcessState.ExitCode(); code != 0 {
-				problem = errors.Join(problem, fmt.Errorf("node %d stopped with exit code %d", n.id,
-					code))
-			}
-		case <-time.After(15 * time.Second):
-			problem = errors.Join(problem, fmt.Errorf("node %d does not stop", n.id))
-		}
-	}
-	c.destroy()
-	return problem
+	stopping.Wait()
+	return errors.Join(problems...)
 }
 
 // destroy leaves nothing running.
 func (c *cluster) destroy() {
-	for _, n := range c.nodes() {
+	for _, n := range c.all {
 		_ = n.proxy.Close()
-		if n.process != nil {
-			n.kill()
-		}
+		n.Kill()
 	}
 }
 
@@ -308,29 +269,19 @@ func (c *cluster) leader() *node {
 }
 
 // settle waits until all nodes follow one leader and have applied what is committed.
-func (c *cluster) settle(patience time.Duration) error {
-	end := time.Now().Add(patience)
-	for {
-		seen := c.statuses()
-		if len(seen) == len(c.nodes()) && agree(seen) {
-			return nil
-		}
-		c.mu.Lock()
-		failed := c.failed
-		c.mu.Unlock()
-		if failed != nil {
-			return failed
-		}
-		if time.Now().After(end) {
-			var all []string
-			for _, n := range c.nodes() {
-				all = append(all, fmt.Sprintf("node %d: %+v\n%s", n.id, seen[n], n.lastWords()))
-			}
-			return fmt.Errorf("the nodes do not come together within %v:\n%s", patience,
-				strings.Join(all, "\n"))
-		}
-		time.Sleep(50 * time.Millisecond)
+func (c *cluster) settle() error {
+	var seen map[*node]*status
+	if processes.Await(func() bool {
+		seen = c.statuses()
+		return len(seen) == len(c.nodes()) && agree(seen) || c.err() != nil
+	}) {
+		return c.err()
 	}
+	var all []string
+	for _, n := range c.nodes() {
+		all = append(all, fmt.Sprintf("node %d: %+v\n%s", n.id, seen[n], n.Tail()))
+	}
+	return fmt.Errorf("the nodes do not come together:\n%s", strings.Join(all, "\n"))
 }
 
 func agree(seen map[*node]*status) bool {

@@ -8,19 +8,12 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/raftcore/raftcore/tests/support/go/register"
-)
-
-const (
-	foundPatience  = 60 * time.Second // for the first leader
-	settlePatience = 60 * time.Second // for all to be well after the last fault
 )
 
 // plan is the command line.
@@ -33,7 +26,8 @@ type plan struct {
 	nodes     int
 	keys      int
 	length    time.Duration
-	seconds   time.Duration
+	rounds    int
+	duration  time.Duration // instead of a number of rounds
 	isPlanted bool
 }
 
@@ -44,11 +38,12 @@ func parse() (*plan, error) {
 	flag.StringVar(&p.shim, "shim", "", "the library that lets disks fail")
 	flag.StringVar(&p.directory, "dir", "", "where everything is written")
 	file := flag.String("schedule", "", "play this file, once")
-	flag.Uint64Var(&p.seed, "seed", 0, "of the first round; 0 draws one")
-	flag.IntVar(&p.nodes, "size", 0, "how many nodes; 0: 3 and 5 in turn")
+	flag.Uint64Var(&p.seed, "seed", 0, "of the first round; 0: 1, or a new one with -for")
+	flag.IntVar(&p.nodes, "size", 0, "how many nodes; 0: 3 for odd seeds, 5 for even ones")
 	flag.IntVar(&p.keys, "keys", 4, "how many keys are in use at a time")
 	flag.DurationVar(&p.length, "round", 12*time.Second, "how long faults come in a round")
-	flag.DurationVar(&p.seconds, "for", time.Minute, "no round begins after this")
+	flag.IntVar(&p.rounds, "rounds", 5, "how many rounds, each with the next seed")
+	flag.DurationVar(&p.duration, "for", 0, "begin rounds for this long, instead of -rounds")
 	flag.BoolVar(&p.isPlanted, "planted", false, "the service has a planted mistake: find it")
 	flag.Parse()
 	for command := range strings.SplitSeq(nodes, ",") {
@@ -57,17 +52,25 @@ func parse() (*plan, error) {
 	if nodes == "" || p.shim == "" || p.directory == "" || flag.NArg() > 0 {
 		return nil, errors.New("-nodes, -shim and -dir are needed")
 	}
-	if p.seed == 0 {
+	if p.seed == 0 && p.duration > 0 {
 		p.seed = uint64(time.Now().Unix())
 	}
+	p.seed = max(p.seed, 1)
 	if *file != "" {
 		var err error
 		if p.schedule, err = readSchedule(*file); err != nil {
 			return nil, err
 		}
-		p.seed, p.seconds = p.schedule.seed, 0
+		p.seed, p.rounds, p.duration = p.schedule.seed, 1, 0
 	}
 	return p, nil
+}
+
+func (p *plan) isOver(rounds int, elapsed time.Duration) bool {
+	if p.duration > 0 {
+		return elapsed >= p.duration
+	}
+	return rounds >= p.rounds
 }
 
 // result is what is known after a round.
@@ -91,23 +94,22 @@ func round(p *plan, s *schedule) (r result) {
 		return r
 	}
 	defer c.destroy()
-	if r.err = c.settle(foundPatience); r.err != nil {
+	if r.err = c.settle(); r.err != nil {
 		return r
 	}
 	users, stop, rested := newClients(c, s.seed, p.keys), make(chan struct{}), make(chan struct{})
 	go func() { users.run(stop); close(rested) }()
 	(&nemesis{cluster: c, played: r.played}).play(s)
-	time.Sleep(500 * time.Millisecond)
+	err = users.awaitProgress()
 	close(stop)
 	<-rested
-	err = c.settle(settlePatience)
 	if err == nil {
-		err = users.readAll(settlePatience)
+		err = c.settle()
 	}
-	err = errors.Join(err, c.stop(), c.failed, users.problem)
-	if r.tally = users.tally; r.tally.writes == 0 || r.tally.stale == 0 {
-		err = errors.Join(err, errors.New("nobody could use the cluster"))
+	if err == nil {
+		err = errors.Join(users.readAll(), c.stop(), c.err())
 	}
+	r.tally, err = users.tally, errors.Join(err, users.problem)
 	r.err = errors.Join(check(users.ended(), filepath.Join(directory, "history.html")), err)
 	if r.err == nil {
 		r.err = os.RemoveAll(directory)
@@ -122,28 +124,22 @@ func main() {
 		os.Exit(2)
 	}
 	http.DefaultTransport.(*http.Transport).MaxIdleConnsPerHost = 2 * clientCount
-	ending := make(chan os.Signal, 1)
-	signal.Notify(ending, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
-	go func() {
-		<-ending
-		os.Exit(1) // and with its threads go all nodes
-	}()
 	if !play(p) {
 		os.Exit(1)
 	}
 }
 
-// play plays rounds until the time is over or one fails, and reports.
+// play plays rounds until all are played or one fails, and reports.
 func play(p *plan) bool {
 	started, rounds := time.Now(), 0
 	var all tally
 	faults := map[string]int{}
 	seed := p.seed
 	var failure error
-	for ; failure == nil && (rounds == 0 || time.Since(started) < p.seconds); rounds++ {
+	for ; failure == nil && (rounds == 0 || !p.isOver(rounds, time.Since(started))); rounds++ {
 		size := p.nodes
 		if size == 0 {
-			size = 3 + 2*(rounds%2)
+			size = 5 - 2*int(seed%2)
 		}
 		s := draw(seed, size, int(p.length.Milliseconds()))
 		if p.schedule != nil {
@@ -158,7 +154,7 @@ func play(p *plan) bool {
 		}
 		if r.err != nil {
 			failure = fmt.Errorf("seed %d: %w", s.seed, r.err)
-			fmt.Printf("%v\nagain: tests/services/linearizability/run --schedule %s\n", failure,
+			fmt.Printf("%v\nagain: tests/services/linearizability/run -schedule %s\n", failure,
 				filepath.Join(p.directory, fmt.Sprintf("seed-%d", s.seed), "schedule.txt"))
 		}
 		seed++

@@ -10,9 +10,10 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
+	"github.com/raftcore/raftcore/tests/support/go/network"
+	"github.com/raftcore/raftcore/tests/support/go/processes"
 	"golang.org/x/sys/unix"
 )
 
@@ -152,7 +153,6 @@ type nemesis struct {
 	// What happens to a node's process or disk excludes what else does.
 	busy []sync.Mutex
 	swap sync.Mutex
-	end  time.Time // a swap tries until then
 
 	mu     sync.Mutex
 	played map[string]int
@@ -161,7 +161,6 @@ type nemesis struct {
 // play returns when all faults are over.
 func (n *nemesis) play(s *schedule) {
 	started := time.Now()
-	n.end = started.Add(time.Duration(s.length)*time.Millisecond + settlePatience)
 	n.busy = make([]sync.Mutex, s.size)
 	var playing sync.WaitGroup
 	for _, f := range s.faults {
@@ -203,19 +202,19 @@ func (n *nemesis) strike(f fault, lasts time.Duration) bool {
 	target = n.cluster.at(target.slot)
 	switch f.kind {
 	case "kill":
-		target.kill()
+		target.Kill()
 		time.Sleep(lasts)
 		n.start(target)
 	case "freeze":
-		target.signal(syscall.SIGSTOP)
+		target.Freeze()
 		time.Sleep(lasts)
-		target.signal(syscall.SIGCONT)
+		target.Thaw()
 	case "tick":
-		target.kill()
+		target.Kill()
 		target.tick = map[string]time.Duration{"half": 2 * tick, "double": tick / 2}[f.detail]
 		n.start(target)
 		time.Sleep(lasts)
-		target.kill()
+		target.Kill()
 		target.tick = tick
 		n.start(target)
 	case "full", "fsync":
@@ -248,7 +247,7 @@ func (n *nemesis) strikeLinks(f fault, lasts time.Duration) bool {
 	lose := f.detail == "lose"
 	var undo []func()
 	block := func(from, to *node) {
-		undo = append(undo, n.cluster.network.link(from.id, to.id).block(there, lose))
+		undo = append(undo, n.cluster.network.Link(from.id, to.id).Block(network.There, lose))
 	}
 	var side []*node
 	switch from, to, isLink := strings.Cut(f.target, ">"); {
@@ -257,14 +256,14 @@ func (n *nemesis) strikeLinks(f fault, lasts time.Duration) bool {
 		if one == nil || other == nil {
 			return false
 		}
-		l := n.cluster.network.link(one.id, other.id)
+		l := n.cluster.network.Link(one.id, other.id)
 		switch by, err := strconv.Atoi(f.detail); {
 		case err == nil:
 			delay := time.Duration(by) * time.Millisecond
-			back := n.cluster.network.link(other.id, one.id)
-			undo = append(undo, l.slow(delay), back.slow(delay))
+			back := n.cluster.network.Link(other.id, one.id)
+			undo = append(undo, l.Slow(delay), back.Slow(delay))
 		case f.detail == "mute":
-			undo = append(undo, l.block(back, true))
+			undo = append(undo, l.Block(network.Back, true))
 		default:
 			block(one, other)
 		}
@@ -293,8 +292,8 @@ func (n *nemesis) strikeLinks(f fault, lasts time.Duration) bool {
 // strikeDisk lets a node's disk fail. A node that cannot live with it ends, and is started again.
 // A program that does not write through libc has no file that may grow: that is as good as full.
 func (n *nemesis) strikeDisk(target *node, kind string, lasts time.Duration) {
-	target.mayEnd.Store(true)
-	pid := target.process.Process.Pid
+	target.MayEnd(true)
+	pid := target.Pid()
 	unlimited := &unix.Rlimit{Cur: unix.RLIM_INFINITY, Max: unix.RLIM_INFINITY}
 	if err := os.WriteFile(target.diskFile, []byte(kind), 0o644); err != nil {
 		n.cluster.fail(err)
@@ -307,21 +306,21 @@ func (n *nemesis) strikeDisk(target *node, kind string, lasts time.Duration) {
 	if err := os.Remove(target.diskFile); err != nil {
 		n.cluster.fail(err)
 	}
-	if kind == "full" && isGo(target) && target.isRunning() {
+	if kind == "full" && isGo(target) && target.IsRunning() {
 		_ = unix.Prlimit(pid, unix.RLIMIT_FSIZE, unlimited, nil)
 	}
 	if target.isWell(10 * time.Second) {
-		target.mayEnd.Store(false)
+		target.MayEnd(false)
 		return
 	}
-	target.kill()
+	target.Kill()
 	n.start(target)
 }
 
 // isWell waits until a node serves and writes again; false if it does not, or has ended.
 func (n *node) isWell(patience time.Duration) bool {
 	end := time.Now().Add(patience)
-	for seen := 0; n.isRunning() && time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+	for seen := 0; n.IsRunning() && time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
 		if s := n.status(); s != nil && s.Storage.OK {
 			seen++
 		}
@@ -341,7 +340,7 @@ func (n *nemesis) replace(old *node) bool {
 		return false
 	}
 	defer n.swap.Unlock()
-	old.mayEnd.Store(true) // it stops when it hears of it
+	old.MayEnd(true) // it stops when it hears of it
 	fresh, err := n.cluster.newNode(old.slot)
 	if err != nil {
 		n.cluster.fail(err)
@@ -358,7 +357,7 @@ func (n *nemesis) replace(old *node) bool {
 		n.cluster.fail(fmt.Errorf("node %d could not be replaced by node %d", old.id, fresh.id))
 		return false
 	}
-	old.kill()
+	old.Kill()
 	n.cluster.put(fresh)
 	n.start(fresh)
 	return true
@@ -367,22 +366,23 @@ func (n *nemesis) replace(old *node) bool {
 // memberSince is an index at which a node was a member. One that has just joined, or is behind, may
 // not have heard of it yet; only who is past that index and does not know it says that it is gone.
 func (n *nemesis) memberSince(id uint64) (index uint64, known bool) {
-	for time.Now().Before(n.end) {
+	known = processes.Await(func() bool {
 		for _, s := range n.cluster.statuses() {
 			if isMember(s, id) {
-				return s.Applied, true
+				index = s.Applied
+				return true
 			}
 		}
-		time.Sleep(100 * time.Millisecond)
-	}
-	return 0, false
+		return false
+	})
+	return index, known
 }
 
 // insist asks for a change of members until a node's status shows it.
 func (n *nemesis) insist(but *node, method string, id uint64, body string,
 	isDone func(*status) bool,
 ) bool {
-	for time.Now().Before(n.end) {
+	return processes.Await(func() bool {
 		for _, asked := range n.cluster.nodes() {
 			if asked == but {
 				continue
@@ -395,9 +395,8 @@ func (n *nemesis) insist(but *node, method string, id uint64, body string,
 				return true // it was applied there, so it was committed
 			}
 		}
-		time.Sleep(100 * time.Millisecond)
-	}
-	return false
+		return false
+	})
 }
 
 func isMember(s *status, id uint64) bool {

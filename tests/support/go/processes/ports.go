@@ -1,15 +1,10 @@
-// Package processes starts the members of test clusters on Linux, and chooses their ports.
 package processes
 
 import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"os"
-	"os/exec"
-	"runtime"
 	"sync"
-	"syscall"
 )
 
 // The system gives ports from 32768 on to outgoing connections, also while a member is down.
@@ -61,36 +56,5 @@ func FreeAddress() string {
 	}
 }
 
-// starter runs functions on a thread that never ends. The kernel sends Pdeathsig when the thread
-// that started a process ends, not the program.
-var starter = func() chan func() {
-	calls := make(chan func())
-	go func() {
-		runtime.LockOSThread()
-		for call := range calls {
-			call()
-		}
-	}()
-	return calls
-}()
-
-// Start starts a process that the kernel kills when this program ends, however it ends. Standard
-// error is appended to the file logPath, and so is standard output unless the caller has set it.
-func Start(process *exec.Cmd, logPath string) error {
-	log, err := os.OpenFile(logPath, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
-	if err != nil {
-		return err
-	}
-	defer log.Close()
-	process.Stderr = log
-	if process.Stdout == nil {
-		process.Stdout = log
-	}
-	if process.SysProcAttr == nil {
-		process.SysProcAttr = &syscall.SysProcAttr{}
-	}
-	process.SysProcAttr.Pdeathsig = syscall.SIGKILL
-	started := make(chan error)
-	starter <- func() { started <- process.Start() }
-	return <-started
-}
+// FreeURL returns a free address as a URL of HTTP.
+func FreeURL() string { return "http://" + FreeAddress() }

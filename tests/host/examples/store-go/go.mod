@@ -1,0 +1,7 @@
+module github.com/raftcore/raftcore/tests/host/examples/store-go
+
+go 1.26
+
+require github.com/raftcore/raftcore/tests/support/go v0.0.0
+
+replace github.com/raftcore/raftcore/tests/support/go => ../../../support/go

@@ -1,0 +1,177 @@
+// Package processes starts, signals and kills the members of test clusters on Linux, chooses their
+// ports, and waits for them.
+package processes
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"runtime"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+)
+
+// Patience is the watchdog of every wait. Only a test that hangs reaches it, also under load.
+const Patience = 3 * time.Minute
+
+// Await waits until a condition holds. It returns false if the watchdog ends the wait.
+func Await(isSo func() bool) bool {
+	for end := time.Now().Add(Patience); !isSo(); time.Sleep(50 * time.Millisecond) {
+		if time.Now().After(end) {
+			return false
+		}
+	}
+	return true
+}
+
+// Process is a member's process, which can be started again after it has ended. It is safe for
+// concurrent use.
+type Process struct {
+	Log string // the file to which its output is appended
+
+	mu      sync.Mutex
+	last    *run
+	mayEnd  bool
+	failure error
+}
+
+// run is one start of a process.
+type run struct {
+	command  *exec.Cmd
+	ended    chan struct{}
+	isEnding bool // Kill or Stop was called
+}
+
+// starter runs functions on a thread that never ends. The kernel sends Pdeathsig when the thread
+// that started a process ends, not the program.
+var starter = func() chan func() {
+	calls := make(chan func())
+	go func() {
+		runtime.LockOSThread()
+		for call := range calls {
+			call()
+		}
+	}()
+	return calls
+}()
+
+// Start starts a command that the kernel kills when this program ends, however it ends. Standard
+// error goes to the log, and so does standard output unless the caller has set it.
+func (p *Process) Start(command *exec.Cmd) error {
+	log, err := os.OpenFile(p.Log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	command.Stderr = log
+	if command.Stdout == nil {
+		command.Stdout = log
+	}
+	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	started := make(chan error)
+	starter <- func() { started <- command.Start() }
+	if err := <-started; err != nil {
+		return err
+	}
+	r := &run{command: command, ended: make(chan struct{})}
+	p.locked(func() { p.last = r })
+	go func() {
+		defer close(r.ended)
+		_ = command.Wait()
+		p.locked(func() {
+			if !r.isEnding && !p.mayEnd {
+				p.failure = errors.Join(p.failure,
+					fmt.Errorf("ended by itself (%v): %s", command.ProcessState, p.Tail()))
+			}
+		})
+	}()
+	return nil
+}
+
+func (p *Process) locked(f func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	f()
+}
+
+func (p *Process) lastRun() (r *run) {
+	p.locked(func() { r = p.last })
+	return r
+}
+
+func (r *run) isRunning() bool {
+	if r == nil {
+		return false
+	}
+	select {
+	case <-r.ended:
+		return false
+	default:
+		return true
+	}
+}
+
+func (r *run) signal(signal syscall.Signal) {
+	if r.isRunning() {
+		_ = syscall.Kill(-r.command.Process.Pid, signal)
+	}
+}
+
+// IsRunning says whether the process was started and has not ended.
+func (p *Process) IsRunning() bool { return p.lastRun().isRunning() }
+
+// Pid is the id of the process that was started last.
+func (p *Process) Pid() int { return p.lastRun().command.Process.Pid }
+
+// Freeze makes the process stand still until Thaw.
+func (p *Process) Freeze() { p.lastRun().signal(syscall.SIGSTOP) }
+
+// Thaw lets a frozen process go on.
+func (p *Process) Thaw() { p.lastRun().signal(syscall.SIGCONT) }
+
+// Kill ends the process if it runs, and returns when its files and ports are free.
+func (p *Process) Kill() {
+	if r := p.end(syscall.SIGKILL); r != nil {
+		<-r.ended
+	}
+}
+
+// Stop asks a process that was started to end. It is an error unless it does, with exit code 0.
+func (p *Process) Stop() error {
+	r := p.end(syscall.SIGTERM)
+	if !Await(func() bool { return !r.isRunning() }) {
+		return fmt.Errorf("does not stop: %s", p.Tail())
+	}
+	if state := r.command.ProcessState; !state.Success() {
+		return fmt.Errorf("stopped with %v: %s", state, p.Tail())
+	}
+	return nil
+}
+
+func (p *Process) end(signal syscall.Signal) *run {
+	r := p.lastRun()
+	if r != nil {
+		p.locked(func() { r.isEnding = true })
+		r.signal(signal)
+	}
+	return r
+}
+
+// MayEnd says whether the test expects that the process ends by itself from now on.
+func (p *Process) MayEnd(may bool) { p.locked(func() { p.mayEnd = may }) }
+
+// Err reports each time that the process has ended unexpectedly.
+func (p *Process) Err() (err error) {
+	p.locked(func() { err = p.failure })
+	return err
+}
+
+// Tail is the name of the log and its last lines.
+func (p *Process) Tail() string {
+	text, _ := os.ReadFile(p.Log)
+	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
+	return p.Log + "\n" + strings.Join(lines[max(0, len(lines)-20):], "\n")
+}
