@@ -4,20 +4,20 @@ import contextlib
 import ctypes
 import json
 import os
-import select
 import shutil
 import statistics
-import subprocess
+import sys
 import time
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any, Self
 
+sys.path.append(str(Path(__file__).resolve().parents[2] / "tests/support/python"))
+
 from builds import PROGRAMS
+from processes import Process, wait_until
 
 GOMAXPROCS = os.environ.get("GOMAXPROCS") or str(len(os.sched_getaffinity(0)))
-LIMIT_SECONDS = 60
-"""How long a member may take to answer."""
 # What is measured in one group, and the order for it.
 WORKLOADS = {
     "one writer, 16 bytes": "write 1 16",
@@ -50,37 +50,20 @@ class Member:
 
     def __init__(self, name: str, number: int, folder: Path, port: int | None) -> None:
         self.number, self.folder, self.log = number, folder, folder.with_suffix(".txt")
-        self.unread = b""
         folder.mkdir(parents=True)
-        with self.log.open("w") as log:
-            self.process = subprocess.Popen(
-                [*PROGRAMS[name], str(number), folder, *([str(port)] if port else [])],
-                stdin=subprocess.PIPE,
-                stdout=subprocess.PIPE,
-                stderr=log,
-                bufsize=0,
-                env={**os.environ, "GOMAXPROCS": GOMAXPROCS},
-            )
-
-    def tell(self, order: str) -> None:
-        assert self.process.stdin
-        with contextlib.suppress(BrokenPipeError):  # hear() reports it
-            self.process.stdin.write(f"{order}\n".encode())
+        self.log.write_text("")
+        command = (*PROGRAMS[name], number, folder, *([port] if port else []))
+        env = {"GOMAXPROCS": GOMAXPROCS}
+        self.process = Process(*command, folder=Path.cwd(), log=self.log, env=env)
+        self.tell = self.process.tell
 
     def hear(self) -> Any:
-        assert self.process.stdout
-        deadline = time.monotonic() + LIMIT_SECONDS
-        while True:
-            while b"\n" in self.unread:
-                line, self.unread = self.unread.split(b"\n", 1)
-                if line.startswith(b"@"):
-                    return json.loads(line[1:])
-            left = max(deadline - time.monotonic(), 0)
-            if not select.select([self.process.stdout], [], [], left)[0]:
-                raise MemberError(f"no answer within {LIMIT_SECONDS} s: see {self.log.name}")
-            if not (data := self.process.stdout.read(4096)):
-                raise MemberError(f"a member ended: see {self.log.name}")
-            self.unread += data
+        try:
+            while not (line := self.process.read_line()).startswith("@"):
+                pass
+        except EOFError as error:
+            raise MemberError(f"{error}: see {self.log.name}") from None
+        return json.loads(line[1:])
 
     def ask(self, order: str) -> Any:
         self.tell(order)
@@ -136,13 +119,10 @@ class Cluster:
         return sum(member.cpu() for member in self.members)
 
     def leader(self) -> Member:
-        deadline = time.monotonic() + LIMIT_SECONDS
-        while time.monotonic() < deadline:
-            for member in self.members:
-                if member.ask("leader"):
-                    return member
-            time.sleep(0.01)
-        raise MemberError(f"no leader within {LIMIT_SECONDS} s: see {self.members[0].log.name}")
+        try:
+            return wait_until("a leader", lambda: [m for m in self.members if m.ask("leader")])[0]
+        except TimeoutError as error:
+            raise MemberError(f"{error}: see {self.members[0].log.name}") from None
 
     def turn(self, order: str) -> Turn:
         """The leader carries out the order."""

@@ -1,26 +1,21 @@
 """Reads a script, and plays it through a driver. README.md has the format."""
 
 import re
-import tempfile
-import threading
-import time
-from contextlib import ExitStack
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from string import Template
 
-from processes import Process, answer, free_port, running
+from processes import PATIENCE_SECONDS, Cluster, free_port, wait_until
 
-PATIENCE_SECONDS = 120
-"""How long a step may take on a slow machine."""
+CALL_MS = 1000 * PATIENCE_SECONDS // 2
+"""The timeout of a call. It ends before the driver would be killed."""
 ATTEMPT_MS = 5000
 """The timeout of a call that is repeated."""
 QUICK_AND_SMALL = ["election_timeout_ms=300", "segment_bytes=1048576", "reserve_bytes=1048576"]
 """The options of every host, unless the script sets them."""
 SCRATCH = "/dev/shm" if Path("/dev/shm").is_dir() else None
 """Folders in memory do not wait for a busy disk."""
-STARTING = threading.Lock()
-"""A child that is being started would inherit the sockets with which another play probes ports."""
 
 
 class Mismatch(Exception):
@@ -57,7 +52,7 @@ def matches(expected: list[str], got: str) -> bool:
 def request(step: Step, names: dict[str, str]) -> str:
     """The line for the driver."""
     call, slot, *arguments = (Template(word).substitute(names) for word in step.call)
-    timeout = str(ATTEMPT_MS if step.is_repeated else 1000 * PATIENCE_SECONDS)
+    timeout = str(ATTEMPT_MS if step.is_repeated else CALL_MS)
     if arguments and arguments[-1].startswith("within="):
         timeout = arguments.pop().removeprefix("within=")
     if call == "open":
@@ -65,51 +60,43 @@ def request(step: Step, names: dict[str, str]) -> str:
     return " ".join([call, slot, timeout, *arguments])
 
 
-def ask(driver: Process, line: str) -> str:
-    """Returns the answer. It is empty if the driver has ended or hangs."""
-    try:
-        return answer(driver, line)
-    except (EOFError, BrokenPipeError):
-        return ""
-
-
-def answer_of(step: Step, driver: Process, log: Path, names: dict[str, str]) -> str:
+def answer_of(step: Step, cluster: Cluster, names: dict[str, str]) -> str:
     match step.call:
         case ["stderr"]:
-            return f"ok {log.read_text()}"
+            return f"ok {cluster.log()}"
         case ["exists", path]:
             return f"ok {int(Path(Template(path).substitute(names)).exists())}"
         case _:
-            return ask(driver, request(step, names))
+            return cluster.running["driver"].ask(request(step, names))
 
 
-def play_step(step: Step, driver: Process, log: Path, names: dict[str, str]) -> None:
+def play_step(step: Step, cluster: Cluster, names: dict[str, str]) -> None:
     literal = {name: re.escape(value) for name, value in names.items()}
     expected = [Template(word).substitute(literal) for word in step.expected]
-    deadline = time.monotonic() + PATIENCE_SECONDS
-    while True:
-        got = answer_of(step, driver, log, names)
+    got = "none"
+
+    def is_answered() -> bool:
+        nonlocal got
+        got = answer_of(step, cluster, names)
+        return matches(expected, got) or not step.is_repeated
+
+    with suppress(EOFError, TimeoutError):
+        wait_until(step.place, is_answered)
         if matches(expected, got):
             return
-        if not got or not step.is_repeated or time.monotonic() > deadline:
-            raise Mismatch(
-                f"  {step.place}: {' '.join(step.call)}\n  expected: {' '.join(step.expected)}\n"
-                f"  answer:   {got or 'none'}\n  standard error:\n{log.read_text()}"
-            )
-        time.sleep(0.02)
+    raise Mismatch(
+        f"  {step.place}: {' '.join(step.call)}\n  expected: {' '.join(step.expected)}\n"
+        f"  answer:   {got}\n  standard error:\n{cluster.log()}"
+    )
 
 
 def play(steps: list[Step], command: list[str], tls: Path) -> None:
     """Plays a script in a new process. Raises Mismatch at the first wrong answer."""
-    with ExitStack() as stack:
-        folder = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=SCRATCH)))
-        log = folder / "stderr"
-        stderr = stack.enter_context(log.open("w")).fileno()
-        with STARTING:
-            first_port = free_port()
-            driver = stack.enter_context(running(*command, folder=folder, stderr=stderr))
-        names = {"DIR": str(folder), "TLS": str(tls), "LARGE": "x" * 10_000}
+    with Cluster(SCRATCH) as cluster:
+        first_port = free_port()
+        cluster.start("driver", *command)
+        names = {"DIR": str(cluster.folder), "TLS": str(tls), "LARGE": "x" * 10_000}
         for number, port in enumerate(range(first_port, first_port + 4), 1):
             names |= {f"P{number}": str(port), f"A{number}": f"127.0.0.1:{port}"}
         for step in steps:
-            play_step(step, driver, log, names)
+            play_step(step, cluster, names)

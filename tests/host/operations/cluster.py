@@ -1,7 +1,6 @@
 """Hosts of `ledger.rs` with TLS, their clients, and the check of every acknowledged write."""
 
 import itertools
-import os
 import shutil
 import socket
 import threading
@@ -12,7 +11,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from support import PATIENCE_SECONDS, ROOT, Case, Process, wait_for
+from processes import PATIENCE_SECONDS, wait_until
+from support import ROOT, Case
 
 LEDGER = ROOT / "target/debug/examples/ledger"
 WRITERS = 3
@@ -47,13 +47,13 @@ def ask(host: int, line: str) -> list[str]:
     return answer.split() if answer.endswith("\n") else ["OutcomeUnknown"]
 
 
-class Cluster(Case):
+class Ledger(Case):
     def setUp(self) -> None:
         super().setUp()
         self.certificates = self.folder / "certificates"
         self.addresses: dict[int, str] = {}
         self.founders: tuple[int, ...] = ()
-        self.running: dict[int, Process] = {}
+        self.running = self.cluster.running
         self.keys = itertools.count()
         self.acknowledged: list[Write] = []
         self.refused: set[str] = set()
@@ -94,22 +94,13 @@ class Cluster(Case):
             members = ",".join(self.members())
             tls, clients = self.folder / f"tls-{host}", f"127.0.0.1:{8100 + host}"
             command = (LEDGER, host, self.data(host), tls, clients, members, program)
-            env = dict(os.environ) | {"LEDGER_FIRST_START": first_start}
-            self.running[host] = self.spawn(f"host-{host}", command, env)
-
-    def stop(self, *hosts: int) -> None:
-        processes = [self.running.pop(host) for host in hosts]
-        for process in processes:
-            assert process.stdin
-            process.stdin.close()
-        for process in processes:
-            process.wait(PATIENCE_SECONDS)
+            self.cluster.start(host, *command, env={"LEDGER_FIRST_START": first_start})
 
     def destroy(self, *hosts: int) -> None:
         """Kills hosts, and removes their folders."""
         for host in hosts:
             self.running[host].kill()
-        self.stop(*hosts)
+        self.cluster.stop(*hosts)
         for host in hosts:
             shutil.rmtree(self.data(host))
 
@@ -121,7 +112,7 @@ class Cluster(Case):
         """Restarts one host after the other."""
         for host in hosts:
             self.tool("wait-safe-to-stop", self.data(host))
-            self.stop(host)
+            self.cluster.stop(host)
             self.start(host, program=program)
             self.ready(host)
 
@@ -131,7 +122,7 @@ class Cluster(Case):
             return self.execute("raftcore", "ready", self.data(host), "--wait").returncode == 0
 
         # An addition changes nothing while the leader still takes the old member for alive.
-        wait_for(f"host {host} to join", attempt)
+        wait_until(f"host {host} to join", attempt)
 
     def replace_disk(self, host: int, at: int, program: str = "old") -> None:
         self.destroy(host)
@@ -142,23 +133,20 @@ class Cluster(Case):
         [group] = self.json("status", self.data(host))["groups"]
         return group
 
-    def log(self, host: int) -> str:
-        return (self.folder / f"host-{host}.log").read_text()
-
     def wait_for_log(self, text: str, *hosts: int) -> int:
         """Returns one of the hosts that has logged this text."""
-        return wait_for(text, lambda: next((it for it in hosts if text in self.log(it)), None))
+        return wait_until(text, lambda: [it for it in hosts if text in self.cluster.log(it)])[0]
 
     def fail_a_command(self) -> int:
         """Sends the command that fails. Returns a host that has stopped at it."""
 
-        def attempt() -> int | None:
-            failed = next((it for it in self.running if "planted bug" in self.log(it)), None)
+        def attempt() -> list[int]:
+            failed = [it for it in self.running if "planted bug" in self.cluster.log(it)]
             if not failed:
                 ask(min(self.running), "fail")
             return failed
 
-        return wait_for("the command to fail", attempt)
+        return wait_until("the command to fail", attempt)[0]
 
     def skip(self, host: int) -> None:
         """Looks at the command at which a host has stopped, and skips it."""
@@ -183,7 +171,7 @@ class Cluster(Case):
         """Writes until so many writes are acknowledged. Returns them, and those of the load."""
         before = len(self.acknowledged)
         for _ in range(count):
-            wait_for("a write", lambda: self.write_once()[0] == "ok")
+            wait_until("a write", lambda: self.write_once()[0] == "ok")
         return self.acknowledged[before:]
 
     @contextmanager
@@ -209,7 +197,7 @@ class Cluster(Case):
             answer = ask(host, "list")
             return answer if answer[0] == "ok" else None
 
-        return wait_for(f"a read on host {host}", attempt)[2:]
+        return wait_until(f"a read on host {host}", attempt)[2:]
 
     def check(self) -> None:
         """Each running host has each acknowledged write once, in its place, and no refused one."""

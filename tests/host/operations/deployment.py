@@ -3,10 +3,9 @@
 Neither systemd nor Kubernetes runs here. The tests read the files, and play their part.
 """
 
-import http.client
-import os
 import re
 import shlex
+import signal
 from pathlib import Path
 from string import Template
 from typing import Any
@@ -14,27 +13,17 @@ from typing import Any
 import yaml  # type: ignore[import-untyped, import-not-found, unused-ignore]
 
 from pods import DOMAIN, Network
-from support import PATIENCE_SECONDS, REFUSED, ROOT, Case, Process, wait_for
+from processes import request, wait_until
+from support import REFUSED, ROOT, Case
 
 DEPLOY = ROOT / "examples/deploy"
 HOSTS = (1, 2, 3)
 
 
-def request(address: str, method: str, path: str, body: str = "") -> str:
-    """Repeats a request until it succeeds."""
-
-    def attempt() -> str | None:
-        connection = http.client.HTTPConnection(address, timeout=PATIENCE_SECONDS)
-        try:
-            connection.request(method, path, body)
-            response = connection.getresponse()
-            return response.read().decode() if response.status == http.HTTPStatus.OK else None
-        except (OSError, http.client.HTTPException):
-            return None
-        finally:
-            connection.close()
-
-    return wait_for(f"{method} {path} at {address}", attempt)
+def fetch(address: str, method: str, path: str, body: str = "") -> str:
+    status, text = request([address], method, path, body)
+    assert status == 200, f"{method} {path} at {address}: {status} {text}"
+    return text
 
 
 class Alerts(Case):
@@ -71,7 +60,7 @@ class Systemd(Case):
         fixed = fixed.replace("/var/lib/store", f"{self.folder}/{host}")
         fixed = fixed.replace("/etc/store", str(self.folder))
         lines = re.findall(r"(?m)^\w+=.*", (DEPLOY / "store.env").read_text()) + fixed.split()
-        return dict(os.environ) | dict(it.split("=", 1) for it in lines) | {"STORE_ID": str(host)}
+        return dict(it.split("=", 1) for it in lines) | {"STORE_ID": str(host)}
 
     def test_the_commands_of_the_unit_restart_a_member(self) -> None:
         network = Network(self)
@@ -83,17 +72,17 @@ class Systemd(Case):
         def words(host: int, key: str) -> list[str]:
             return machines[host] + self.command(key, self.environment(host))
 
-        def start(host: int) -> Process:
-            return self.spawn(f"store-{host}", words(host, "ExecStart"), self.environment(host))
+        def start(host: int) -> None:
+            self.cluster.start(host, *words(host, "ExecStart"), env=self.environment(host))
 
         def succeeds(host: int, key: str) -> None:
-            wait_for(key, lambda: self.execute(*words(host, key)).returncode == 0)
+            wait_until(key, lambda: self.execute(*words(host, key)).returncode == 0)
 
-        processes = {host: start(host) for host in HOSTS}
+        for host in HOSTS:
+            start(host)
         succeeds(1, "ExecStartPost")
         succeeds(1, "ExecStop")
-        processes[1].terminate()
-        self.assertEqual(processes[1].wait(PATIENCE_SECONDS), 0)
+        self.assertEqual(self.cluster.stop(1, signal=signal.SIGTERM), [0])
         start(1)
         succeeds(1, "ExecStartPost")
 
@@ -105,7 +94,7 @@ class Kubernetes(Case):
         self.objects = {(it["kind"], it["metadata"]["name"]): it["spec"] for it in objects}
         self.set = self.objects["StatefulSet", "store"]
         [self.container] = self.set["template"]["spec"]["containers"]
-        self.pods: dict[int, tuple[list[str], Process]] = {}
+        self.pods: dict[int, list[str]] = {}
 
     def test_the_manifest_follows_the_schemas(self) -> None:
         for version in ("1.32", "1.37"):
@@ -135,17 +124,18 @@ class Kubernetes(Case):
 
     def start(self, host: int, inside: list[str]) -> None:
         variables = {it["name"]: it.get("value", str(host)) for it in self.container["env"]}
-        env = dict(os.environ) | {name: self.in_pod(host, it) for name, it in variables.items()}
+        env = {name: self.in_pod(host, it) for name, it in variables.items()}
         command = [self.in_pod(host, word) for word in self.container["command"]]
-        self.pods[host] = (inside, self.spawn(f"store-{host}", inside + command, env))
+        self.pods[host] = inside
+        self.cluster.start(host, *inside, *command, env=env)
 
     def probe(self, host: int, handler: Any) -> int:
         command = [self.in_pod(host, word) for word in handler["exec"]["command"]]
-        return self.execute(*self.pods[host][0], *command).returncode
+        return self.execute(*self.pods[host], *command).returncode
 
     def wait_for_probe(self, name: str) -> None:
         handler = self.container[name]
-        wait_for(name, lambda: all(self.probe(host, handler) == 0 for host in HOSTS))
+        wait_until(name, lambda: all(self.probe(host, handler) == 0 for host in HOSTS))
 
     def test_names_resolve_late_and_all_addresses_change(self) -> None:
         network = Network(self)
@@ -161,43 +151,41 @@ class Kubernetes(Case):
         # No name exists at the first start. The pods live, and are not ready.
         for host in HOSTS:
             self.start(host, pods[host])
-        wait_for("lookups", lambda: {f"{self.name(it)}.{DOMAIN}" for it in (2, 3)} <= names.unknown)
+        wait_until(
+            "lookups", lambda: {f"{self.name(it)}.{DOMAIN}" for it in (2, 3)} <= names.unknown
+        )
         self.wait_for_probe("livenessProbe")
         self.assertEqual(self.probe(1, self.container["readinessProbe"]), REFUSED)
         # The names come, and each lookup takes longer than an election timeout.
         names.delay = 1.2
         publish(0)
         self.wait_for_probe("readinessProbe")
-        request(f"{addresses[1]}:8100", "PUT", "/keys/a", "before")
+        fetch(f"{addresses[1]}:8100", "PUT", "/keys/a", "before")
         self.check_metrics([f"{addresses[host]}:8100" for host in HOSTS])
 
         # All pods are killed and get other addresses. Two old ones now lead to the wrong member.
         names.delay = 0
-        for host in HOSTS:
-            self.pods[host][1].kill()
-            self.pods[host][1].wait()
+        self.cluster.kill(*HOSTS)
         for host in HOSTS:
             self.start(host, pods[host + 1])
-        logs = [self.folder / f"store-{host}.log" for host in HOSTS]
-        wait_for("a wrong peer", lambda: any("not valid for" in it.read_text() for it in logs))
+        wait_until("a wrong peer", lambda: "not valid for" in self.cluster.log())
         publish(1)
         self.wait_for_probe("readinessProbe")
         for host in HOSTS:
-            self.assertEqual(request(f"{addresses[host + 1]}:8100", "GET", "/keys/a"), "before")
+            self.assertEqual(fetch(f"{addresses[host + 1]}:8100", "GET", "/keys/a"), "before")
 
         # One pod is deleted, and comes back at another address while the others run.
-        wait_for("preStop", lambda: self.probe(3, self.container["lifecycle"]["preStop"]) == 0)
-        self.pods[3][1].terminate()
-        self.assertEqual(self.pods[3][1].wait(PATIENCE_SECONDS), 0)
-        request(f"{addresses[2]}:8100", "PUT", "/keys/a", "after")
+        wait_until("preStop", lambda: self.probe(3, self.container["lifecycle"]["preStop"]) == 0)
+        self.assertEqual(self.cluster.stop(3, signal=signal.SIGTERM), [0])
+        fetch(f"{addresses[2]}:8100", "PUT", "/keys/a", "after")
         self.start(3, pods[1])
         names.records[f"{self.name(3)}.{DOMAIN}"] = addresses[1]
         self.wait_for_probe("readinessProbe")
-        self.assertEqual(request(f"{addresses[1]}:8100", "GET", "/keys/a"), "after")
+        self.assertEqual(fetch(f"{addresses[1]}:8100", "GET", "/keys/a"), "after")
 
     def check_metrics(self, addresses: list[str]) -> None:
         """promtool accepts what the members serve, and that has all that the alerts use."""
-        texts = [request(address, "GET", "/metrics") for address in addresses]
+        texts = [fetch(address, "GET", "/metrics") for address in addresses]
         for text in texts:
             self.must("promtool", "check", "metrics", stdin=text)
         served = set(re.findall(r"(?m)^\w+", "".join(texts)))

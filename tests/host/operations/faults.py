@@ -9,8 +9,9 @@ import shutil
 import time
 import unittest
 
-from cluster import Cluster, ask
-from support import NOT_CONFIRMED, REFUSED, ROOT, wait_for
+from cluster import Ledger, ask
+from processes import wait_until
+from support import NOT_CONFIRMED, REFUSED, ROOT
 
 PAGE = ROOT / "docs/src/troubleshooting.md"
 
@@ -40,7 +41,7 @@ class Page(unittest.TestCase):
         self.assertCountEqual(rows(), unittest.TestLoader().getTestCaseNames(Faults))
 
 
-class Faults(Cluster):
+class Faults(Ledger):
     def setUp(self) -> None:
         super().setUp()
         self.has_seen = False
@@ -55,15 +56,14 @@ class Faults(Cluster):
 
         def have_appeared() -> bool:
             self.tool(*look, code=code)
-            logs = "".join(log.read_text() for log in self.folder.glob("*.log"))
-            return all(text in self.printed + logs for text in texts)
+            return all(text in self.printed + self.cluster.log() for text in texts)
 
-        wait_for(f"the texts {texts}", have_appeared)
+        wait_until(f"the texts {texts}", have_appeared)
         self.has_seen = True
 
     def wait_for_status(self, text: str, host: int) -> None:
         """The status itself has the text, and not only a log."""
-        wait_for(f"{text} in the status", lambda: text in self.tool("status", self.data(host)))
+        wait_until(f"{text} in the status", lambda: text in self.tool("status", self.data(host)))
 
     def cured(self) -> None:
         """The cluster works and has lost nothing, and the test has done what its row says."""
@@ -89,7 +89,7 @@ class Faults(Cluster):
 
     def test_no_leader(self) -> None:
         self.found(1, 2, 3)
-        self.stop(2, 3)
+        self.cluster.stop(2, 3)
         self.see("ready", self.data(1), code=REFUSED)
         self.assertIsNone(self.status(1)["leader"])
         self.tool("alive", self.data(1))
@@ -110,7 +110,7 @@ class Faults(Cluster):
 
     def test_expired_certificate(self) -> None:
         self.found(1, 2, 3)
-        self.stop(3)
+        self.cluster.stop(3)
         # The tool makes no certificate that ends at once.
         host, authority = self.certificates / "host-3", self.certificates / "authority"
         request = self.must("openssl", "req", "-new", "-key", f"{host}.key", "-subj", "/CN=3")
@@ -119,7 +119,7 @@ class Faults(Cluster):
         contents = ("-days", 0, "-extfile", self.folder / "names", "-out", f"{host}.pem")
         self.must("openssl", "x509", "-req", *signer, *contents, stdin=request)
         end = time.time() + 1
-        wait_for("the certificate to expire", lambda: time.time() > end)
+        wait_until("the certificate to expire", lambda: time.time() > end)
         self.copy_certificates(3)
         self.start(3)
         self.see("status", self.data(3))
@@ -140,7 +140,7 @@ class Faults(Cluster):
         self.data(1).symlink_to(disk / "data")
         self.found(1)
         self.must("dd", "if=/dev/zero", f"of={disk}/ballast", "bs=4096", code=1)
-        wait_for("a refusal", lambda: "full" in " ".join(self.write_once(padding=16_000)))
+        wait_until("a refusal", lambda: "full" in " ".join(self.write_once(padding=16_000)))
         self.see("status", self.data(1))
         (disk / "ballast").unlink()
         self.cured()
@@ -155,7 +155,7 @@ class Faults(Cluster):
 
     def test_old_copy_of_a_folder(self) -> None:
         self.found(1, 2, 3)
-        self.stop(3)
+        self.cluster.stop(3)
         shutil.copytree(self.data(3), self.folder / "copy")
         self.start(3)
         self.ready(3)
@@ -170,14 +170,14 @@ class Faults(Cluster):
     def test_damaged_log(self) -> None:
         self.found(1, 2, 3)
         self.check()
-        self.stop(3)
+        self.cluster.stop(3)
         self.tool("log", "check", self.data(3))
         key = self.acknowledged[0].result.partition(":")[2].encode()
         for file in self.data(3).rglob("*"):
             if file.is_file() and key in (contents := file.read_bytes()):
                 file.write_bytes(contents.replace(key, key.upper()))
         self.start(3)
-        self.assertEqual(wait_for("the host to end", self.running[3].poll), 1)
+        self.assertEqual(wait_until("the host to end", self.running[3].poll), 1)
         self.see("log", "check", self.data(3), code=REFUSED)
         self.replace_disk(3, at=1)
         self.cured()
@@ -186,15 +186,15 @@ class Faults(Cluster):
         # Handshakes are slow in a debug build. On a busy machine, too many at once all time out.
         self.plan(1, 2, 3, 4)
         self.start(1, 2, 3, first_start="found")
-        wait_for("three hosts", lambda: all(self.waits_for(host) == [4] for host in (1, 2, 3)))
+        wait_until("three hosts", lambda: all(self.waits_for(host) == [4] for host in (1, 2, 3)))
         self.start(4, first_start="found")
         self.ready(1, 2, 3, 4)
-        self.stop(1)
+        self.cluster.stop(1)
         self.write(5)
         self.check()
         self.destroy(3, 4)
         self.see("ready", self.data(2), code=REFUSED)
-        self.stop(2)
+        self.cluster.stop(2)
         for host in (1, 2):
             report = self.tool("recover", "inspect", self.data(host))
             (self.folder / f"report-{host}").write_text(report)
@@ -242,20 +242,20 @@ class Faults(Cluster):
         self.see("status", self.data(host))
         self.tool("alive", self.data(host), code=REFUSED)
         self.skip(host)
-        self.stop(1, 2, 3)
+        self.cluster.stop(1, 2, 3)
         self.start(1, 2, 3)
         self.cured()
 
     def test_disagreement_about_a_skip(self) -> None:
         self.found(1, 2, 3, program="tolerant")
-        wait_for("the command", lambda: ask(1, "fail")[0] == "ok")
+        wait_until("the command", lambda: ask(1, "fail")[0] == "ok")
         self.check()
         # Host 3 has applied the command, and its snapshot keeps that.
         self.tool("snapshot", self.data(3))
-        self.stop(1, 2, 3)
+        self.cluster.stop(1, 2, 3)
         self.start(1, 2)
         self.skip(self.wait_for_log("planted bug", 1, 2))
-        self.stop(1, 2)
+        self.cluster.stop(1, 2)
         self.start(1, 2)
         self.ready(1, 2)
         self.start(3)
@@ -267,17 +267,17 @@ class Faults(Cluster):
     def test_program_too_old(self) -> None:
         self.found(1, 2, 3, program="new")
         self.tool("upgrade", self.data(1), "--yes")
-        self.stop(3)
+        self.cluster.stop(3)
         self.start(3, program="old")
         self.see("status", self.data(3))
-        self.stop(3)
+        self.cluster.stop(3)
         self.start(3, program="new")
         self.ready(3)
         self.cured()
 
     def test_diverged_state(self) -> None:
         self.found(1, 2, 3)
-        self.stop(3)
+        self.cluster.stop(3)
         self.start(3, program="drifting")
         self.ready(3)
 
@@ -285,7 +285,7 @@ class Faults(Cluster):
             answer = self.json("verify", self.data(1), code=REFUSED)
             return [host for group in answer.get("groups", []) for host in group["differing"]]
 
-        wait_for("host 3 to differ", lambda: differing() == [3])
+        wait_until("host 3 to differ", lambda: differing() == [3])
         self.see("verify", self.data(1), code=REFUSED)
         self.replace_disk(3, at=1)
         self.tool("verify", self.data(1))

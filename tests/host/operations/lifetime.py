@@ -4,13 +4,14 @@ Each step ends with a check of every write that was acknowledged since the first
 lose writes. There, the tool must have said beforehand which.
 """
 
-from cluster import Cluster
-from support import NOT_CONFIRMED, REFUSED, wait_for
+from cluster import Ledger
+from processes import wait_until
+from support import NOT_CONFIRMED, REFUSED
 
 HOSTS = (1, 2, 3)
 
 
-class Lifetime(Cluster):
+class Lifetime(Ledger):
     def test_no_write_is_lost_without_notice(self) -> None:
         self.found(*HOSTS)
         with self.load():
@@ -54,7 +55,7 @@ class Lifetime(Cluster):
         both = (f"{host}=127.0.1.{host},127.0.2.{host}" for host in HOSTS)
         self.must("raftcore", "certs", "renew", self.certificates, *both)
         self.copy_certificates(*HOSTS)
-        self.stop(*HOSTS)
+        self.cluster.stop(*HOSTS)
         self.addresses = {host: f"127.0.2.{host}:7100" for host in HOSTS}
         self.start(*HOSTS, program="new")
         self.ready(*HOSTS)
@@ -65,7 +66,7 @@ class Lifetime(Cluster):
         def known() -> dict[int, str]:
             return {member["host"]: member["address"] for member in self.status(host)["members"]}
 
-        wait_for("the new addresses", lambda: known() == self.addresses)
+        wait_until("the new addresses", lambda: known() == self.addresses)
 
     def renew_the_certificates_and_the_authority(self) -> None:
         def certificates() -> set[str]:
@@ -90,14 +91,14 @@ class Lifetime(Cluster):
 
     def skip_a_failing_command(self) -> None:
         self.skip(self.fail_a_command())
-        self.stop(*HOSTS)
+        self.cluster.stop(*HOSTS)
         self.start(*HOSTS, program="new")
         self.ready(*HOSTS)
 
     def recover_from_two_lost_members(self) -> None:
         with self.load():
             self.check()
-            self.stop(3)
+            self.cluster.stop(3)
             # The survivor misses these.
             self.write(10)
             self.destroy(1, 2)

@@ -11,10 +11,10 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from processes import OWN_NETWORK
+
 AT_A_TIME = int(os.environ.get("JOBS", "4"))
 MODULES = ("lifetime", "deployment", "faults")
-ALONE = ["unshare", "--map-root-user", "--net", "--mount"]
-ALONE += ["sh", "-c", 'ip link set lo up && exec "$@"', "-"]
 
 
 def names(test: unittest.TestSuite | unittest.TestCase) -> list[str]:
@@ -25,7 +25,7 @@ def names(test: unittest.TestSuite | unittest.TestCase) -> list[str]:
 
 def passes(name: str) -> bool:
     began = time.monotonic()
-    command = [*ALONE, sys.executable, "-B", "-m", "unittest", name]
+    command = [*OWN_NETWORK, sys.executable, "-B", "-m", "unittest", name]
     done = subprocess.run(
         command, cwd=Path(__file__).parent, text=True, capture_output=True, check=False
     )

@@ -1,13 +1,13 @@
 """What a StatefulSet gives its pods, made of namespaces: addresses, and a name server."""
 
-import os
 import socket
 import struct
 import threading
 from contextlib import suppress
 from pathlib import Path
 
-from support import Case, wait_for
+from processes import wait_until
+from support import Case
 
 GATEWAY = "10.77.0.1"
 DOMAIN = "default.svc.cluster.test"
@@ -67,9 +67,9 @@ class Network:
 
     def add_pod(self, address: str) -> list[str]:
         """Makes a namespace with this address. Returns the words that run a command in it."""
-        holder = self.case.spawn("pods", ("unshare", "--net", "cat"), os.environ)
+        holder = self.case.cluster.start(address, "unshare", "--net", "cat")
         namespace, own = Path(f"/proc/{holder.pid}/ns/net"), Path("/proc/self/ns/net")
-        wait_for("the namespace", lambda: namespace.readlink() != own.readlink())
+        wait_until("the namespace", lambda: namespace.readlink() != own.readlink())
         link = ("name", f"pod{holder.pid}", "up", "master", "pods")
         peer = ("peer", "name", "eth0", "netns", holder.pid)
         self.case.must("ip", "link", "add", *link, "type", "veth", *peer)

@@ -1,58 +1,27 @@
-"""What all these tests use: waiting, a folder, processes with logs, and the tool."""
+"""What all these tests use: the tool, and other commands."""
 
 import json
 import shlex
 import subprocess
-import tempfile
-import time
-import unittest
-from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
+
+from processes import ClusterTest, wait_until
 
 ROOT = Path(__file__).resolve().parents[3]
-PATIENCE_SECONDS = 120
 # The exit codes of the tool.
 REFUSED, NOT_RUNNING, UNKNOWN, NOT_CONFIRMED = 1, 3, 4, 5
-
-T = TypeVar("T")
-Process = subprocess.Popen[bytes]
-
-
-def wait_for(what: str, attempt: Callable[[], T | None]) -> T:
-    """The first result that is true."""
-    end, pause = time.monotonic() + PATIENCE_SECONDS, 0.02
-    while not (result := attempt()):
-        if time.monotonic() > end:
-            raise TimeoutError(f"waited in vain for {what}")
-        time.sleep(pause)
-        pause = min(pause * 1.5, 0.5)
-    return result
+# These commands succeed until a fault shows. Any other that must be refused may never succeed.
+PROBES = ("ready", "alive", "verify")
 
 
-class Case(unittest.TestCase):
-    """A test that prints its commands and logs. `main.py` shows them if it has failed."""
+class Case(ClusterTest):
+    """A test that prints its commands. `main.py` shows them if it has failed."""
 
     def setUp(self) -> None:
-        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="operations-")))
+        self.folder = self.cluster.folder
         self.commands: list[list[str]] = []
         self.printed = ""
-        self.addCleanup(self.print_logs)
-
-    def print_logs(self) -> None:
-        for log in sorted(self.folder.glob("*.log")):
-            print(f"---- {log.name}", *log.read_text().splitlines()[-60:], sep="\n")
-
-    def spawn(self, name: str, command: Sequence[object], env: Mapping[str, str]) -> Process:
-        """Starts a process that writes to NAME.log. It is killed at the end of the test."""
-        with (self.folder / f"{name}.log").open("a") as log:
-            words = [str(word) for word in command]
-            process = subprocess.Popen(
-                words, env=env, stdin=subprocess.PIPE, stdout=log, stderr=log
-            )
-        self.enterContext(process)
-        self.addCleanup(process.kill)
-        return process
 
     def execute(self, *command: object, stdin: str = "") -> subprocess.CompletedProcess[str]:
         words = [str(word) for word in command]
@@ -75,10 +44,11 @@ class Case(unittest.TestCase):
 
         def attempt() -> subprocess.CompletedProcess[str] | None:
             done = self.execute("raftcore", *arguments)
-            self.assertIn(done.returncode, (code, 0, REFUSED, NOT_RUNNING, UNKNOWN), done)
+            early = (0,) if arguments[0] in PROBES else ()
+            self.assertIn(done.returncode, (code, *early, REFUSED, NOT_RUNNING, UNKNOWN), done)
             return done if done.returncode == code else None
 
-        return wait_for(f"exit code {code} of raftcore {arguments}", attempt).stdout
+        return wait_until(f"exit code {code} of raftcore {arguments}", attempt).stdout
 
     def json(self, *arguments: object, code: int = 0) -> Any:
         return json.loads(self.tool(*arguments, "--json", code=code))

@@ -7,16 +7,12 @@ import subprocess
 import sys
 import tempfile
 import time
-import urllib.request
 from collections.abc import Callable, Mapping
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "support/python"))
 
-from processes import answer, free_port, running, with_free_ports
-
-# The tests take these from this module too.
-__all__ = ["answer", "free_port", "running"]
+from processes import Cluster, Process, free_addresses, request, with_free_ports
 
 ROOT = Path(__file__).resolve().parents[3]
 # A user's project takes the crates of others as this repository has compiled them. Ours come from
@@ -80,26 +76,25 @@ def repository(folder: Path) -> Path:
     return folder
 
 
-def wait_for_page(url: str) -> str:
-    """What a service answers once it has started."""
-    for _ in range(600):
-        try:
-            with urllib.request.urlopen(url, timeout=10) as page:
-                text: str = page.read().decode()
-                return text
-        except OSError:
-            time.sleep(0.1)
-    raise Failed(f"{url} does not answer")
+def try_greeting(program: Path) -> None:
+    with Process(program, folder=program.parent) as process:
+        expect("hello", process.read_line())
+
+
+def try_service(*command: str | Path, folder: Path) -> None:
+    """A key-value service starts in the folder of its sources, and serves its page."""
+    clients, peer = free_addresses([1, 2]).values()
+    with Process(*command, "--id", 1, "--cluster", f"1=http://{peer}", "--listen",
+                 f"http://{clients}", "--data", "data", folder=folder):
+        expect((folder / "page.html").read_text(), request([clients], "GET", "/_/")[1])
 
 
 def try_job_queue(program: Path) -> None:
     """The job queue of examples/host in three processes: what one takes, another one has."""
-    folder = program.parent
-    with running(program, "1", folder=folder) as first, \
-            running(program, "2", folder=folder) as second, \
-            running(program, "3", folder=folder):
-        number = answer(first, "push coffee")
-        expect(f"{number} coffee", answer(second, "list"))
+    with Cluster() as cluster:
+        first, second, _ = (cluster.start(id, program, id) for id in (1, 2, 3))
+        number = first.ask("push coffee")
+        expect(f"{number} coffee", second.call("list"))
 
 
 def copy_script(name: str, python: Path, folder: Path) -> Path:
@@ -112,12 +107,10 @@ def copy_script(name: str, python: Path, folder: Path) -> Path:
 
 
 def try_first_python_program(python: Path) -> None:
-    with tempfile.TemporaryDirectory(prefix="raftcore-first-") as scratch:
-        folder = Path(scratch)
-        program = copy_script("first.py", python, folder)
-        with running(program, "1", folder=folder) as first, \
-                running(program, "2", folder=folder), running(program, "3", folder=folder):
-            expect("1 ['hello']", answer(first, "hello"))
+    with Cluster() as cluster:
+        program = copy_script("first.py", python, cluster.folder)
+        first, *_ = (cluster.start(id, program, id) for id in (1, 2, 3))
+        expect("1 ['hello']", first.ask("hello"))
 
 
 def move_ports(source: Path) -> None:
@@ -134,7 +127,7 @@ def main(suite: Callable[[Path], object]) -> int:
             started = time.monotonic()
             try:
                 getattr(tests, name)()
-            except (Failed, EOFError) as problem:
+            except (Failed, EOFError, TimeoutError) as problem:
                 failed += 1
                 print(f"FAILED  {name[5:]}\n{problem}", flush=True)
             else:

@@ -20,7 +20,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support/python"))
 
 import core_members
 from core_members import Report
-from processes import Process, answer, running
+from processes import Process
 
 FOUNDERS, JOINERS = [1, 2, 3], [4, 5, 6]
 SAFE_WAYS = ("list given", "founders added again")
@@ -45,7 +45,7 @@ class Group:
         self.errors: list[tuple[int, str]] = []
 
     def ask(self, id: int, order: str, *arguments: object) -> None:
-        report = json.loads(answer(self.processes[id], json.dumps([id, order, *arguments])))
+        report = json.loads(self.processes[id].ask(json.dumps([id, order, *arguments])))
         if report is not None:
             self.reports[id] = report
             self.network.extend((id, to, message) for to, message in report["sent"])
@@ -133,9 +133,9 @@ class Upgrade(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
         def start(path: str) -> Process:
-            command = ("env", f"PYTHONPATH={path}", sys.executable, core_members.__file__)
-            process = cls.enterClassContext(running(*command, folder=Path.cwd(), stderr=None))
-            if (answer(process) == cls.package) != bool(path):
+            command, env = (sys.executable, core_members.__file__), {"PYTHONPATH": path}
+            process = cls.enterClassContext(Process(*command, folder=Path.cwd(), env=env))
+            if (process.read_line() == cls.package) != bool(path):
                 sys.exit("the members run on the wrong package")
             return process
 

@@ -14,8 +14,8 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support/python"))
 
 from host_data import ITEMS, expect
-from host_member import PATIENCE_SECONDS, Items
-from processes import free_addresses
+from host_member import Items
+from processes import PATIENCE_SECONDS, free_addresses
 
 import raftcore
 

@@ -8,14 +8,13 @@ Four hosts have three groups. Host 4 was added and host 3 was removed.
 
 import contextlib
 import sys
-import time
 from pathlib import Path
 from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support/python"))
 
-from host_member import PATIENCE_SECONDS, Items
-from processes import free_addresses
+from host_member import Items
+from processes import PATIENCE_SECONDS, free_addresses, wait_until
 
 import raftcore
 
@@ -44,10 +43,7 @@ def voters(group: raftcore.Group) -> list[int]:
 
 
 def wait_for_voters(group: raftcore.Group, expected: list[int]) -> None:
-    end = time.monotonic() + PATIENCE_SECONDS
-    while voters(group) != expected and time.monotonic() < end:
-        time.sleep(0.05)
-    expect("voters", voters(group), expected)
+    wait_until(f"the voters {expected}", lambda: voters(group) == expected)
 
 
 def write(folder: Path) -> None:

@@ -10,13 +10,15 @@ the folder of its package, and then answers each order with one line:
 """
 
 import sys
-import time
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-import raftcore
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support/python"))
 
-PATIENCE_SECONDS = 60
+from processes import PATIENCE_SECONDS, wait_until
+
+import raftcore
 
 
 class Items(raftcore.StateMachine):
@@ -37,14 +39,14 @@ class Items(raftcore.StateMachine):
 
 
 def lead(group: raftcore.Group, id: int) -> None:
-    end = time.monotonic() + PATIENCE_SECONDS
-    while group.status().leader != id:
-        try:
-            group.transfer_leadership(id, timeout=5)
-        except raftcore.RaftError:  # A leader gives a transfer up after one election timeout.
-            if time.monotonic() > end:
-                raise
-        time.sleep(0.01)
+    def leads() -> bool:
+        if group.status().leader != id:
+            # A leader gives a transfer up after one election timeout.
+            with suppress(raftcore.RaftError):
+                group.transfer_leadership(id, timeout=5)
+        return group.status().leader == id
+
+    wait_until(f"member {id} to lead", leads)
 
 
 def serve(folder: str, id: int, addresses: list[str]) -> None:

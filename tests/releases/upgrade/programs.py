@@ -11,14 +11,13 @@ from collections.abc import Callable
 from functools import cache, partial
 from pathlib import Path
 
+from processes import OWN_NETWORK
 from releases import RELEASES, ROOT, sources
 
 HERE = Path(__file__).resolve().parent
 WORK = ROOT / "target/compat"
 PYTHON = str(ROOT / "target/python-env/bin/python")
 LIBRARY = [str(ROOT / "target/release/libraftcore.a"), "-lpthread", "-ldl", "-lm"]
-# The programs of the host have fixed ports, so they get a network of their own.
-ALONE = ["unshare", "--map-root-user", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "-"]
 # The other parts of the tests have compiled the dependencies there.
 SHARED_BUILD = {"CARGO_BUILD_BUILD_DIR": str(ROOT / "target")}
 
@@ -194,13 +193,13 @@ def play_dialogue(
     release: str, path: str, *, members: int, line: str, answer: str, arguments: str = ""
 ) -> None:
     command = [*build(release, path), *arguments.split()]
-    run(*ALONE, sys.executable, HERE / "dialogue.py", str(members), line, answer, *command)
+    run(*OWN_NETWORK, sys.executable, HERE / "dialogue.py", str(members), line, answer, *command)
 
 
 def play_job_queue(release: str, path: str) -> None:
     """The release's own test of its job queue, which kills members and looks for lost jobs."""
     kills = sources(release) / "examples/host/kills.py"
-    run(*ALONE, sys.executable, kills, "--rounds", "1", *build(release, path))
+    run(*OWN_NETWORK, sys.executable, kills, "--rounds", "1", "--seed", "1", *build(release, path))
 
 
 ADDRESSES = "127.0.0.1:7101 127.0.0.1:7102 127.0.0.1:7103"

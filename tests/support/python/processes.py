@@ -1,21 +1,210 @@
-"""What the test scripts share to run programs: free ports, and processes that answer lines."""
+"""Clusters of processes for tests: starting, asking, killing, waiting, and free ports.
 
+    class Queue(ClusterTest):
+        def test_a_job_survives_a_kill(self) -> None:
+            for id in (1, 2, 3):
+                self.cluster.start(id, PROGRAM, id)
+            self.cluster[1].call("push tea")
+            self.cluster.kill(1)
+            self.assertIn("tea", self.cluster[2].call("list"))
+
+`Process` is one program that answers lines. `Cluster` has several in a temporary folder, and shows
+their logs after a failure. `ClusterTest` gives each test a cluster. `wait_until` waits for a
+condition, and `request` for an answer over HTTP. `free_port` finds ports; programs with fixed ones
+run behind `OWN_NETWORK`.
+"""
+
+import http.client
+import itertools
+import os
 import random
 import re
 import socket
 import subprocess
+import sys
+import tempfile
 import threading
-from collections.abc import Iterable, Iterator
-from contextlib import ExitStack, contextmanager, suppress
+import time
+import unittest
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import ExitStack, closing, suppress
 from pathlib import Path
+from typing import Any, TypeVar
 
 PATIENCE_SECONDS = 300
+"""Ends a test that hangs. No test asserts that something is faster."""
+OWN_NETWORK = ["unshare", "--map-root-user", "--net", "--mount"]
+OWN_NETWORK += ["sh", "-c", 'ip link set lo up && exec "$@"', "-"]
+RETRYABLE = re.compile("not accepted|the outcome is unknown")
+"""The texts of the host's errors after which a client tries again."""
+
+T = TypeVar("T")
+Name = int | str
+
+# A child that is being started would inherit the sockets with which `free_port` probes.
+_probing = threading.Lock()
+
+
+def wait_until(what: str, condition: Callable[[], T | None]) -> T:
+    """Returns the first result of `condition` that is true."""
+    began = time.monotonic()
+    while not (result := condition()):
+        waited = time.monotonic() - began
+        if waited > PATIENCE_SECONDS:
+            raise TimeoutError(f"waited in vain for {what}")
+        time.sleep(min(waited / 5, 0.5))
+    return result
+
+
+class Process(subprocess.Popen[str]):
+    """A program that reads lines and prints lines. It is killed at the end of a `with` block.
+
+    Its standard error is appended to `log`, if there is one. `env` adds to the environment.
+    """
+
+    def __init__(
+        self, *command: object, folder: Path, log: Path | None = None, env: Mapping[str, str] = {}
+    ) -> None:
+        with _probing, ExitStack() as files:
+            super().__init__(
+                [str(word) for word in command],
+                cwd=folder,
+                env={**os.environ, **env},
+                text=True,
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                stderr=files.enter_context(log.open("a")) if log else None,
+            )
+
+    def __exit__(self, *exception: Any) -> None:
+        self.kill()
+        with suppress(BrokenPipeError):
+            super().__exit__(*exception)
+
+    def tell(self, line: str) -> None:
+        assert self.stdin
+        with suppress(BrokenPipeError):  # `read_line` reports that the program has ended.
+            print(line, file=self.stdin, flush=True)
+
+    def read_line(self) -> str:
+        """Raises `EOFError` if the program ends first. A program that stays silent is killed."""
+        assert self.stdout
+        watchdog = threading.Timer(PATIENCE_SECONDS, self.kill)
+        watchdog.start()
+        try:
+            line: str = self.stdout.readline()
+        finally:
+            watchdog.cancel()
+        if not line:
+            raise EOFError(f"{self.args!r} ended, or was silent for {PATIENCE_SECONDS} s")
+        return line.strip()
+
+    def ask(self, line: str) -> str:
+        self.tell(line)
+        return self.read_line()
+
+    def call(self, line: str) -> str:
+        """Asks as a client of the host does: again, while the answer is a retryable error."""
+
+        def final_answer() -> list[str]:
+            answer = self.ask(line)
+            return [] if RETRYABLE.search(answer) else [answer]
+
+        return wait_until(f"an answer to {line!r}", final_answer)[0]
+
+
+class Cluster(ExitStack):
+    """Named processes in a temporary folder. Nothing is left of them after a `with` block."""
+
+    def __init__(self, parent: str | None = None) -> None:
+        super().__init__()
+        self.folder = Path(self.enter_context(tempfile.TemporaryDirectory(dir=parent)))
+        self.running: dict[Any, Process] = {}
+        """By name, those that were started, and neither killed nor stopped."""
+        self.log_files: dict[Name, Path] = {}
+        self.push(lambda failure, *_: self.print_logs() if failure else None)
+
+    def __getitem__(self, name: Name) -> Process:
+        """A process that must still run."""
+        process = self.running[name]
+        assert process.poll() is None, f"{name} ended by itself, with code {process.returncode}"
+        return process
+
+    def start(self, name: Name, *command: object, env: Mapping[str, str] = {}) -> Process:
+        log = self.log_files[name] = self.folder / f"{name}.stderr"
+        process = self.enter_context(Process(*command, folder=self.folder, log=log, env=env))
+        self.running[name] = process
+        return process
+
+    def kill(self, *names: Name) -> None:
+        for name in names:
+            self[name].kill()
+        self.stop(*names)
+
+    def stop(self, *names: Name, signal: int | None = None) -> list[int]:
+        """Sends a signal, or else ends the input. Waits, and returns the exit codes."""
+        processes = [self.running.pop(name) for name in names]
+        for process in processes:
+            if signal:
+                process.send_signal(signal)
+            elif process.stdin:
+                with suppress(BrokenPipeError):
+                    process.stdin.close()
+        return [process.wait(PATIENCE_SECONDS) for process in processes]
+
+    def log(self, *names: Name) -> str:
+        """What these processes, or else all, have written to standard error in all their runs."""
+        files = (self.log_files[name] for name in names or self.log_files)
+        return "".join(file.read_text(errors="replace") for file in files if file.exists())
+
+    def print_logs(self) -> None:
+        for name in self.log_files:
+            print(f"---- {name}", *self.log(name).splitlines()[-60:], sep="\n", file=sys.stderr)
+
+
+class ClusterTest(unittest.TestCase):
+    """Each test has an empty cluster."""
+
+    cluster: Cluster
+
+    def run(self, result: unittest.TestResult | None = None) -> unittest.TestResult:
+        result = result or self.defaultTestResult()
+        before = len(result.errors + result.failures)
+        with Cluster() as self.cluster:
+            super().run(result)
+            if len(result.errors + result.failures) > before:
+                self.cluster.print_logs()
+        return result
+
+
+def request(
+    servers: Iterable[str], method: str, path: str, body: str = "", **headers: object
+) -> tuple[int, str]:
+    """Status and body. Tries the servers in turn, while they are down or answer 503 or 504.
+
+    An underscore in the name of a header stands for a hyphen.
+    """
+    named = {name.replace("_", "-"): str(value) for name, value in headers.items()}
+    turns = itertools.cycle(servers)
+
+    def final_answer() -> tuple[int, str] | None:
+        link = http.client.HTTPConnection(next(turns), timeout=PATIENCE_SECONDS)
+        with suppress(OSError, http.client.HTTPException), closing(link):
+            link.request(method, path, body or None, named)
+            response = link.getresponse()
+            if response.status not in (503, 504):
+                return response.status, response.read().decode()
+        return None
+
+    return wait_until(f"an answer to {method} {path}", final_answer)
+
+
+# ---- Ports
+
 # The system gives ports from 32768 on to outgoing connections, also while a member is down.
 PORTS = range(10000, 30000)
 BLOCK = 4
 RESERVED = 100
-
-Process = subprocess.Popen[str]
 
 
 def _own_blocks() -> Iterator[int]:
@@ -34,12 +223,12 @@ def _own_blocks() -> Iterator[int]:
         yield from range(start, start + RESERVED, BLOCK)
 
 
-_blocks, _blocks_lock = _own_blocks(), threading.Lock()
+_blocks = _own_blocks()
 
 
 def free_port() -> int:
     """A free port on the loopback, with three more behind it. Each call returns other ones."""
-    with _blocks_lock:
+    with _probing:
         for first in _blocks:
             with suppress(OSError), ExitStack() as probes:
                 for port in range(first, first + BLOCK):
@@ -56,43 +245,3 @@ def with_free_ports(source: str) -> str:
     """The source of an example with free ports for 7100 to 7103, which may be in use here."""
     first = free_port()
     return re.sub(r"\b710([0-3])\b", lambda found: str(first + int(found[1])), source)
-
-
-@contextmanager
-def running(
-    *command: str | Path, folder: Path, stderr: int | None = subprocess.DEVNULL
-) -> Iterator[Process]:
-    """A process that reads lines and prints lines. It is killed at the end."""
-    process = subprocess.Popen(
-        command, cwd=folder, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=stderr
-    )
-    try:
-        yield process
-    finally:
-        process.kill()
-        with suppress(BrokenPipeError), process:  # Closes the pipes, and waits.
-            pass
-
-
-def tell(process: Process, line: str) -> None:
-    assert process.stdin
-    print(line, file=process.stdin, flush=True)
-
-
-def answer(process: Process, line: str | None = None) -> str:
-    """Types a line, if there is one, and returns the next line that the program prints.
-
-    Raises `EOFError` if the program ends first. A program that stays silent is killed.
-    """
-    assert process.stdout
-    if line is not None:
-        tell(process, line)
-    watchdog = threading.Timer(PATIENCE_SECONDS, process.kill)
-    watchdog.start()
-    try:
-        printed: str = process.stdout.readline()
-    finally:
-        watchdog.cancel()
-    if not printed:
-        raise EOFError(f"{process.args!r} ended, or was silent for {PATIENCE_SECONDS} s")
-    return printed.strip()

@@ -1,0 +1,53 @@
+"""The key-value services: the demo's nodes, with the folder and the logs of a `Cluster`."""
+
+# The demo has no annotations.
+# mypy: allow-untyped-calls
+
+import sys
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+sys.path.append(str(Path(__file__).resolve().parents[3] / "examples/core/demo"))
+
+import cluster as demo
+from processes import PATIENCE_SECONDS, Cluster, wait_until
+
+Client, NoAnswer = demo.Client, demo.NoAnswer
+STEADY = ("--tick-ms", "200")
+"""An election timeout of two seconds, so that a busy machine causes no election."""
+
+
+class Service(demo.Cluster):
+    """Nodes that use the commands in turn. They are killed when `cluster` ends."""
+
+    def __init__(
+        self, cluster: Cluster, commands: list[list[str]], size: int, arguments: Sequence[str] = ()
+    ) -> None:
+        self.cluster = cluster
+        super().__init__(commands, size, arguments, cluster.folder)
+
+    def new_node(self, number: int) -> Any:
+        node = super().new_node(number)
+        self.cluster.log_files[number] = Path(node.log_path)
+        self.cluster.callback(node.kill)
+        return node
+
+    def start_all(self) -> Any:
+        """Starts all nodes, and returns the leader once all follow it."""
+        for node in self.nodes.values():
+            self.start(node)
+
+        def agreed() -> Any:
+            for node in self.nodes.values():
+                assert node.running, f"node {node.id} has ended"
+            leader, *others = {(node.status() or {}).get("leader") for node in self.nodes.values()}
+            return not others and self.nodes.get(leader)
+
+        return wait_until("a leader", agreed)
+
+    def wait_for_leader(self, seconds: float = PATIENCE_SECONDS, other_than: Any = None) -> Any:
+        return super().wait_for_leader(seconds, other_than)
+
+    def wait_caught_up(self, node: Any, index: int, seconds: float = PATIENCE_SECONDS) -> Any:
+        return super().wait_caught_up(node, index, seconds)
