@@ -1,101 +1,45 @@
-// Three nodes, one in each language, as processes of this test's: started, killed, asked.
+// The nodes that nodes.py runs, as the page's test sees them.
 import { spawn } from "node:child_process";
-import { mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
-import { createServer } from "node:net";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { once } from "node:events";
+import { createInterface } from "node:readline";
 
-const COMMANDS = [
-  ["target/kv-c/kv-c"],
-  ["target/kv-go/kv-go"],
-  ["target/python-env/bin/python", "examples/core/kv-python/main.py"],
-];
+/** Ends a test that hangs. */
+export const PATIENCE_MS = 300_000;
 
 export const pause = ms => new Promise(resolve => setTimeout(resolve, ms));
 
 /** Calls `look` until it returns something true, and returns that. */
-export async function until(what, look, seconds = 20) {
-  const end = Date.now() + 1000 * seconds;
-  for (;;) {
+export async function until(what, look) {
+  for (const end = Date.now() + PATIENCE_MS; Date.now() < end; await pause(50)) {
     const found = await look();
     if (found) return found;
-    if (Date.now() > end) throw new Error(`waited ${seconds} s in vain for ${what}`);
-    await pause(50);
   }
+  throw new Error(`waited in vain for ${what}`);
 }
 
-async function freePort() {
-  const server = createServer();
-  await new Promise(resolve => server.listen(0, "127.0.0.1", resolve));
-  const { port } = server.address();
-  await new Promise(resolve => server.close(resolve));
-  return port;
+const child = spawn("python3", ["tests/services/page/nodes.py"],
+  { stdio: ["pipe", "pipe", "inherit"] });
+const ended = once(child, "exit");
+const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
+
+async function ask(order) {
+  if (order) child.stdin.write(`${order}\n`);
+  const { value, done } = await lines.next();
+  if (done) throw new Error("nodes.py has ended");
+  return value;
 }
 
-export class Cluster {
-  constructor() {
-    this.folder = mkdtempSync(join(tmpdir(), "raftcore-page-"));
-    this.nodes = [];
-  }
-
-  async start() {
-    for (const [i, command] of COMMANDS.entries()) {
-      const peers = `http://127.0.0.1:${await freePort()}`;
-      const url = `http://127.0.0.1:${await freePort()}`;
-      this.nodes.push({ id: i + 1, command, peers, url, process: null });
-    }
-    this.nodes.forEach(node => this.startNode(node));
-    return this.leader();
-  }
-
-  startNode(node) {
-    const members = this.nodes.map(({ id, peers }) => `${id}=${peers}`).join();
-    const [program, ...rest] = node.command;
-    const log = openSync(this.logOf(node), "a");
-    node.process = spawn(program, [...rest, "--id", node.id, "--cluster", members, "--listen",
-      node.url, "--data", join(this.folder, `node${node.id}`)], { stdio: ["ignore", log, log] });
-  }
-
-  /** kill -9, and waits for the end. */
-  async kill(node) {
-    if (!node.process || node.process.exitCode !== null || node.process.signalCode) return;
-    const ended = new Promise(resolve => node.process.once("exit", resolve));
-    node.process.kill("SIGKILL");
-    await ended;
-  }
-
-  async status(node) {
-    try {
-      const answer = await fetch(`${node.url}/_/status`, { signal: AbortSignal.timeout(1000) });
-      return await answer.json();
-    } catch {
-      return null;
-    }
-  }
-
-  /** The leader that every running node follows. */
-  leader(otherThan = null) {
-    return until("a leader", async () => {
-      const running = this.nodes.filter(node => node.process.exitCode === null
-        && !node.process.signalCode);
-      const seen = await Promise.all(running.map(node => this.status(node)));
-      const id = seen[0]?.leader;
-      const agreed = id && seen.every(status => status?.leader === id);
-      return agreed && id !== otherThan?.id && this.nodes.find(node => node.id === id);
-    });
-  }
-
-  logOf(node) {
-    return join(this.folder, `node${node.id}.log`);
-  }
-
-  logs() {
-    const tail = node => readFileSync(this.logOf(node), "utf8").split("\n").slice(-12).join("\n");
-    return this.nodes.map(node => `--- node ${node.id}\n${tail(node)}`).join("\n");
-  }
-
-  async end() {
-    await Promise.all(this.nodes.map(node => this.kill(node)));
-    rmSync(this.folder, { recursive: true, force: true });
-  }
-}
+export const cluster = {
+  nodes: (await ask()).split(" ").map((url, i) => ({ id: i + 1, url, isRunning: true })),
+  running: () => cluster.nodes.filter(node => node.isRunning),
+  start: node => { node.isRunning = true; return ask(`start ${node.id}`); },
+  kill: node => { node.isRunning = false; return ask(`kill ${node.id}`); },
+  printLogs: () => ask("logs"),
+  end: () => { child.stdin.end(); return ended; },
+  status: node => fetch(`${node.url}/_/status`).then(answer => answer.json()).catch(() => null),
+  /** The running leader that every running node follows. */
+  leader: () => until("a leader", async () => {
+    const seen = await Promise.all(cluster.running().map(cluster.status));
+    return cluster.running().find(node => seen.every(status => status?.leader === node.id));
+  }),
+};

@@ -8,7 +8,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
-import { Cluster, pause, until } from "./cluster.mjs";
+import { PATIENCE_MS, cluster, pause, until } from "./cluster.mjs";
 
 const { chromium } = createRequire(resolve("target/page/x"))("playwright-core");
 const LANGUAGES = ["C", "Go", "Python"];
@@ -25,7 +25,7 @@ const ok = what => { checks.push(what); console.log(`  ok  ${what}`); };
 async function open(browser, node, away, options = {}, prepare = () => {}) {
   const page = await browser.newPage({ viewport: DESK, reducedMotion: "reduce", ...options });
   page.errors = [];
-  page.setDefaultTimeout(20_000);
+  page.setDefaultTimeout(PATIENCE_MS);
   page.on("pageerror", error => page.errors.push(String(error)));
   page.on("console", message => {
     const { url } = message.location();
@@ -81,8 +81,7 @@ async function writesAndReads(page, cluster, value) {
   await page.keyboard.type(value);
   await page.keyboard.press("Enter");
   await page.getByRole("status").getByText(/^Written: /).waitFor();
-  for (const node of cluster.nodes.filter(one => one.process.exitCode === null
-    && !one.process.signalCode)) {
+  for (const node of cluster.running()) {
     const answer = await fetch(`${node.url}/_/kv/${encodeURIComponent("schlüssel/1 ?#")}`);
     assert.equal(await answer.text(), value);
   }
@@ -110,7 +109,7 @@ async function followsAKill(page, cluster, away) {
   const dead = await cluster.leader();
   away.add(dead.id);
   await cluster.kill(dead);
-  const next = await cluster.leader(dead);
+  const next = await cluster.leader();
   await leads(page, next.id);
   await card(page, dead.id).getByText("no answer", { exact: true }).waitFor();
   const { term } = await cluster.status(next);
@@ -118,7 +117,7 @@ async function followsAKill(page, cluster, away) {
   ok("a leader that is killed is shown as away, and the next one as leader");
   await writesAndReads(page, cluster, "while one is away");
   ok("keys are written and read while it is away");
-  cluster.startNode(dead);
+  await cluster.start(dead);
   await card(page, dead.id).getByText("follower", { exact: true }).waitFor();
   away.delete(dead.id);
   ok("it is shown as soon as it is back");
@@ -132,7 +131,7 @@ async function losesItsOwnNode(page, cluster, node, away) {
   const other = cluster.nodes.find(one => one !== node);
   const link = alert.getByRole("link", { name: `The page of node ${other.id}` });
   assert.equal(await link.getAttribute("href"), `${other.url}/_/`);
-  cluster.startNode(node);
+  await cluster.start(node);
   await alert.waitFor({ state: "hidden" });
   away.delete(node.id);
   ok("when its own node is away, the page says so and links to the others'");
@@ -259,7 +258,7 @@ async function picture(browser, cluster, file) {
   await pause(20_000);
   const dead = cluster.nodes[2];
   await cluster.kill(dead);
-  await cluster.leader(dead);
+  await cluster.leader();
   await pause(15_000);
   await desk.getByLabel("Value").fill("bar");
   await desk.getByRole("button", { name: "Write" }).click();
@@ -281,11 +280,9 @@ async function picture(browser, cluster, file) {
   console.log(`${file}: the page as it was`);
 }
 
-const cluster = new Cluster();
 let browser = null;
 let code = 1;
 try {
-  await cluster.start();
   browser = await chromium.launch({ executablePath: process.env.CHROMIUM, args: ["--no-sandbox"] });
   if (process.argv[2] === "--picture") await picture(browser, cluster, process.argv[3]);
   else {
@@ -294,7 +291,8 @@ try {
   }
   code = 0;
 } catch (problem) {
-  console.error(problem, `\n${cluster.logs()}`);
+  console.error(problem);
+  await cluster.printLogs();
 } finally {
   await browser?.close();
   await cluster.end();

@@ -7,58 +7,61 @@ One cluster of three serves all tests of `Clients`, another those of `Peers`; af
 nodes must still run and respond.
 """
 
-import os
 import random
 import select
-import shlex
 import signal
 import socket
 import struct
-import sys
-import tempfile
-import threading
-import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-sys.path.insert(
-    0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../examples/core/demo")
+from connections import Connections  # noqa: F401 - a part of this suite
+from disks import Disks  # noqa: F401 - a part of this suite
+from members import Members  # noqa: F401 - a part of this suite
+from support import (
+    COMMAND,
+    PATIENCE_SECONDS,
+    Client,
+    Cluster,
+    Service,
+    ServiceTest,
+    exit_code,
+    role,
+    wait_until,
 )
+from texts import LISTED, is_listed
 
-from cluster import Client, Cluster, wait_until  # noqa: E402
-from connections import Connections  # noqa: E402, F401 - a part of this suite
-from disks import Disks  # noqa: E402, F401 - a part of this suite
-from members import Members  # noqa: E402, F401 - a part of this suite
-from texts import LISTED, is_listed  # noqa: E402
-
-COMMAND = shlex.split(os.environ.get("KV_BINARY", "kv-c"))
 LIMITS = ["--max-key", "64", "--max-value", "1000", "--max-peer-body", "70000"]
 
 
-class ClusterCase(unittest.TestCase):
+class ClusterCase(ServiceTest):
     """Three nodes, which must still work after each test."""
 
-    arguments = LIMITS
+    @classmethod
+    def arguments(cls):
+        return LIMITS
 
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster([COMMAND], arguments=cls.arguments)
-        cls.addClassCleanup(cls.cluster.clean_up)
-        for node in cls.cluster.nodes.values():
-            cls.cluster.start(node)
-        cls.leader, cls.status = cls.cluster.wait_for_leader()
-        cls.follower = next(n for n in cls.cluster.nodes.values() if n is not cls.leader)
+        cls.shared = cls.enterClassContext(Cluster())
+        # These tests need no second election, so its timeout is five seconds.
+        cls.service = Service(cls.shared, [COMMAND], 3, ["--tick-ms", "500", *cls.arguments()])
+        cls.leader = cls.service.start_all()
+        cls.follower = next(n for n in cls.service.nodes.values() if n is not cls.leader)
 
     @classmethod
     def tearDownClass(cls):
-        for node in cls.cluster.nodes.values():
-            code = node.stop(20)
+        for node in cls.service.nodes.values():
+            code = node.stop(PATIENCE_SECONDS)
             if code != 0:
                 raise AssertionError(f"node {node.id} exited with {code}\n{node.log_tail(40)}")
 
+    def setUp(self):
+        self.cluster.log_files = self.shared.log_files
+
     def tearDown(self):
-        for node in self.cluster.nodes.values():
-            self.assertTrue(node.running, f"node {node.id} is gone\n{node.log_tail()}")
+        for node in self.service.nodes.values():
+            self.assertTrue(node.running, f"node {node.id} is gone")
             self.assertIsNotNone(node.status(), f"node {node.id} does not answer")
 
     def expect(self, node, status, method, path, body=None, headers=None, reason=""):
@@ -174,7 +177,11 @@ class Clients(ClusterCase):
     def test_a_members_url_is_its_own(self):
         url = self.follower.peer_url
         self.expect(
-            self.leader, 409, "POST", "/4", url.encode(),
+            self.leader,
+            409,
+            "POST",
+            "/4",
+            url.encode(),
             reason=f"node {self.follower.id} is a member already, at {url}",
         )
 
@@ -194,7 +201,7 @@ class Clients(ClusterCase):
             answer = raw(
                 self.leader.client_port,
                 f"{method} {path} HTTP/1.1\r\nHost: x\r\n\r\n".encode(),
-                patience=5,
+                patience=PATIENCE_SECONDS,
             )
             self.assertIn(b" 411 ", answer.split(b"\r\n")[0])
 
@@ -320,7 +327,9 @@ class Peers(ClusterCase):
             f"Raft-Url: {self.follower.peer_url}\r\n\r\n"
         )
         heard = b""
-        with socket.create_connection(("127.0.0.1", self.leader.peer_port), timeout=10) as thief:
+        with socket.create_connection(
+            ("127.0.0.1", self.leader.peer_port), PATIENCE_SECONDS
+        ) as thief:
             thief.sendall(head.encode())
             while not heard.endswith(b"\r\n0\r\n\r\n") and (chunk := thief.recv(65536)):
                 heard += chunk
@@ -337,14 +346,10 @@ class Secrets(ClusterCase):
     """A cluster whose peers have a secret."""
 
     @classmethod
-    def setUpClass(cls):
-        directory = tempfile.TemporaryDirectory()
-        cls.addClassCleanup(directory.cleanup)
-        path = os.path.join(directory.name, "secret")
-        with open(path, "w", encoding="ascii") as file:
-            file.write("the-right-one\n")
-        cls.arguments = ["--secret-file", path]
-        super().setUpClass()
+    def arguments(cls):
+        path = cls.shared.folder / "secret"
+        path.write_text("the-right-one\n")
+        return ["--secret-file", str(path)]
 
     def test_who_does_not_bear_it_is_not_heard(self):
         client = Client(self.leader.peer_port, keep_alive=False)
@@ -368,38 +373,34 @@ class Secrets(ClusterCase):
     def test_a_member_without_it_logs_that_it_is_refused(self):
         self.follower.kill()
         term = self.leader.status()["term"]
-        self.follower.start(["--cluster", self.cluster.members])
+        self.follower.start(["--cluster", self.service.members])
         refusal = "refuses a stream: the cluster's secret is missing or wrong"
-        wait_until(lambda: refusal in self.follower.log_tail(100), 20, "a refusal", self.cluster)
+        wait_until("a refusal", lambda: refusal in self.follower.log_tail(100))
         self.assertEqual(self.leader.status()["term"], term)
         self.follower.kill()
-        self.cluster.start(self.follower)
-        self.cluster.wait_caught_up(self.follower, self.leader.status()["commit"])
+        self.service.start(self.follower)
+        self.service.wait_caught_up(self.follower, self.leader.status()["commit"])
 
 
-class Recovery(unittest.TestCase):
+class Recovery(ServiceTest):
     """One node of three is left."""
 
     def test_the_last_node_goes_on_alone_and_founds_the_cluster_anew(self):
-        cluster = Cluster([COMMAND], arguments=["--tick-ms", "50", "--timeout-ms", "2000"])
-        self.addCleanup(cluster.clean_up)
-        for node in cluster.nodes.values():
-            cluster.start(node)
-        leader, _ = cluster.wait_for_leader()
+        leader, service = self.start(3), self.service
         for i in range(30):
             answer = leader.ask("PUT", f"/{i}", str(i).encode(), {"Request-Id": f"id-{i}"})
             self.assertEqual(answer.status, 204)
-        cluster.wait_caught_up(cluster.nodes[1], leader.status()["commit"])
-        one, *lost = cluster.nodes.values()
-        for node in cluster.nodes.values():
+        service.wait_caught_up(service.nodes[1], leader.status()["commit"])
+        one, *lost = service.nodes.values()
+        for node in service.nodes.values():
             node.kill()
-        cluster.start(one)
-        wait_until(lambda: one.status() is not None, 10, "the node to serve", cluster)
+        service.start(one)
+        wait_until("the node to serve", lambda: one.status() is not None)
         self.assertEqual(one.ask("PUT", "/new", b"x").status, 503)
 
-        one.stop()
-        cluster.start(one, "--force-new-cluster")
-        wait_until(lambda: (s := one.status()) and s["role"] == "leader", 10, "a leader", cluster)
+        one.stop(PATIENCE_SECONDS)
+        service.start(one, "--force-new-cluster")
+        wait_until("a leader", lambda: role(one) == "leader")
         self.assertEqual([m["id"] for m in one.status()["members"]], [1])
         self.assertEqual(one.status()["removed"], [2, 3])
         for i in range(30):
@@ -409,56 +410,56 @@ class Recovery(unittest.TestCase):
 
         # With the option again, nothing happens. The lost nodes are refused. A new node can be
         # added.
-        one.stop()
-        cluster.start(one, "--force-new-cluster")
-        wait_until(lambda: (s := one.status()) and s["role"] == "leader", 10, "a leader", cluster)
+        one.stop(PATIENCE_SECONDS)
+        service.start(one, "--force-new-cluster")
+        wait_until("a leader", lambda: role(one) == "leader")
         for node in lost:
-            cluster.start(node)
-            wait_until(lambda gone=node: not gone.running, 20, "the lost node to stop", cluster)
-        new = cluster.new_node(4)
+            service.start(node)
+            exit_code(node)
+        new = service.new_node(4)
         answer = one.ask("POST", "/4", new.peer_url.encode())
         self.assertEqual(answer.status, 204, answer.reason)
-        cluster.join(new)
-        cluster.wait_caught_up(new, int(answer.headers["Raft-Index"]))
+        service.join(new)
+        service.wait_caught_up(new, int(answer.headers["Raft-Index"]))
         self.assertEqual(new.ask("GET", "/7").body, b"7")
 
     def test_where_nothing_is_stored_nothing_is_recovered(self):
-        cluster = Cluster([COMMAND], size=1)
-        self.addCleanup(cluster.clean_up)
-        one = cluster.nodes[1]
-        cluster.start(one, "--force-new-cluster")
-        wait_until(lambda: not one.running, 10, "the node to stop", cluster)
-        self.assertEqual(one.process.returncode, 3, one.log_tail())
+        self.plan(1)
+        one = self.service.nodes[1]
+        self.service.start(one, "--force-new-cluster")
+        self.assertEqual(exit_code(one), 3)
         self.assertIn("nothing is stored", one.log_tail())
 
+    def test_without_a_leader_a_write_does_not_wait_for_one(self):
+        """The client would give up long before this timeout."""
+        leader = self.start(3, "--timeout-ms", "600000")
+        for node in self.service.nodes.values():
+            if node is not leader:
+                node.kill()
+        wait_until("the leader to step down", lambda: role(leader) not in ("leader", None))
+        answer = leader.ask("PUT", "/key", b"value")
+        self.assertEqual((answer.status, answer.reason), (503, "no leader is known"))
 
-class Overload(unittest.TestCase):
+
+class Overload(ServiceTest):
     """More requests than can be applied."""
 
     def refusal(self, *arguments):
         """Returns the first 503 that one of many writers gets."""
-        cluster = Cluster([COMMAND], arguments=arguments)
-        self.addCleanup(cluster.clean_up)
-        for node in cluster.nodes.values():
-            cluster.start(node)
-        leader, _ = cluster.wait_for_leader()
-        refusals, end = [], time.monotonic() + 20
+        leader, refusals = self.start(3, *arguments), []
 
         def write(writer):
             client = Client(leader.client_port)
             self.addCleanup(client.close)
-            for i in range(100_000):
-                if refusals or time.monotonic() > end:
+            for i in range(2000):
+                if refusals:
                     return
                 answer = client.request("PUT", f"/{writer}", str(i).encode())
                 if answer.status != 204:
                     refusals.append(answer)
 
-        writers = [threading.Thread(target=write, args=(i,)) for i in range(24)]
-        for thread in writers:
-            thread.start()
-        for thread in writers:
-            thread.join()
+        with ThreadPoolExecutor(24) as pool:
+            list(pool.map(write, range(24)))
         self.assertTrue(refusals, "nobody was refused")
         self.assertEqual(leader.ask("PUT", "/after", b"x").status, 204)
         answer = refusals[0]
@@ -475,19 +476,12 @@ class Overload(unittest.TestCase):
         self.assertIn("too many requests", self.refusal("--max-pending", "3"))
 
 
-class Patience(unittest.TestCase):
+class Patience(ServiceTest):
     """Nodes that are new, down, stopped or removed, and clients that disconnect."""
 
-    arguments = ["--timeout-ms", "1500", "--tick-ms", "50"]
-    arguments += ["--snapshot-entries", "20", "--catch-up-entries", "2"]
-
     def setUp(self):
-        self.cluster = Cluster([COMMAND], arguments=self.arguments)
-        self.addCleanup(self.cluster.clean_up)
-        for node in self.cluster.nodes.values():
-            self.cluster.start(node)
-        self.leader, _ = self.cluster.wait_for_leader()
-        self.others = [n for n in self.cluster.nodes.values() if n is not self.leader]
+        self.leader = self.start(3, "--snapshot-entries", "20", "--catch-up-entries", "2")
+        self.others = [n for n in self.service.nodes.values() if n is not self.leader]
 
     def test_without_a_quorum_nothing_is_promised(self):
         self.assertEqual(self.leader.ask("PUT", "/key", b"old").status, 204)
@@ -499,16 +493,13 @@ class Patience(unittest.TestCase):
         )
         answer = self.leader.ask("PUT", "/key", b"new")
         self.assertEqual((answer.status, answer.headers["Raft-Outcome"]), (503, "unknown"))
-        self.assertEqual(answer.reason, "outcome unknown: not applied within 1500 ms")
+        self.assertEqual(answer.reason, "outcome unknown: not applied within 5000 ms")
         answer = self.leader.ask("GET", "/key")
-        reason = "no leader confirmed the read within 1500 ms"
+        reason = "no leader confirmed the read within 5000 ms"
         self.assertEqual((answer.status, answer.reason), (503, reason))
         self.assertEqual(self.leader.ask("GET", "/key?stale=1").body, b"old")
-        wait_until(lambda: (self.leader.status() or {}).get("role", "leader") != "leader", 10,
-                   "the leader to step down")
-        started = time.monotonic()
+        wait_until("the leader to step down", lambda: role(self.leader) not in ("leader", None))
         answer = self.leader.ask("PUT", "/key", b"newer")
-        self.assertLess(time.monotonic() - started, 1.4, "it waited for a leader")
         self.assertEqual((answer.status, answer.headers["Raft-Outcome"]), (503, "refused"))
         self.assertEqual(answer.reason, "no leader is known")
         self.assertEqual(answer.headers["Retry-After"], "1")
@@ -517,20 +508,19 @@ class Patience(unittest.TestCase):
         self.assertEqual((answer.status, answer.reason), (503, "no leader is known"))
         for node in self.others:
             node.kill(signal.SIGCONT)
-        self.cluster.wait_for_leader()
+        self.service.wait_for_leader()
         self.assertIn(self.leader.ask("GET", "/key").body, (b"old", b"new", b"x"))
-        for node in self.cluster.nodes.values():
-            self.assertEqual(node.stop(20), 0, node.log_tail())
+        for node in self.service.nodes.values():
+            self.assertEqual(node.stop(PATIENCE_SECONDS), 0, node.log_tail())
 
     def test_a_frozen_leader_is_replaced_and_returns_as_follower(self):
         self.leader.kill(signal.SIGSTOP)
-        new, status = self.cluster.wait_for_leader(other_than=self.leader)
+        new, status = self.service.wait_for_leader(other_than=self.leader)
         self.assertEqual(new.ask("PUT", "/key", b"while it was frozen").status, 204)
         self.leader.kill(signal.SIGCONT)
         answer = wait_until(
-            lambda: (a := self.leader.ask("GET", "/key")).status != 503 and a,
-            10,
             "the frozen node's answer",
+            lambda: (a := self.leader.ask("GET", "/key")).status != 503 and a,
         )
         self.assertEqual(answer.body, b"while it was frozen")
         self.assertGreaterEqual(self.leader.status()["term"], status["term"])
@@ -542,19 +532,19 @@ class Patience(unittest.TestCase):
         self.assertEqual(first.status, 204)
         for i in range(50):
             self.assertEqual(self.leader.ask("PUT", "/key", str(i).encode()).status, 204)
-        new = self.cluster.new_node(4)
+        new = self.service.new_node(4)
         added = self.leader.ask("POST", "/4", new.peer_url.encode())
         self.assertEqual(added.status, 204, added.reason)
-        self.cluster.join(new)
-        status = self.cluster.wait_caught_up(new, int(added.headers["Raft-Index"]))
+        self.service.join(new)
+        status = self.service.wait_caught_up(new, int(added.headers["Raft-Index"]))
         self.assertEqual(status["snapshots"]["installed"], 1)
 
         def transfer():
             """It can only lead once it has applied that it is a voter."""
             self.leader.ask("PUT", "/_/leader", b"4")
-            return (new.status() or {}).get("role") == "leader"
+            return role(new) == "leader"
 
-        wait_until(transfer, 10, "the new leader", self.cluster)
+        wait_until("the new leader", transfer)
         again = new.ask("PUT", "/key", b"first", headers)
         self.assertEqual(again.headers["Raft-Index"], first.headers["Raft-Index"])
         self.assertEqual(new.ask("GET", "/key").body, b"49")
@@ -563,9 +553,9 @@ class Patience(unittest.TestCase):
         """It may arrive late. Only this test sends messages as the leader meanwhile."""
         self.assertEqual(self.leader.ask("PUT", "/key", b"x").status, 204)
         node = self.others[0]
-        wait_until(lambda: (node.status() or {}).get("applied", 0) >= 4, 10, "the write to arrive")
+        wait_until("the write to arrive", lambda: (node.status() or {}).get("applied", 0) >= 4)
         status = node.status()
-        for other in self.cluster.nodes.values():
+        for other in self.service.nodes.values():
             if other is not node:
                 other.kill(signal.SIGSTOP)
 
@@ -583,86 +573,79 @@ class Patience(unittest.TestCase):
 
         early = [b"\0" * 7 + b"\1", b"\x7f" + b"\xff" * 7]
         early += [struct.pack(">Q", node.id) + name for name in early]
+
+        def is_answered():
+            say(8)  # a heartbeat
+            for name in early:
+                say(16, question(name))
+            return read.done()
+
         with ThreadPoolExecutor(1) as clients:
             read = clients.submit(node.ask, "GET", "/key")
-            while not read.done():
-                say(8)  # a heartbeat
-                for name in early:
-                    say(16, question(name))
-                time.sleep(0.05)
+            wait_until("the answer to the read", is_answered)
         self.assertEqual(read.result().status, 503)
 
     def test_leadership_is_handed_over_when_a_follower_is_asked(self):
         to = self.others[0]
         answer = self.others[1].ask("PUT", "/_/leader", str(to.id).encode())
         self.assertEqual(answer.status, 204, answer.reason)
-        wait_until(lambda: (to.status() or {}).get("role") == "leader", 10, "the new leader",
-                   self.cluster)
+        wait_until("the new leader", lambda: role(to) == "leader")
 
     def test_the_leader_can_be_removed_through_a_follower(self):
         self.assertEqual(self.leader.ask("PUT", "/key", b"value").status, 204)
         answer = self.others[0].ask("DELETE", f"/{self.leader.id}")
         self.assertEqual(answer.status, 204, answer.reason)
-        wait_until(lambda: not self.leader.running, 10, "the removed leader to stop", self.cluster)
-        self.assertEqual(self.leader.process.returncode, 0)
-        new, _ = self.cluster.wait_for_leader()
+        self.assertEqual(exit_code(self.leader), 0)
+        new, _ = self.service.wait_for_leader()
         self.assertEqual(new.ask("GET", "/key").body, b"value")
         # Its id is not used again, and its directory is refused.
         self.assertEqual(
             new.ask("POST", f"/{self.leader.id}", self.leader.peer_url.encode()).status, 409
         )
-        self.cluster.start(self.leader)
-        wait_until(
-            lambda: not self.leader.running, 10, "the removed node to stop again", self.cluster
-        )
-        self.assertIn(self.leader.process.returncode, (0, 3))
+        self.service.start(self.leader)
+        self.assertIn(exit_code(self.leader), (0, 3))
 
     def test_a_member_that_was_removed_while_it_was_away_is_told(self):
         away = self.others[0]
         away.kill()
         answer = self.leader.ask("DELETE", f"/{away.id}")
         self.assertEqual(answer.status, 204, answer.reason)
-        self.cluster.start(away)
-        wait_until(lambda: not away.running, 10, "the removed node to stop", self.cluster)
-        self.assertEqual(away.process.returncode, 0, away.log_tail())
+        self.service.start(away)
+        self.assertEqual(exit_code(away), 0)
         self.assertIn("removed from the cluster", away.log_tail())
 
     def test_a_new_member_of_a_quiet_cluster_is_caught_up_by_a_snapshot(self):
         """There are no later writes and the log is cut: it needs a new snapshot that names it."""
         for i in range(30):
             self.assertEqual(self.leader.ask("PUT", f"/{i}", b"x").status, 204)
-        new = self.cluster.new_node(4)
+        new = self.service.new_node(4)
         answer = self.others[0].ask("POST", "/4", new.peer_url.encode())
         self.assertEqual(answer.status, 204, answer.reason)
-        self.cluster.join(new)
-        status = self.cluster.wait_caught_up(new, int(answer.headers["Raft-Index"]), 10)
+        self.service.join(new)
+        status = self.service.wait_caught_up(new, int(answer.headers["Raft-Index"]))
         self.assertEqual(status["snapshots"]["installed"], 1)
         self.assertEqual(status["keys"], 30)
         self.assertEqual([m["id"] for m in status["members"]], [1, 2, 3, 4])
 
     def test_a_second_node_with_the_same_id_disturbs_nobody(self):
         term = self.leader.status()["term"]
-        double = self.cluster.new_node(9)
+        double = self.service.new_node(9)
         double.id = self.others[0].id
-        members = self.cluster.members.replace(self.others[0].peer_url, double.peer_url)
+        members = self.service.members.replace(self.others[0].peer_url, double.peer_url)
         double.start(["--cluster", members])
-        end = time.monotonic() + 2
-        while time.monotonic() < end:
+
+        def has_campaigned_and_was_told():
             self.assertEqual(self.leader.ask("PUT", "/key", b"value").status, 204)
-        wait_until(
-            lambda: "same id" in double.log_tail(100),
-            10,
-            "the second node to be told",
-            self.cluster,
-        )
+            return role(double) not in ("follower", None) and "same id" in double.log_tail(100)
+
+        wait_until("the second node to campaign", has_campaigned_and_was_told)
+        self.assertEqual(self.leader.ask("PUT", "/key", b"value").status, 204)
         self.assertEqual(self.leader.status()["term"], term)
 
     def test_a_change_that_cannot_be_is_refused(self):
         for node in self.others:
             self.assertEqual(self.leader.ask("DELETE", f"/{node.id}").status, 204)
-            wait_until(
-                lambda gone=node: not gone.running, 10, "the removed node to stop", self.cluster
-            )
+            exit_code(node)
         answer = self.leader.ask("DELETE", f"/{self.leader.id}")
         self.assertEqual(answer.status, 409, answer.reason)
         self.assertEqual(self.leader.ask("PUT", "/key", b"alone").status, 204)
@@ -679,7 +662,7 @@ def raw(port, data, patience=0.1, seconds=2.0):
     After some patience it says that it has nothing more to send: then silence is an answer too.
     """
     answer = b""
-    with socket.create_connection(("127.0.0.1", port), timeout=5) as connection:
+    with socket.create_connection(("127.0.0.1", port), PATIENCE_SECONDS) as connection:
         try:
             connection.sendall(data)
             if not select.select([connection], [], [], patience)[0]:

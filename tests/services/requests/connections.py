@@ -1,32 +1,16 @@
 """Connections that carry many requests, and what requests leave behind. A part of bad_input.py."""
 
-import os
-import shlex
 import socket
-import sys
-import unittest
 
-sys.path.insert(
-    0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../examples/core/demo")
-)
-
-from cluster import Client, Cluster, free_port  # noqa: E402
-
-COMMAND = shlex.split(os.environ.get("KV_BINARY", "kv-c"))
+from support import PATIENCE_SECONDS, Client, ServiceTest, free_port
 
 
-class Connections(unittest.TestCase):
+class Connections(ServiceTest):
     """A node alone."""
-
-    def start(self, *arguments):
-        cluster = Cluster([COMMAND], 1, arguments)
-        self.addCleanup(cluster.clean_up)
-        cluster.start(cluster.nodes[1])
-        return cluster.wait_for_leader()[0]
 
     def test_a_head_request_leaves_its_connection_intact(self):
         """Its response has no body. A client would take one for the next response."""
-        one = self.start()
+        one = self.start(1)
         self.assertEqual(one.ask("PUT", "/key", b"value").status, 204)
         for port, path, status in (
             (one.client_port, "/key", 200),
@@ -40,7 +24,7 @@ class Connections(unittest.TestCase):
             (one.peer_port, "/nothing", 404),
         ):
             with self.subTest(path=path), socket.create_connection(("127.0.0.1", port)) as stream:
-                stream.settimeout(10)
+                stream.settimeout(PATIENCE_SECONDS)
                 request = f" {path} HTTP/1.1\r\nHost: x\r\nRaft-Cluster: kv\r\n\r\n".encode()
                 stream.sendall(b"HEAD" + request)
                 answer = b""
@@ -52,7 +36,7 @@ class Connections(unittest.TestCase):
                 self.assertTrue(rest.startswith(b"HTTP/1.1 "), rest[:100])
 
     def test_asking_for_a_dead_member_costs_no_memory(self):
-        one = self.start()
+        one = self.start(1)
         self.assertEqual(one.ask("POST", "/2", f"http://127.0.0.1:{free_port()}").status, 204)
         client = Client(one.client_port)
         self.addCleanup(client.close)
@@ -69,10 +53,10 @@ class Connections(unittest.TestCase):
 
     def test_a_value_that_no_service_can_store_is_refused(self):
         """Whatever --max-value says."""
-        one = self.start("--max-value", str(1 << 30), "--max-peer-body", str((1 << 31) - 1))
+        one = self.start(1, "--max-value", str(1 << 30), "--max-peer-body", str((1 << 31) - 1))
         if one.status()["language"] != "c":
             self.skipTest("its HTTP library keeps a gigabyte in memory before the service sees it")
-        with socket.create_connection(("127.0.0.1", one.client_port), timeout=60) as stream:
+        with socket.create_connection(("127.0.0.1", one.client_port), PATIENCE_SECONDS) as stream:
             stream.sendall(b"PUT /key HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000000\r\n\r\n")
             for _ in range(1000):
                 stream.sendall(bytes(1_000_000))

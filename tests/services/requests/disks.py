@@ -5,21 +5,13 @@ import glob
 import os
 import random
 import resource
-import shlex
 import shutil
 import struct
 import subprocess
-import sys
 import tempfile
-import unittest
 
-sys.path.insert(
-    0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../examples/core/demo")
-)
+from support import COMMAND, PATIENCE_SECONDS, NoAnswer, ServiceTest, free_port, wait_until
 
-from cluster import Cluster, NoAnswer, free_port, wait_until  # noqa: E402
-
-COMMAND = shlex.split(os.environ.get("KV_BINARY", "kv-c"))
 SHIM = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "linearizability", "shim")
 
 
@@ -33,17 +25,11 @@ def obey_permissions():
         raise OSError("root cannot give up CAP_DAC_OVERRIDE here")
 
 
-class Disks(unittest.TestCase):
+class Disks(ServiceTest):
     """A disk that is full, and directories that are not this node's."""
 
     def setUp(self):
-        self.cluster = Cluster([COMMAND], arguments=["--timeout-ms", "1500"])
-        self.addCleanup(self.cluster.clean_up)
-
-    def start_all(self):
-        for node in self.cluster.nodes.values():
-            self.cluster.start(node)
-        return self.cluster.wait_for_leader()[0]
+        self.plan(3)
 
     def refused(self, node, code, text, *arguments, **popen):
         """Starts another process and expects it to end with this code and text."""
@@ -51,7 +37,7 @@ class Disks(unittest.TestCase):
             log.write(b"--- now a start that must be refused\n")
         process = subprocess.run(
             [*COMMAND, "--listen", f"http://127.0.0.1:{free_port()}", *arguments],
-            timeout=10,
+            timeout=PATIENCE_SECONDS,
             capture_output=True,
             text=True,
             check=False,
@@ -61,7 +47,7 @@ class Disks(unittest.TestCase):
         self.assertIn(text, process.stderr)
 
     def test_a_full_disk_loses_nothing(self):
-        leader = self.start_all()
+        leader = self.service.start_all()
         acknowledged = {}
         for i in range(50):
             self.assertEqual(leader.ask("PUT", f"/before-{i}", b"x" * 500).status, 204)
@@ -73,7 +59,7 @@ class Disks(unittest.TestCase):
         refused = None
         for i in range(500):
             try:
-                answer = leader.ask("PUT", f"/during-{i}", b"y" * 500, timeout=5)
+                answer = leader.ask("PUT", f"/during-{i}", b"y" * 500)
             except NoAnswer:
                 if not leader.running:
                     break
@@ -94,7 +80,7 @@ class Disks(unittest.TestCase):
             self.assertEqual(leader.process.returncode, 1)
             self.assertIn("disk", leader.log_tail(3))
 
-        other, _ = self.cluster.wait_for_leader(other_than=leader)
+        other, _ = self.service.wait_for_leader(other_than=leader)
         self.assertEqual(other.ask("PUT", "/meanwhile", b"z").status, 204)
         acknowledged["meanwhile"] = b"z"
 
@@ -102,27 +88,22 @@ class Disks(unittest.TestCase):
         if leader.running:
             limit(leader, None)
         else:
-            self.cluster.start(leader)
-        wait_until(
-            lambda: (s := leader.status()) and s["storage"]["ok"],
-            20,
-            "the node to write again",
-            self.cluster,
-        )
-        self.cluster.wait_caught_up(leader, other.status()["commit"])
+            self.service.start(leader)
+        wait_until("the node to write again", lambda: (s := leader.status()) and s["storage"]["ok"])
+        self.service.wait_caught_up(leader, other.status()["commit"])
         for key, value in acknowledged.items():
             answer = leader.ask("GET", f"/{key}")
             self.assertEqual((answer.status, answer.body), (200, value), key)
         self.assertEqual(leader.ask("PUT", "/after", b"a").status, 204)
 
     def test_a_disk_that_fills_up_everywhere_loses_nothing_over_a_restart(self):
-        leader = self.start_all()
-        for node in self.cluster.nodes.values():
+        leader = self.service.start_all()
+        for node in self.service.nodes.values():
             limit(node, 400_000)
         acknowledged = []
         for i in range(300):
             try:
-                answer = leader.ask("PUT", f"/key-{i}", b"y" * 5000, timeout=5)
+                answer = leader.ask("PUT", f"/key-{i}", b"y" * 5000)
             except NoAnswer:
                 break
             if answer.status != 204:
@@ -130,18 +111,18 @@ class Disks(unittest.TestCase):
             acknowledged.append(f"key-{i}")
         self.assertLess(len(acknowledged), 300)
         self.assertGreater(len(acknowledged), 3)
-        for node in self.cluster.nodes.values():
+        for node in self.service.nodes.values():
             node.kill()
-        leader = self.start_all()
+        leader = self.service.start_all()
         for key in acknowledged:
             self.assertEqual(leader.ask("GET", f"/{key}").status, 200, key)
 
     def test_directories_that_are_not_this_nodes(self):
-        leader = self.start_all()
-        one = self.cluster.nodes[1]
-        members = ["--cluster", self.cluster.members]
+        leader = self.service.start_all()
+        one = self.service.nodes[1]
+        members = ["--cluster", self.service.members]
         self.refused(one, 3, "in use by another process", "--id", "1", "--data", one.data, *members)
-        one.stop()
+        one.stop(PATIENCE_SECONDS)
         self.refused(one, 3, "belongs to node 1", "--id", "2", "--data", one.data, *members)
         self.refused(
             one,
@@ -166,7 +147,7 @@ class Disks(unittest.TestCase):
             "--cluster",
             "1=http://127.0.0.1:1",
         )
-        empty = os.path.join(self.cluster.directory, "empty")
+        empty = os.path.join(self.service.directory, "empty")
         self.refused(one, 3, "must contain this node", "--id", "9", "--data", empty, *members)
         self.assertTrue(leader.running or leader is one)
 
@@ -177,7 +158,7 @@ class Disks(unittest.TestCase):
             os.chmod(directory, 0o555)
             for data in (directory, os.path.join(directory, "below")):
                 self.refused(
-                    self.cluster.nodes[1],
+                    self.service.nodes[1],
                     1,
                     directory,
                     "--id",
@@ -190,11 +171,11 @@ class Disks(unittest.TestCase):
                 )
 
     def test_a_file_that_is_something_else(self):
-        self.start_all()
-        one = self.cluster.nodes[1]
+        self.service.start_all()
+        one = self.service.nodes[1]
         for i in range(20):
             self.assertEqual(one.ask("PUT", f"/{i}", b"x" * 1000).status, 204)
-        one.stop()
+        one.stop(PATIENCE_SECONDS)
         path, end = max(written(one.data), key=lambda found: found[1])
         with open(path, "rb") as file:
             whole = file.read()
@@ -208,28 +189,28 @@ class Disks(unittest.TestCase):
             self.refused(one, 1, one.data, "--id", "1", "--data", one.data)
         with open(path, "wb") as file:
             file.write(whole)
-        self.cluster.start(one)
-        self.cluster.wait_caught_up(one, self.cluster.wait_for_leader()[1]["commit"])
+        self.service.start(one)
+        self.service.wait_caught_up(one, self.service.wait_for_leader()[1]["commit"])
 
     def test_damaged_bits_are_noticed_or_do_no_harm(self):
         """With a flipped bit in any file, the node refuses to start or still has everything."""
         chance = random.Random(9)
-        self.cluster.arguments += ["--snapshot-entries", "40", "--catch-up-entries", "10"]
-        leader = self.start_all()
+        self.service.arguments += ["--snapshot-entries", "40", "--catch-up-entries", "10"]
+        leader = self.service.start_all()
         for i in range(150):
             headers = {"Request-Id": f"id-{i}"}
             self.assertEqual(leader.ask("PUT", f"/{i}", b"x" * 200, headers).status, 204)
-        one = self.cluster.nodes[1]
-        before = self.cluster.wait_caught_up(one, leader.status()["commit"])
-        for node in self.cluster.nodes.values():
+        one = self.service.nodes[1]
+        before = self.service.wait_caught_up(one, leader.status()["commit"])
+        for node in self.service.nodes.values():
             node.kill()
         kept = one.data + ".kept"
         shutil.copytree(one.data, kept)
         refused = 0
         for _ in range(25):
             path = damage(kept, one.data, chance)
-            self.cluster.start(one)
-            wait_until(lambda: not one.running or one.status(), 20, "the node", self.cluster)
+            self.service.start(one)
+            wait_until("the node", lambda: not one.running or one.status())
             if one.running:
                 after = one.status()
                 self.assertGreaterEqual(after["last_index"], before["last_index"], path)
@@ -248,9 +229,7 @@ class Disks(unittest.TestCase):
     def test_a_flipped_bit_in_the_last_writes_loses_nothing(self):
         """They look like a write that a power loss has interrupted, but they were synced."""
         chance = random.Random(5)
-        self.cluster = Cluster([COMMAND], 1)
-        self.addCleanup(self.cluster.clean_up)
-        one = self.start_all()
+        one = self.start(1)
         for i in range(20):
             self.assertEqual(one.ask("PUT", f"/{i}", b"x" * 300).status, 204)
         one.kill()
@@ -263,10 +242,8 @@ class Disks(unittest.TestCase):
             shutil.copytree(kept, one.data)
             at = end - 1 - chance.randrange(min(30_000, end // 2))
             flip_bit(path, at, chance)
-            self.cluster.start(one)
-            wait_until(
-                lambda: not one.running or self.cluster.find_leader(), 20, "the node", self.cluster
-            )
+            self.service.start(one)
+            wait_until("the node", lambda: not one.running or self.service.find_leader())
             if one.running:
                 for i in range(20):
                     self.assertEqual(one.ask("GET", f"/{i}").status, 200, f"{path} at {at}")
@@ -285,10 +262,10 @@ class Disks(unittest.TestCase):
 
     def test_a_torn_tail_is_repaired(self):
         """The power fails during a write that was not acknowledged."""
-        leader = self.start_all()
+        leader = self.service.start_all()
         for i in range(50):
             self.assertEqual(leader.ask("PUT", f"/{i}", b"x" * 200).status, 204)
-        others = [n for n in self.cluster.nodes.values() if n is not leader]
+        others = [n for n in self.service.nodes.values() if n is not leader]
         for node in others:
             node.kill()
         mark = mark_of(leader)
@@ -301,9 +278,9 @@ class Disks(unittest.TestCase):
             # Some sectors of the long value are on the disk; the rest of the file is zeros.
             file.truncate((file.read().index(b"x" * 600) + 600) // 512 * 512)
             file.truncate(size)
-        for node in self.cluster.nodes.values():
-            self.cluster.start(node)
-        self.cluster.wait_caught_up(leader, self.cluster.wait_for_leader()[1]["commit"])
+        for node in self.service.nodes.values():
+            self.service.start(node)
+        self.service.wait_caught_up(leader, self.service.wait_for_leader()[1]["commit"])
         self.assertEqual(leader.ask("GET", "/49").body, b"x" * 200)
         self.assertEqual(leader.ask("GET", "/long").status, 404)
 
@@ -314,19 +291,17 @@ class Disks(unittest.TestCase):
             sources = glob.glob(os.path.join(SHIM, "*.c"))
             subprocess.run(["cc", "-shared", "-fPIC", "-o", shim, *sources, "-ldl"], check=True)
             environment = {"LD_PRELOAD": shim, "DISK_SYSCALLS": "1", "DISK_SYNCED": synced}
-            one = self.cluster.nodes[1]
-            self.cluster.start(one, env={**os.environ, **environment})
-            wait_until(one.status, 20, "the node", self.cluster)
+            one = self.service.nodes[1]
+            self.service.start(one, env={**os.environ, **environment})
+            wait_until("the node", one.status)
             with open(synced, encoding="utf-8") as file:
                 paths = file.read().splitlines()
         self.assertIn(os.path.realpath(os.path.dirname(one.data)), paths)
 
     def test_a_power_loss_after_a_large_transaction_was_killed(self):
         """What the killed transaction left behind is not taken for acknowledged writes."""
-        self.cluster = Cluster([COMMAND], 1, ["--max-value", "8000000", "--timeout-ms", "1000"])
-        self.addCleanup(self.cluster.clean_up)
-        one, wal = self.cluster.nodes[1], os.path.join(self.cluster.nodes[1].data, "kv.sqlite-wal")
-        self.start_all()
+        one = self.start(1, "--max-value", "8000000")
+        wal = os.path.join(one.data, "kv.sqlite-wal")
         if not os.path.exists(wal):
             self.skipTest("this service does not use SQLite")
         self.assertEqual(one.ask("PUT", "/before", b"x").status, 204)
@@ -334,7 +309,7 @@ class Disks(unittest.TestCase):
         self.assertEqual(one.ask("PUT", "/large", b"x" * 7_000_000).status, 503)
         one.kill()
 
-        self.start_all()
+        self.service.start_all()
         self.assertEqual(one.ask("PUT", "/first", b"1").status, 204)
         with open(wal, "rb") as file:
             before = file.read()
@@ -345,7 +320,7 @@ class Disks(unittest.TestCase):
         lose_power(wal, before)
         mark_of(one, mark)
 
-        self.start_all()
+        self.service.start_all()
         for key in ("/before", "/first", "/second"):
             self.assertEqual(one.ask("GET", key).status, 200, key)
 
@@ -369,7 +344,7 @@ class Disks(unittest.TestCase):
             ["--id", "1", "--data", "d", "--max-value", "500000000"],
         ):
             with self.subTest(arguments=arguments):
-                self.refused(self.cluster.nodes[1], 2, "", *arguments)
+                self.refused(self.service.nodes[1], 2, "", *arguments)
 
 
 def limit(node, room):

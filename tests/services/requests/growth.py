@@ -8,20 +8,14 @@ it does. Each test compares the cost of the same work at two sizes.
 """
 
 import os
-import shlex
 import socket
-import sys
-import threading
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 
-sys.path.insert(
-    0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../examples/core/demo")
-)
+from support import PATIENCE_SECONDS, Client, ServiceTest, free_port, wait_until, writing
 
-from cluster import Client, Cluster, free_port, wait_until  # noqa: E402
-
-COMMAND = shlex.split(os.environ.get("KV_BINARY", "kv-c"))
 CLIENTS = 64
 
 
@@ -30,37 +24,23 @@ def cpu_seconds(node):
     return time.clock_gettime(~node.process.pid << 3 | 2)  # as clock_getcpuclockid(3) makes it
 
 
-class Growth(unittest.TestCase):
-    """One node, or three."""
+class Growth(ServiceTest):
+    """A node alone."""
 
-    def start(self, size=1, *arguments):
-        self.cluster = Cluster([COMMAND], size, ["--timeout-ms", "20000", *arguments])
-        self.addCleanup(self.cluster.clean_up)
-        for node in self.cluster.nodes.values():
-            self.cluster.start(node)
-        return self.cluster.wait_for_leader()[0]
+    def start(self, size, *arguments):
+        return super().start(size, "--timeout-ms", str(1000 * PATIENCE_SECONDS), *arguments)
 
     def send(self, node, requests, clients=CLIENTS):
         """Sends (method, path, body), from several clients at once. Each must succeed."""
-        problems = []
 
         def work(share):
-            client = Client(node.client_port, timeout=30)
-            for method, path, body in share:
-                answer = client.request(method, path, body)
-                if answer.status >= 300:
-                    problems.append(f"{method} {path}: {answer.status} {answer.reason}")
-                    break
-            client.close()
+            with closing(Client(node.client_port, timeout=PATIENCE_SECONDS)) as client:
+                for method, path, body in share:
+                    answer = client.request(method, path, body)
+                    self.assertLess(answer.status, 300, f"{method} {path}: {answer.reason}")
 
-        threads = [
-            threading.Thread(target=work, args=(requests[i::clients],)) for i in range(clients)
-        ]
-        for thread in threads:
-            thread.start()
-        for thread in threads:
-            thread.join()
-        self.assertEqual(problems, [])
+        with ThreadPoolExecutor(clients) as pool:
+            list(pool.map(work, (requests[i::clients] for i in range(clients))))
 
     def cost(self, node, requests, clients=CLIENTS):
         """The CPU time of one of these requests."""
@@ -98,13 +78,13 @@ class Growth(unittest.TestCase):
             line = f"{head} HTTP/1.1\r\nHost: x\r\nContent-Length: {len(body)}\r\n\r\n"
             stream.sendall(line.replace("*", str(i)).encode() + body)
         for stream in streams:
-            stream.settimeout(30)
+            stream.settimeout(PATIENCE_SECONDS)
             self.assertIn(stream.recv(65536).split()[1], (b"200", b"204"))
             stream.close()
         return (cpu_seconds(node) - before) / count
 
     def test_ten_times_the_requests_at_once(self):
-        one = self.start()
+        one = self.start(1)
         for what, head, body in (("a write", "PUT /*", b"x"), ("a read", "GET /*", b"")):
             small = sum(self.burst(one, 90, head, body) for _ in range(10)) / 10
             large = sum(self.burst(one, 900, head, body) for _ in range(3)) / 3
@@ -118,7 +98,7 @@ class Growth(unittest.TestCase):
 
     def test_ten_times_the_members(self):
         """They are not there, so that a node alone decides."""
-        one = self.start()
+        one = self.start(1)
 
         def add(first, count):
             urls = [(i, f"http://127.0.0.1:{free_port()}") for i in range(first, first + count)]
@@ -133,11 +113,11 @@ class Growth(unittest.TestCase):
 
         def restart(keys):
             self.send(one, [("PUT", f"/{i}", b"x" * 1000) for i in range(keys)])
-            one.stop(20)
-            self.cluster.start(one)
-            wait_until(one.status, 60, "the node to answer", self.cluster)
+            one.stop(PATIENCE_SECONDS)
+            self.service.start(one)
+            wait_until("the node to answer", one.status)
             used = cpu_seconds(one)
-            self.cluster.wait_for_leader()
+            self.service.wait_for_leader()
             return used
 
         small, large = restart(1000), restart(10_000)
@@ -158,31 +138,20 @@ class Growth(unittest.TestCase):
     def test_writes_go_on_while_a_large_snapshot_is_made(self):
         one = self.start(1, "--snapshot-entries", "10", "--catch-up-entries", "5")
         self.send(one, [("PUT", f"/{i}", b"x" * 1_000_000) for i in range(80)], 4)
-        done = threading.Event()
+        wait_until("a first snapshot", lambda: one.status()["snapshot_index"] > 0)
+        during = 0
 
-        def write():
-            client = Client(one.client_port)
-            while not done.is_set():
-                client.request("PUT", "/busy", b"x")
-            client.close()
+        def has_snapshot():
+            nonlocal during
+            if (status := one.status())["snapshot_index"] < added:
+                during = status["applied"] - added
+            return status["snapshot_index"] >= added
 
-        def settled():
-            status = one.status()
-            return status["snapshot_index"] > 0 and status
-
-        wait_until(settled, 20, "a first snapshot", self.cluster)
-        writers = [threading.Thread(target=write) for _ in range(4)]
-        for writer in writers:
-            writer.start()
-        # A new member needs a snapshot that names it.
-        answer = one.ask("POST", "/2", f"http://127.0.0.1:{free_port()}".encode())
-        added, during, end = int(answer.headers["Raft-Index"]), 0, time.monotonic() + 30
-        while (status := one.status())["snapshot_index"] < added and time.monotonic() < end:
-            during = status["applied"] - added
-        done.set()
-        for writer in writers:
-            writer.join()
-        self.assertGreaterEqual(status["snapshot_index"], added, "there is no new snapshot")
+        with writing(one, b"x"):
+            # A new member needs a snapshot that names it.
+            answer = one.ask("POST", "/2", f"http://127.0.0.1:{free_port()}".encode())
+            added = int(answer.headers["Raft-Index"])
+            wait_until("a new snapshot", has_snapshot)
         self.assertGreater(during, 5, "no write was applied while the snapshot was made")
 
 

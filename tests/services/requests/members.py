@@ -1,30 +1,10 @@
 """New members: learners first, voters when they have caught up. A part of bad_input.py."""
 
-import os
-import shlex
-import sys
-import threading
-import unittest
-
-sys.path.insert(
-    0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../examples/core/demo")
-)
-
-from cluster import Client, Cluster, free_port, wait_until  # noqa: E402
-
-COMMAND = shlex.split(os.environ.get("KV_BINARY", "kv-c"))
+from support import STEADY, ServiceTest, exit_code, free_port, wait_until, writing
 
 
-class Members(unittest.TestCase):
+class Members(ServiceTest):
     """POST /ID."""
-
-    def start(self, size, *arguments):
-        """A cluster that has a leader."""
-        self.cluster = Cluster([COMMAND], size, ["--tick-ms", "50", *arguments])
-        self.addCleanup(self.cluster.clean_up)
-        for node in self.cluster.nodes.values():
-            self.cluster.start(node)
-        return self.cluster.wait_for_leader()[0]
 
     def expect(self, node, status, method, path, body=None, reason=""):
         answer = node.ask(method, path, body)
@@ -35,10 +15,10 @@ class Members(unittest.TestCase):
         return [m["id"] for m in node.status()["members"] if m["voter"]]
 
     def wait_for_voters(self, node, voters):
-        wait_until(lambda: self.voters(node) == voters, 10, f"the voters {voters}", self.cluster)
+        wait_until(f"the voters {voters}", lambda: self.voters(node) == voters)
 
     def test_a_mistyped_url_does_not_stop_a_cluster_of_one(self):
-        one = self.start(1, "--timeout-ms", "2000")
+        one = self.start(1)
         url = f"http://127.0.0.1:{free_port()}".encode()
         self.expect(one, 204, "POST", "/2", url)
         self.expect(one, 204, "POST", "/2", url)
@@ -47,19 +27,19 @@ class Members(unittest.TestCase):
         self.expect(one, 503, "PUT", "/_/leader", b"2", "node 2 has not caught up yet")
         self.expect(one, 409, "DELETE", "/1", reason="the last voter cannot be removed")
         one.kill()
-        self.cluster.start(one)
-        self.cluster.wait_for_leader()
+        self.service.start(one)
+        self.service.wait_for_leader()
         self.expect(one, 204, "PUT", "/key", b"after a restart")
         self.assertEqual(self.voters(one), [1])
         self.expect(one, 204, "DELETE", "/2")
         self.assertEqual([m["id"] for m in one.status()["members"]], [1])
 
     def test_a_new_member_votes_when_it_has_caught_up(self):
-        one = self.start(1)
-        two = self.cluster.new_node(2)
+        one = self.start(1, *STEADY)
+        two = self.service.new_node(2)
         self.expect(one, 204, "POST", "/2", two.peer_url.encode())
         self.assertEqual(self.voters(one), [1])
-        self.cluster.join(two)
+        self.service.join(two)
         self.wait_for_voters(one, [1, 2])
         # Adding it once more changes nothing.
         self.expect(one, 204, "POST", "/2", two.peer_url.encode())
@@ -70,51 +50,36 @@ class Members(unittest.TestCase):
             one.ask("PUT", "/_/leader", b"2")
             return two.status()["role"] == "leader"
 
-        wait_until(transfer, 10, "the new leader", self.cluster)
+        wait_until("the new leader", transfer)
         self.expect(two, 204, "DELETE", "/1")
-        wait_until(lambda: not one.running, 10, "the removed node to stop", self.cluster)
+        self.assertEqual(exit_code(one), 0)
         self.expect(two, 204, "PUT", "/key", b"alone")
 
     def test_a_new_member_catches_up_under_load_and_with_another_leader(self):
         leader = self.start(3, "--snapshot-entries", "50", "--catch-up-entries", "5")
-        new = self.cluster.new_node(4)
+        new = self.service.new_node(4)
         self.expect(leader, 204, "POST", "/4", new.peer_url.encode())
         leader.kill()
-        second, _ = self.cluster.wait_for_leader(other_than=leader)
-        done = threading.Event()
-
-        def write():
-            client = Client(second.client_port)
-            while not done.is_set():
-                client.request("PUT", "/busy", b"x" * 1000)
-            client.close()
-
-        writers = [threading.Thread(target=write) for _ in range(4)]
-        for writer in writers:
-            writer.start()
-        try:
-            self.cluster.join(new)
+        second, _ = self.service.wait_for_leader(other_than=leader)
+        with writing(second, b"x" * 1000):
+            self.service.join(new)
             self.wait_for_voters(second, [1, 2, 3, 4])
-        finally:
-            done.set()
-            for writer in writers:
-                writer.join()
-        self.cluster.start(leader)
-        self.cluster.wait_caught_up(leader, second.status()["commit"])
+        self.service.start(leader)
+        self.service.wait_caught_up(leader, second.status()["commit"])
 
     def test_a_learner_that_is_left_alone_goes_on(self):
         """After --force-new-cluster it votes, though it was not a voter yet."""
         one = self.start(1, "--tick-ms", "300")
         self.expect(one, 204, "PUT", "/key", b"value")
-        two = self.cluster.new_node(2)
+        two = self.service.new_node(2)
         answer = one.ask("POST", "/2", two.peer_url.encode())
-        self.cluster.join(two)
+        self.service.join(two)
         # It becomes a voter with one of the next ticks.
-        self.cluster.wait_caught_up(two, int(answer.headers["Raft-Index"]))
+        self.service.wait_caught_up(two, int(answer.headers["Raft-Index"]))
         one.kill()
         two.kill()
         two.start(["--force-new-cluster", "--tick-ms", "50"])
-        self.cluster.wait_for_leader()
+        self.service.wait_for_leader()
         self.assertEqual(self.voters(two), [2])
         self.assertEqual(two.ask("GET", "/key").body, b"value")
         self.expect(two, 204, "PUT", "/key", b"alone")
