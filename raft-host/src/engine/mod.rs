@@ -58,8 +58,6 @@ pub(crate) use self::formats::records::{GroupRecords, HOST_GROUP, HostRecords, S
 pub(crate) use self::formats::repairs::Repairs;
 pub use self::host::Engine;
 pub(crate) use self::host::check_host_id;
-#[cfg(test)]
-pub(crate) use self::ids::mix;
 pub(crate) use self::ids::{GroupId, GroupIdentity, HostId, MemberId};
 pub use self::jobs::{Done, Job};
 pub use self::machine::read::Reader;

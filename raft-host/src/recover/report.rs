@@ -150,14 +150,10 @@ impl<'a> Fields<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::engine::mix;
 
     fn survey(seed: u64) -> Survey {
-        let mut state = seed;
-        let mut random = || {
-            state = mix(state);
-            state >> (2 + state % 62)
-        };
+        let mut generator = fastrand::Rng::with_seed(seed);
+        let mut random = || generator.u64(..) >> generator.u32(2..64);
         let mut groups = BTreeMap::new();
         for _ in 0..seed % 4 {
             let seat = Seat { member: MemberId(random()), identity: GroupIdentity(random()) };
@@ -205,8 +201,9 @@ mod tests {
             let text = write(&survey(seed));
             let mut words = words(&text);
             words.truncate(words.len() - 2);
-            let place = mix(seed) as usize % words.len();
-            words.splice(place..=place, odd.get(mix(!seed) as usize % 12).copied());
+            let mut random = fastrand::Rng::with_seed(!seed);
+            let place = random.usize(..words.len());
+            words.splice(place..=place, odd.get(random.usize(..12)).copied());
             let text = format!("{} {END} {}", words.join(" "), checksum(&words));
             for survey in read(&text).into_iter().flatten() {
                 assert_eq!(read(&write(&survey)), Ok(vec![survey]), "seed {seed}");

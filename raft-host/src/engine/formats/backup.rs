@@ -261,7 +261,6 @@ impl Read for Reader<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::engine::ids::mix;
 
     fn header(bytes: usize) -> Header {
         let position = Position { term: Term(2), index: Index(3) };
@@ -275,7 +274,8 @@ mod tests {
     }
 
     fn noise(bytes: usize) -> Vec<u8> {
-        (0..bytes as u64).map(|place| mix(place) as u8).collect()
+        let mut random = fastrand::Rng::with_seed(1);
+        (0..bytes).map(|_| random.u8(..)).collect()
     }
 
     fn read(mut backup: &[u8]) -> Result<(Header, Vec<u8>), Flaw> {
