@@ -9,7 +9,9 @@ use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
-use raftcore_host::{ApplyError, At, FirstStart, Group, Host, NewGroup, Options, StateMachine};
+use raftcore_host::{
+    Answer, ApplyError, At, ErrorKind, FirstStart, Group, Host, NewGroup, Options, StateMachine,
+};
 use serde_json::Value;
 
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(120);
@@ -121,11 +123,11 @@ impl Site {
     /// Applies a command exactly once. The commands of a test differ in their first bytes.
     pub(crate) fn write(&self, host: u64, group: u64, command: &str) {
         let id = &command[..command.len().min(100)];
-        wait_for("a write", || self.group(host, group).propose_once(id, command).ok());
+        retry("a write", || self.group(host, group).propose_once(id, command));
     }
 
     pub(crate) fn read(&self, host: u64, group: u64) -> String {
-        String::from_utf8(wait_for("a read", || self.group(host, group).read("").ok())).unwrap()
+        String::from_utf8(retry("a read", || self.group(host, group).read(""))).unwrap()
     }
 
     pub(crate) fn command(&self, line: &str) -> Command {
@@ -151,11 +153,21 @@ impl Site {
         ran
     }
 
-    /// Repeats a command until it succeeds: an election or a busy machine can make it fail.
+    /// Runs a command that must succeed. It is repeated only after a failure that the tool names
+    /// as temporary, which an election or a busy machine can cause.
+    #[track_caller]
     pub(crate) fn until(&self, line: &str) -> Ran {
-        self.until_it(line, |ran| ran.code == 0)
+        const OUTCOME_UNKNOWN: i32 = 4;
+        let texts = ["paused or overloaded", "not accepted", "too many tools", "no majority"];
+        let is_temporary = |ran: &Ran| {
+            ran.code == OUTCOME_UNKNOWN || texts.iter().any(|text| ran.errors.contains(text))
+        };
+        let ran = self.until_it(line, |ran| !is_temporary(ran));
+        assert_eq!(ran.code, 0, "raftcore {line}");
+        ran
     }
 
+    /// Waits until a command shows something.
     pub(crate) fn until_it(&self, line: &str, is_good: impl Fn(&Ran) -> bool) -> Ran {
         wait_for(line, || Some(self.run(line)).filter(&is_good))
     }
@@ -219,4 +231,14 @@ pub(crate) fn wait_for<T>(what: &str, mut attempt: impl FnMut() -> Option<T>) ->
         assert!(began.elapsed() < TIMEOUT, "waited in vain for {what}");
         std::thread::sleep(Duration::from_millis(50));
     }
+}
+
+/// Repeats a call that is safe to repeat, as a client does, and fails on any other error.
+fn retry<T>(what: &str, call: impl Fn() -> Answer<T>) -> T {
+    wait_for(what, || match call() {
+        Err(error) if matches!(error.kind, ErrorKind::NotAccepted | ErrorKind::OutcomeUnknown) => {
+            None
+        }
+        answer => Some(answer.unwrap()),
+    })
 }
