@@ -1,15 +1,16 @@
 //! Proposing, reading, restarting; and what calls answer when something is wrong.
 
-use std::collections::BTreeSet;
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpStream};
 use std::sync::mpsc::channel;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use raftcore_host::{ErrorKind, Host};
+use raftcore_host::{ErrorKind, Event, Host};
 
-use crate::probe::{commands, in_some_attempt};
-use crate::support::{Cluster, List, TIMEOUT, wait_for};
+use crate::engines::Engines;
+use crate::pair::ELECTION_TIMEOUT;
+use crate::probe::{commands, kind};
+use crate::support::{Cluster, List, TIMEOUT, wait_for, watched, without_timeout};
 
 #[test]
 fn every_member_answers_commands_and_reads() {
@@ -42,9 +43,10 @@ fn a_call_that_times_out_names_a_very_long_election_timeout() {
     cluster.change = |options| options.election_timeout = Duration::from_secs(1000);
     cluster.start(1);
     let group = cluster.group(1).with_timeout(Duration::from_millis(1));
-    // The first tick may answer one call itself.
-    let is_named = |_| group.propose("a").unwrap_err().reason.contains("is 1000 seconds");
-    assert!((0..2).any(is_named));
+    // The first tick would answer the call itself, with another reason.
+    cluster.wait_for_event("host 2: not connected");
+    let error = group.propose("a").unwrap_err();
+    assert!(error.reason.contains("is 1000 seconds"), "{error}");
 }
 
 #[test]
@@ -81,30 +83,27 @@ fn a_group_goes_on_without_its_leader() {
 
 #[test]
 fn without_a_quorum_a_call_ends_in_time_and_names_who_is_silent() {
-    let mut cluster = Cluster::started(&[1, 2, 3]);
-    cluster.group(1).propose("a").unwrap();
+    let mut cluster = Cluster::founded_with(&[1, 2, 3], without_timeout);
     // The status may be older than the answer.
     cluster.leader();
     cluster.stop(2);
     cluster.stop(3);
     wait_for("the leader to give up", || cluster.group(1).status().leader.is_none());
-    let start = Instant::now();
     let group = cluster.group(1).with_timeout(Duration::from_millis(500));
-    let error = group.propose("b").unwrap_err();
-    assert!(start.elapsed() < TIMEOUT / 2, "{:?}", start.elapsed());
+    let (error, read) = watched(move || (group.propose("b").unwrap_err(), group.read("")));
     assert_eq!((error.kind, &error.silent[..]), (ErrorKind::NotAccepted, &[2, 3][..]), "{error}");
-    assert_eq!(group.read("").unwrap_err().kind, ErrorKind::NotAccepted);
+    assert_eq!(kind(read), ErrorKind::NotAccepted);
 }
 
 #[test]
 fn a_rejection_travels_to_the_caller_and_a_failure_stops_the_member() {
     let cluster = Cluster::started(&[1]);
-    let (group, start) = (cluster.group(1), Instant::now());
+    let group = cluster.group(1);
     let error = group.propose("reject").unwrap_err();
     assert_eq!((error.kind, &error.rejection[..]), (ErrorKind::Rejected, &b"not this one"[..]));
     assert_eq!(group.propose("a"), Ok(b"0".to_vec()));
-    assert_eq!(group.propose("panic").unwrap_err().kind, ErrorKind::OutcomeUnknown);
-    assert!(start.elapsed() < TIMEOUT / 2, "the caller waited for {:?}", start.elapsed());
+    let patient = group.with_timeout(Duration::MAX);
+    assert_eq!(kind(watched(move || patient.propose("panic"))), ErrorKind::OutcomeUnknown);
     let error = group.propose("a").unwrap_err();
     assert_eq!(error.kind, ErrorKind::CannotContinue);
     assert!(error.reason.contains("on purpose"), "{error}");
@@ -126,14 +125,11 @@ fn a_call_that_would_wait_inside_a_callback_fails_at_once() {
 
 #[test]
 fn what_waits_when_a_host_is_closed_is_answered() {
-    let mut cluster = Cluster::started(&[1, 2, 3]);
-    cluster.group(1).propose("a").unwrap();
+    let mut cluster = Cluster::founded_with(&[1, 2, 3], without_timeout);
     let pending: Vec<_> = (0..100).map(|_| cluster.group(1).propose_async("b")).collect();
     let (host, group) = cluster.hosts.remove(&1).unwrap();
-    let start = Instant::now();
-    host.close();
-    assert!(start.elapsed() < TIMEOUT / 2, "{:?}", start.elapsed());
-    pending.into_iter().for_each(|pending| drop(pending.wait()));
+    watched(move || host.close());
+    watched(move || pending.into_iter().for_each(|pending| drop(pending.wait())));
     assert_eq!(group.propose("c").unwrap_err().kind, ErrorKind::CannotContinue);
 }
 
@@ -178,33 +174,29 @@ fn when_a_state_machine_hangs_callers_are_answered_and_another_host_leads() {
     let cluster = Cluster::started(&[1, 2, 3]);
     cluster.group(1).propose("a").unwrap();
     let leader = cluster.leader();
-    let group = cluster.group(leader).with_timeout(Duration::from_millis(500));
     let other = cluster.group(1 + leader % 3);
-    in_some_attempt("the command to reach the log in time", || {
-        // Only on this host, and until the test has ended.
-        let error = group.propose(format!("hang {leader}")).unwrap_err();
-        error.kind == ErrorKind::OutcomeUnknown && commands(other).contains("hang")
-    });
+    // It hangs only on that host, and until the test has ended.
+    cluster.write(1 + leader % 3, &format!("hang {leader}"));
+    let hasty = cluster.group(leader).with_timeout(Duration::from_millis(500));
+    // A busy machine may not begin with the command before its deadline.
+    let answer = watched(move || hasty.propose("x"));
+    assert!(matches!(kind(answer), ErrorKind::OutcomeUnknown | ErrorKind::NotAccepted));
+    wait_for("another leader", || other.status().leader.is_some_and(|new| new != leader));
     other.propose("b").unwrap();
     assert!(commands(other).split(' ').any(|command| command == "b"));
 }
 
 #[test]
 fn each_reason_why_a_member_is_gone_is_reported_once() {
-    let mut cluster = Cluster::started(&[1, 2, 3]);
-    cluster.group(1).propose("a").unwrap();
-    cluster.stop(3);
-    let before = cluster.told().len();
-    // Time for several attempts to connect.
-    std::thread::sleep(Duration::from_secs(2));
-    let told = cluster.told().split_off(before);
-    for host in [1, 2] {
-        let about = format!("host {host}: host 3: ");
-        let reasons: Vec<_> =
-            told.iter().filter_map(|line| Some(line.split_once(&about)?.1)).collect();
-        // The connection ended, one was cut while the host closed, and the next ones are refused.
-        assert!(reasons.len() <= 3, "{told:#?}");
-        assert_eq!(BTreeSet::from_iter(&reasons).len(), reasons.len(), "{told:#?}");
+    let mut engines = Engines::founded(3);
+    engines.sides.values_mut().for_each(|side| side.outside.events.clear());
+    let before = engines.refused_dials;
+    engines.stop(3);
+    engines.run(10 * ELECTION_TIMEOUT);
+    assert!(engines.refused_dials - before >= 10);
+    for side in engines.sides.values() {
+        let told: Vec<_> = side.outside.events.iter().map(Event::to_string).collect();
+        assert_eq!(told, ["host 3: not connected: closed", "host 3: not connected: refused"]);
     }
 }
 
@@ -236,17 +228,14 @@ fn after_a_fork_calls_fail_and_say_why() {
 fn nonsense_on_a_connection_harms_nobody() {
     let cluster = Cluster::started(&[1, 2, 3]);
     cluster.group(1).propose("a").unwrap();
-    let mut random = 1u64;
+    let mut random = fastrand::Rng::with_seed(1);
     for round in 0..40 {
         let mut stream = TcpStream::connect(&cluster.addresses[&(1 + round % 3)]).unwrap();
         let mut bytes = b"GET / HTTP/1.1\r\n\r\n".to_vec();
         if round > 3 {
             // A frame of some length, and anything after it.
             bytes = (round * round).to_le_bytes().to_vec();
-            bytes.extend((0..2000).map(|_| {
-                random = random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(99);
-                (random >> 56) as u8
-            }));
+            bytes.extend((0..2000).map(|_| random.u8(..)));
         }
         // The host may close the connection before it has read all of it.
         let _ = stream.write_all(&bytes);

@@ -27,7 +27,7 @@ fn hosts_that_dial_each_other_keep_one_connection() {
 fn a_forwarded_command_is_sent_again_on_the_connection_that_is_left() {
     for mut pair in pairs() {
         run(&mut pair, 30);
-        let place = usize::from(pair[0].outside.leader.unwrap() == 1);
+        let place = usize::from(pair[0].outside.metrics.groups[0].leader.unwrap() == 1);
         let follower = &mut pair[place];
         follower.ask(2, Ask::Propose(CommandKind::Plain, b"lost".to_vec()));
         let mut sent = follower.outside.sent.iter();
@@ -81,7 +81,7 @@ fn after_many_strangers_only_members_are_accepted() {
 fn a_proposal_of_the_core_does_not_reach_the_log() {
     let [mut pair, ..] = pairs();
     run(&mut pair, 30);
-    let place = usize::from(pair[0].outside.leader.unwrap() == 2);
+    let place = usize::from(pair[0].outside.metrics.groups[0].leader.unwrap() == 2);
     let group = pair[place].group_and_identity();
     let (to, from) = (place as u8 + 1, 2 - place as u8);
     let proposal = [0x08, 2, 0x10, to, 0x18, from, 0x3a, 3, 0x22, 1, b'?'];

@@ -117,8 +117,11 @@ fn a_full_disk_refuses_commands_until_there_is_space() {
     assert_eq!(refusal.kind, ErrorKind::NotAccepted, "{refusal}");
     assert!(refusal.reason.contains("full"), "{refusal}");
     disk.set_capacity(None);
-    let is_taken = (0..10).any(|_| matches!(world.ask(&mut engine, 1, command()), Some(Ok(_))));
-    assert!(is_taken && engine.stopped().is_none(), "{:#?}", world.events);
+    // The host notices the space during this call.
+    world.ask(&mut engine, 1, Ask::Read(Vec::new())).unwrap().unwrap();
+    let answer = world.ask(&mut engine, 1, command());
+    assert!(matches!(answer, Some(Ok(_))), "{answer:?} after {:#?}", world.events);
+    assert_eq!(engine.stopped(), None);
     let told: Vec<String> = world.events.iter().map(Event::to_string).collect();
     let count = |text| told.iter().filter(|line| *line == text).count();
     assert!(count("the disk is full") > 0 && count("the disk has space again") > 0, "{told:#?}");

@@ -2,7 +2,6 @@
 
 use std::io::{self, Read, Write};
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
 
 use raftcore_host::{ApplyError, At, Error, ErrorKind, Host, Options, StateMachine};
 
@@ -214,12 +213,15 @@ fn a_member_whose_restores_failed_twice_starts_when_the_cause_is_removed() {
     // The start restores the first snapshot. A second one arrives, and fails before the database
     // has stored anything.
     leave_behind(&mut cluster, &others);
-    let mut is_second = false;
+    let (mut is_second, events, before) =
+        (false, Arc::clone(&cluster.events), cluster.told().len());
     let on_restore = Box::new(move || {
         if std::mem::replace(&mut is_second, true) {
             return no_space();
         }
-        std::thread::sleep(Duration::from_millis(500));
+        wait_for("the second snapshot", || {
+            events.lock().unwrap()[before..].iter().any(|line| line.contains("sent to host 3"))
+        });
         Ok(())
     });
     assert_restore_fails(&mut cluster, Durable { on_restore, ..Durable::on(&database) });

@@ -6,8 +6,8 @@ use std::task::{Context, Poll, Wake, Waker};
 
 use raftcore_host::{ErrorKind, Host};
 
-use crate::probe::{Controls, PROBES, Probe, commands, in_some_attempt, index_of, kind};
-use crate::support::{Cluster, TIMEOUT, wait_for};
+use crate::probe::{Controls, PROBES, Probe, commands, index_of, kind};
+use crate::support::{Cluster, TIMEOUT, steady, wait_for};
 
 struct Signal(mpsc::Sender<()>);
 
@@ -90,7 +90,7 @@ fn the_group_of_a_dropped_future_is_closed() {
 
 #[test]
 fn the_future_of_a_leader_is_dropped_when_its_term_ends() {
-    let mut cluster = Cluster::founded(&[1, 2]);
+    let mut cluster = Cluster::founded_with(&[1, 2], steady);
     let (running, group) = (Arc::new(()), cluster.group(1).clone());
     let is_running = || Arc::strong_count(&running) > 1;
     let mut lead = pin!(group.lead_async(|term| {
@@ -101,12 +101,9 @@ fn the_future_of_a_leader_is_dropped_when_its_term_ends() {
             drop(running);
         }
     }));
-    in_some_attempt("host 1 to lead", || {
-        group.transfer_leadership(1).unwrap();
-        assert!(poll_until(lead.as_mut(), || true).is_none());
-        is_running()
-    });
-    cluster.stop(2);
+    group.transfer_leadership(1).unwrap();
+    assert!(poll_until(lead.as_mut(), is_running).is_none());
+    group.hand_over().unwrap();
     assert!(poll_until(lead.as_mut(), || !is_running()).is_none());
     cluster.stop(1);
     assert_eq!(poll_until(lead, || false).unwrap().kind, ErrorKind::CannotContinue);

@@ -5,12 +5,12 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftcore_host::engine::Ask;
 use raftcore_host::{ErrorKind, FirstStart, Group, Host, NewGroup, Options};
 
+use crate::engines::Engines;
 use crate::operator::IN_VAIN;
-use crate::probe::{
-    Controls, PROBES, Probe, assert_times_out, commands, in_some_attempt, index_of, kind,
-};
+use crate::probe::{Controls, PROBES, Probe, assert_times_out, commands, index_of, kind};
 use crate::support::{Cluster, wait_for};
 
 fn new_group(id: u64) -> NewGroup {
@@ -22,7 +22,7 @@ fn open(host: &Host, ids: RangeInclusive<u64>) -> Vec<Group> {
 }
 
 /// A debug build on a busy machine cannot serve many groups within a short election timeout.
-pub(crate) const fn patient(options: &mut Options) {
+const fn patient(options: &mut Options) {
     options.election_timeout = Duration::from_secs(1);
 }
 
@@ -194,23 +194,12 @@ fn leaders_spread_evenly_over_the_hosts_that_are_up() {
 
 #[test]
 fn closing_a_host_moves_all_its_leaders_first() {
-    const IDS: RangeInclusive<u64> = 2..=8;
-    let mut cluster = Cluster::founded(&[1, 2, 3]);
-    let _others = [2, 3].map(|host| open(cluster.host(host), IDS));
-    in_some_attempt("new leaders when the host is closed", || {
-        let mut groups = open(cluster.host(1), IDS);
-        groups.push(cluster.group(1).clone());
-        groups.iter().for_each(|group| assert!(group.barrier().is_ok()));
-        let moves: Vec<_> = groups.iter().map(|group| group.transfer_leadership_async(1)).collect();
-        moves.into_iter().for_each(|moved| moved.wait().unwrap());
-        let (host, _) = cluster.hosts.remove(&1).unwrap();
-        host.try_close().unwrap();
-        // Only a hand-over lets the host itself hear of its successors.
-        let successors = host.metrics().groups.into_iter().map(|status| status.leader);
-        let moved = successors.filter(|leader| matches!(leader, Some(2 | 3))).count();
-        cluster.start(1);
-        moved == groups.len()
-    });
+    let mut engines = Engines::founded_with(3, 8, |_| {});
+    let close = engines.ask_in(0, 1, Ask::Close);
+    engines.wait(close).unwrap();
+    let groups = &engines.sides[&1].outside.metrics.groups;
+    let moved = groups.iter().filter(|status| matches!(status.leader, Some(2 | 3)));
+    assert_eq!(moved.count(), 8);
 }
 
 #[test]

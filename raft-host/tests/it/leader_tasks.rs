@@ -2,35 +2,31 @@
 
 use std::sync::mpsc;
 use std::thread;
-use std::time::Duration;
 
+use raftcore_host::engine::{Ask, OperationKind};
 use raftcore_host::{ErrorKind, Leadership};
 
-use crate::groups::patient;
-use crate::probe::{assert_times_out, commands, in_some_attempt, index_of};
-use crate::support::{Cluster, TIMEOUT};
+use crate::engines::Engines;
+use crate::pair::ELECTION_TIMEOUT;
+use crate::support::{Cluster, TIMEOUT, steady};
 
 #[test]
 fn a_member_leads_only_once_its_state_is_current() {
-    let cluster = Cluster::founded_with(&[1, 2], patient);
-    let probes = cluster.probes();
-    probes[&1].group.transfer_leadership(1).unwrap();
-    let (heir, held) = (&probes[&2].group, probes[&2].controls.apply.hold());
-    index_of(&probes[&1].group, "x");
-    let _transfer = heir.transfer_leadership_async(2);
-    let hasty = heir.with_timeout(Duration::from_millis(300));
-    assert_times_out(hasty.watch_leadership(0));
-    drop(held);
-    in_some_attempt("host 2 to lead", || {
-        heir.transfer_leadership(2).unwrap();
-        hasty.watch_leadership(0) == Ok(heir.status().term)
-    });
-    assert_eq!(commands(&heir.local(0)), "x");
+    let mut engines = Engines::founded(2);
+    engines.hang(2, true);
+    engines.write(1, "x");
+    let watch = engines.operate(2, OperationKind::WatchLeadership(0));
+    engines.ask(2, Ask::Transfer(2));
+    engines.run(ELECTION_TIMEOUT);
+    assert_eq!((engines.status(2).leader, engines.answer(watch)), (Some(2), None));
+    engines.hang(2, false);
+    assert_eq!(engines.answer(watch), Some(&Ok(engines.status(2).term.to_le_bytes().to_vec())));
+    assert_eq!(engines.controls[&2].apply.passed(), 1);
 }
 
 #[test]
 fn a_task_runs_in_each_term_of_its_leader_until_the_group_closes() {
-    let cluster = Cluster::founded(&[1, 2]);
+    let cluster = Cluster::founded_with(&[1, 2], steady);
     let group = cluster.group(1).clone();
     let (sender, started) = mpsc::channel();
     let leader = thread::spawn(move || {
@@ -39,15 +35,11 @@ fn a_task_runs_in_each_term_of_its_leader_until_the_group_closes() {
             assert!(leadership.wait_until_over(2 * TIMEOUT));
         })
     });
-    let lead = || -> Leadership {
-        loop {
-            cluster.group(1).transfer_leadership(1).unwrap();
-            match started.recv_timeout(Duration::from_secs(1)) {
-                Ok(leadership) if !leadership.is_over() => return leadership,
-                Err(mpsc::RecvTimeoutError::Disconnected) => panic!("`lead` has returned"),
-                _ => {}
-            }
-        }
+    let lead = || {
+        cluster.group(1).transfer_leadership(1).unwrap();
+        let leadership: Leadership = started.recv_timeout(TIMEOUT).unwrap();
+        assert!(!leadership.is_over());
+        leadership
     };
     let first = lead();
     cluster.group(1).hand_over().unwrap();

@@ -13,6 +13,7 @@ mod copies;
 mod corrections;
 mod disks;
 mod durable;
+mod engines;
 mod folders;
 mod futures;
 mod groups;

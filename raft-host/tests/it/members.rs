@@ -4,10 +4,12 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use raftcore_host::engine::{Ask, CommandKind, add_member};
 use raftcore_host::{ErrorKind, Event};
 
-use crate::probe::in_some_attempt;
-use crate::support::{Cluster, votes, wait_for};
+use crate::engines::Engines;
+use crate::pair::ELECTION_TIMEOUT;
+use crate::support::{Cluster, steady, votes, wait_for};
 
 #[test]
 fn a_new_member_catches_up_and_votes() {
@@ -28,11 +30,21 @@ fn a_new_member_catches_up_and_votes() {
 fn a_wrong_address_cannot_stop_a_group() {
     let cluster = Cluster::started(&[1]);
     cluster.group(1).add_member(2, "127.0.0.1:1").unwrap();
-    std::thread::sleep(Duration::from_millis(700));
+    cluster.wait_for_event("host 2: not connected");
     assert_eq!(cluster.group(1).propose("a"), Ok(b"0".to_vec()));
     assert!(!votes(&cluster, 1, 2));
     cluster.group(1).remove_member(2).unwrap();
     wait_for("host 2 to be gone", || cluster.group(1).status().members.len() == 1);
+}
+
+#[test]
+fn a_member_that_cannot_be_reached_never_gets_a_vote() {
+    let mut engines = Engines::founded(1);
+    let add = engines.ask(1, Ask::Propose(CommandKind::AddMember, add_member(2, "nowhere:1")));
+    engines.wait(add).unwrap();
+    engines.run(10 * ELECTION_TIMEOUT);
+    engines.write(1, "a");
+    assert!(engines.status(1).members.iter().map(|member| member.is_voter).eq([true, false]));
 }
 
 #[test]
@@ -59,13 +71,10 @@ fn a_leader_can_be_removed_and_comes_back_under_a_new_number() {
 
 #[test]
 fn leadership_goes_where_it_is_asked_to() {
-    let cluster = Cluster::started(&[1, 2, 3]);
-    cluster.group(1).propose("a").unwrap();
+    let cluster = Cluster::founded_with(&[1, 2, 3], steady);
     for host in [3, 1, 2] {
-        in_some_attempt("the chosen leader", || {
-            cluster.group(1).transfer_leadership(host).unwrap();
-            cluster.leader() == host
-        });
+        cluster.group(1).transfer_leadership(host).unwrap();
+        assert_eq!(cluster.leader(), host);
     }
     let error = cluster.group(1).transfer_leadership(9).unwrap_err();
     assert_eq!(error.kind, ErrorKind::NotAccepted);
@@ -100,16 +109,17 @@ fn a_slow_receiver_of_events_gets_the_latest() {
 
 #[test]
 fn a_leader_knows_how_far_its_members_are() {
-    let cluster = Cluster::started(&[1, 2, 3]);
-    cluster.group(1).propose("a").unwrap();
-    wait_for("all to be level", || {
-        let members = cluster.group(cluster.leader()).status().members;
-        members.len() == 3 && members.iter().all(|member| member.lag == Some(0))
-    });
-    in_some_attempt("the lag in the leader's metrics", || {
-        let text = cluster.hosts[&cluster.leader()].0.metrics().to_string();
-        text.contains("raftcore_host_member_lag_entries{group=\"1\",host=\"2\"}")
-    });
+    let mut engines = Engines::founded(3);
+    engines.stop(3);
+    engines.write(1, "a");
+    engines.run(ELECTION_TIMEOUT);
+    let lags: Vec<_> = engines.status(1).members.iter().map(|member| member.lag).collect();
+    assert_eq!(lags, [Some(0), Some(0), Some(1)]);
+    let text = engines.sides[&1].outside.metrics.to_string();
+    assert!(
+        text.contains("raftcore_host_member_lag_entries{group=\"1\",host=\"3\"} 1\n"),
+        "{text}"
+    );
 }
 
 #[test]
@@ -127,7 +137,7 @@ fn entries_stay_in_memory_only_while_a_member_lacks_them() {
 #[test]
 fn a_leader_that_is_closed_hands_over_first() {
     let mut cluster = Cluster::new(&[1, 2, 3]);
-    // The host may take two of these to hand over.
+    // The host may take two election timeouts to hand over.
     cluster.change = |options| options.election_timeout = Duration::from_secs(3);
     [1, 2, 3].into_iter().for_each(|host| cluster.start(host));
     cluster.group(1).propose("a").unwrap();

@@ -4,10 +4,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftcore_host::engine::OperationKind;
 use raftcore_host::{ErrorKind, Host};
 
+use crate::engines::{Engines, TICK};
 use crate::operator::IN_VAIN;
-use crate::probe::{Controls, assert_times_out, commands, in_some_attempt, index_of, kind};
+use crate::pair::ELECTION_TIMEOUT;
+use crate::probe::{Controls, assert_times_out, commands, index_of, kind};
 use crate::support::{Cluster, wait_for};
 
 #[test]
@@ -29,7 +32,6 @@ fn a_member_is_ready_when_it_has_a_leader_and_has_caught_up() {
         probes[&1].group.barrier().unwrap();
         late.group.status().commit >= applied
     });
-    std::thread::sleep(IN_VAIN);
     wait_for("the lag to show", || !late.group.status().is_ready);
     drop(held);
     wait_for("readiness", || late.group.status().is_ready);
@@ -37,6 +39,23 @@ fn a_member_is_ready_when_it_has_a_leader_and_has_caught_up() {
 
     [1, 2].into_iter().for_each(|host| cluster.stop(host));
     wait_for("the end of readiness", || !late.group.status().is_ready);
+}
+
+#[test]
+fn a_member_is_not_ready_while_it_lags_by_more_than_an_election_timeout() {
+    let mut engines = Engines::founded(3);
+    engines.hang(3, true);
+    engines.write(1, "x");
+    engines.run(ELECTION_TIMEOUT);
+    assert!(engines.status(3).is_ready);
+    engines.run(3 * TICK);
+    for _ in 0..50 {
+        assert!(!engines.status(3).is_ready);
+        engines.run(TICK);
+    }
+    engines.hang(3, false);
+    engines.run(2 * TICK);
+    assert!(engines.status(3).is_ready);
 }
 
 #[test]
@@ -124,13 +143,14 @@ fn the_status_is_json() {
 
 #[test]
 fn a_hand_over_chooses_a_live_member() {
-    let mut cluster = Cluster::founded(&[1, 2, 3]);
-    cluster.stop(2);
-    in_some_attempt("host 3 to lead after the hand-over", || {
-        cluster.group(1).transfer_leadership(1).unwrap();
-        cluster.group(1).hand_over().unwrap();
-        cluster.group(1).status().leader == Some(3)
-    });
+    for (dead, live) in [(2, 3), (3, 2)] {
+        let mut engines = Engines::founded(3);
+        engines.stop(dead);
+        let call = engines.operate(1, OperationKind::HandOver);
+        engines.run(2 * TICK);
+        assert_eq!(engines.answer(call), Some(&Ok(Vec::new())));
+        assert_eq!(engines.status(1).leader, Some(live));
+    }
 }
 
 #[test]
@@ -147,7 +167,7 @@ fn a_requested_snapshot_is_stored_when_the_call_returns() {
 }
 
 #[test]
-fn a_durable_machine_persists_at_its_interval_and_only_after_changes() {
+fn a_durable_machine_persists_without_a_snapshot() {
     let cluster = Cluster::founded_with(&[1], |options| {
         options.persist_interval = Some(Duration::from_millis(20));
     });
@@ -156,10 +176,19 @@ fn a_durable_machine_persists_at_its_interval_and_only_after_changes() {
         index_of(&probe.group, command);
         wait_for("persist", || probe.controls.stored().as_deref() == Some(all));
     }
-    in_some_attempt("an interval without a persist", || {
-        let before = probe.controls.persist.passed();
-        std::thread::sleep(Duration::from_millis(200));
-        probe.controls.persist.passed() == before
-    });
     assert_eq!(probe.controls.save.passed(), 0);
+}
+
+#[test]
+fn a_durable_machine_persists_at_its_interval_and_only_after_changes() {
+    let mut engines =
+        Engines::founded_with(1, 1, |options| options.persist_interval = Some(ELECTION_TIMEOUT));
+    engines.run(2 * ELECTION_TIMEOUT);
+    let controls = Arc::clone(&engines.controls[&1]);
+    let before = controls.persist.passed();
+    engines.write(1, "x");
+    let took = engines.run_until(|_| controls.stored().as_deref() == Some("x"));
+    assert_eq!(took, ELECTION_TIMEOUT);
+    engines.run(10 * ELECTION_TIMEOUT);
+    assert_eq!(controls.persist.passed(), before + 1);
 }

@@ -6,11 +6,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::BytesMut;
-use raftcore_host::engine::{Ask, Engine, Environment, Job, Request};
+use raftcore_host::engine::{Ask, Done, Engine, Environment, Job, Operation, Request};
 use raftcore_host::{Answer, Event, Metrics, Options, StateMachine};
 use raftcore_log::{Folder, SimDisk};
 
-const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
+pub(crate) const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
 /// The numbers that an engine gives to its first two connections.
 pub(crate) const DIALED: u64 = 1;
 pub(crate) const ACCEPTED: u64 = 2;
@@ -19,16 +19,22 @@ pub(crate) const HEADER: usize = 12;
 /// The kind of a frame with a message of the core.
 pub(crate) const RAFT: u8 = 5;
 
-/// What an engine sees of the world. Connections that it dials later never come about.
+/// What an engine sees of the world. In a pair, connections that it dials later never come about.
 #[derive(Default)]
 pub(crate) struct Outside {
     pub(crate) now: Duration,
     pub(crate) sent: BTreeMap<u64, Vec<u8>>,
     pub(crate) closed: Vec<u64>,
-    requests: Vec<Request>,
+    /// Each connection that the engine has dialed, and its host.
+    pub(crate) dials: Vec<(u64, u64)>,
+    pub(crate) requests: Vec<Request>,
+    pub(crate) operations: Vec<Operation>,
     pub(crate) answers: BTreeMap<u64, Answer>,
     jobs: Vec<Job>,
-    pub(crate) leader: Option<u64>,
+    /// While this is set, no job runs.
+    pub(crate) hangs: bool,
+    pub(crate) events: Vec<Event>,
+    pub(crate) metrics: Metrics,
 }
 
 impl Environment for Outside {
@@ -38,7 +44,9 @@ impl Environment for Outside {
     fn time(&mut self) -> Duration {
         self.now
     }
-    fn dial(&mut self, _: u64, _: u64, _: &str) {}
+    fn dial(&mut self, connection: u64, host: u64, _: &str) {
+        self.dials.push((connection, host));
+    }
     fn send(&mut self, connection: u64, bytes: &mut BytesMut) {
         self.sent.entry(connection).or_default().extend(bytes.split());
     }
@@ -48,33 +56,51 @@ impl Environment for Outside {
     fn take_requests(&mut self, requests: &mut Vec<Request>) {
         requests.append(&mut self.requests);
     }
+    fn take_operations(&mut self, operations: &mut Vec<Operation>) {
+        operations.append(&mut self.operations);
+    }
     fn answer(&mut self, answers: &mut Vec<(u64, Answer)>) {
         self.answers.extend(answers.drain(..));
     }
     fn run(&mut self, job: Job) {
         self.jobs.push(job);
     }
-    fn event(&mut self, _: Event) {}
+    fn run_now(&mut self, job: Job) -> Option<Done> {
+        if self.hangs {
+            self.jobs.push(job);
+            return None;
+        }
+        Some(job.run())
+    }
+    fn event(&mut self, event: Event) {
+        self.events.push(event);
+    }
     fn publish(&mut self, metrics: &Metrics) {
-        self.leader = metrics.groups.first().and_then(|status| status.leader);
+        self.metrics.clone_from(metrics);
     }
 }
 
-/// Host 1 or 2 with group 1. It has dialed the other one, and accepted a connection.
+/// An engine and its environment.
 pub(crate) struct Side {
     pub(crate) engine: Engine,
     pub(crate) outside: Outside,
 }
 
 impl Side {
+    /// An engine without groups. Each start of a host needs a seed of its own.
+    pub(crate) fn open(options: &Options, disk: &SimDisk, seed: u64) -> Self {
+        let folder = Folder::open_on(Arc::new(disk.clone()), &options.log).unwrap();
+        let engine = Engine::new(options, folder, &options.members[&options.id], seed);
+        Self { engine: engine.unwrap(), outside: Outside::default() }
+    }
+
+    /// Host 1 or 2 with group 1. It has dialed the other one, and accepted a connection.
     pub(crate) fn new<M: StateMachine + Default + 'static>(id: u64) -> Self {
         let mut options = Options::new(id, [(1, "one"), (2, "two")]);
         options.election_timeout = ELECTION_TIMEOUT;
         options.max_waiting_bytes = 10_000;
         (options.log.segment_bytes, options.log.reserve_bytes) = (32 << 10, 32 << 10);
-        let folder = Folder::open_on(Arc::new(SimDisk::new(id)), &options.log).unwrap();
-        let engine = Engine::new(&options, folder, &options.members[&id], id).unwrap();
-        let mut side = Self { engine, outside: Outside::default() };
+        let mut side = Self::open(&options, &SimDisk::new(id), id);
         side.ask(1, Ask::Open(Box::new(M::default())));
         side.engine.on_connected(DIALED);
         assert_eq!(side.engine.on_accepted(), ACCEPTED);
@@ -99,7 +125,18 @@ impl Side {
         if !bytes.is_empty() {
             self.engine.on_received(connection, bytes);
         }
-        self.outside.jobs.drain(..).for_each(|job| self.engine.on_done(job.run()));
+        self.turn();
+    }
+
+    /// Whether the next turn has jobs to run.
+    pub(crate) const fn has_jobs(&self) -> bool {
+        !self.outside.hangs && !self.outside.jobs.is_empty()
+    }
+
+    pub(crate) fn turn(&mut self) {
+        if self.has_jobs() {
+            self.outside.jobs.drain(..).for_each(|job| self.engine.on_done(job.run()));
+        }
         self.engine.turn(&mut self.outside);
     }
 }

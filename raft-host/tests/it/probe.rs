@@ -66,6 +66,7 @@ impl Drop for Held {
 #[derive(Default)]
 pub(crate) struct Controls {
     pub(crate) apply: Arc<Gate>,
+    pub(crate) deadlines: Arc<Gate>,
     pub(crate) read: Arc<Gate>,
     pub(crate) save: Arc<Gate>,
     pub(crate) restore: Arc<Gate>,
@@ -124,7 +125,8 @@ impl StateMachine for Probe {
     }
 
     fn on_deadline(&mut self, at: At) -> io::Result<()> {
-        if self.state.commands.last().is_some_and(|last| last == "keep the deadline") {
+        self.controls.deadlines.pass();
+        if self.state.commands.iter().any(|command| command == "keep the deadline") {
             return Ok(());
         }
         if self.state.deadline.take().is_none_or(|deadline| at.time < deadline) {
@@ -229,10 +231,4 @@ pub(crate) fn assert_waits<T: std::fmt::Debug>(pending: &mut Pending<T>) {
     let mut context = std::task::Context::from_waker(std::task::Waker::noop());
     let answer = std::pin::Pin::new(pending).poll(&mut context);
     assert!(answer.is_pending(), "{answer:?}");
-}
-
-/// Repeats an experiment that an election can spoil, as a busy machine causes them. A fault spoils
-/// every attempt.
-pub(crate) fn in_some_attempt(what: &str, attempt: impl FnMut() -> bool) {
-    wait_for(what, attempt);
 }

@@ -1,13 +1,13 @@
 //! Calls on slow links, with bytes that arrive late, and during transfers of leadership.
 
-use std::thread::sleep;
 use std::time::Duration;
 
-use raftcore_host::ErrorKind;
+use raftcore_host::engine::Ask;
 
+use crate::engines::{Engines, TICK};
 use crate::network::Relays;
 use crate::operator::for_each_case;
-use crate::support::{Cluster, TIMEOUT, wait_for};
+use crate::support::{Cluster, TIMEOUT};
 
 #[test]
 fn all_members_answer_reads_at_a_round_trip_of_340_ms() {
@@ -43,44 +43,30 @@ fn commands_are_applied_while_a_transfer_to_a_dead_or_silent_host_waits() {
     });
 }
 
-/// The pauses only make the critical order likely. The result is the same in any order.
+/// Two rules prevent this, and either is enough: a leader closes the connections of an earlier
+/// start, and a host ignores a refusal for one.
 #[test]
 fn a_refusal_for_an_earlier_start_does_not_apply_a_command_twice() {
-    let pause = || sleep(Duration::from_millis(100));
-    let mut cluster = Cluster::new(&[1, 2, 3]);
-    cluster.change = |options| options.election_timeout = Duration::from_secs(1);
-    let Relays { network, .. } = &Relays::new(&mut cluster, &[1, 2, 3]);
-    cluster.found();
-    cluster.group(1).transfer_leadership(1).unwrap();
-    cluster.restart(2);
-    assert_eq!(cluster.list(2), "a");
+    let mut engines = Engines::founded(3);
+    let restart = |engines: &mut Engines| {
+        engines.stop(2);
+        engines.start(2);
+        assert_eq!(engines.commands(2), "");
+    };
+    restart(&mut engines);
 
     // The first command of one start is held up. The first of the next start has the same number.
-    network.hold_existing(2, 1);
-    let hasty = cluster.group(2).with_timeout(Duration::from_millis(100));
-    let old = hasty.propose("old");
-    cluster.restart(2);
-    assert_eq!(cluster.list(2).replace(" old", ""), "a");
-    [2, 3].into_iter().for_each(|host| network.hold(1, host));
-    let payment = cluster.group(2).propose_async("pay");
-    pause();
+    engines.hold(2, 1, true);
+    engines.propose(2, "old");
+    restart(&mut engines);
+    [2, 3].into_iter().for_each(|host| engines.hold(1, host, true));
+    let payment = engines.propose(2, "pay");
 
-    // The old command arrives during a transfer, so the leader refuses it.
-    let transfer = cluster.group(1).with_timeout(Duration::from_millis(300));
-    let transfer = transfer.transfer_leadership_async(3);
-    pause();
-    network.release(2, 1);
-    pause();
-    [2, 3].into_iter().for_each(|host| network.release(1, host));
-    let (payment, _) = (payment.wait(), transfer.wait());
-    wait_for("a last command", || cluster.group(2).propose("end").is_ok());
-    let list = cluster.list(1);
-    for (command, answer) in [("old", old), ("pay", payment)] {
-        let allowed = match answer.as_ref().map_err(|error| error.kind) {
-            Ok(_) => 1..=1,
-            Err(ErrorKind::OutcomeUnknown) => 0..=1,
-            Err(_) => 0..=0,
-        };
-        assert!(allowed.contains(&list.matches(command).count()), "{command}: {answer:?}; {list}");
-    }
+    // If the old command still arrives, the leader refuses it because of the transfer.
+    engines.ask(1, Ask::Transfer(3));
+    engines.hold(2, 1, false);
+    [2, 3].into_iter().for_each(|host| engines.hold(1, host, false));
+    assert_eq!(engines.wait(payment), Ok(b"1".to_vec()));
+    engines.run(20 * TICK);
+    assert_eq!(engines.commands(1), "pay");
 }

@@ -1,18 +1,17 @@
 //! Groups rest while they have nothing to do, and wake when they have.
 
 use std::io::{self, Read, Write};
-use std::sync::Arc;
-use std::sync::atomic::Ordering;
-use std::thread::sleep;
+use std::time::Duration;
 
-use raftcore_host::{ApplyError, At, Group, NewGroup, StateMachine};
+use raftcore_host::engine::OperationKind;
+use raftcore_host::{ApplyError, At, StateMachine};
 
-use crate::groups::patient;
+use crate::engines::{Engines, TICK};
 use crate::network::Relays;
-use crate::operator::{IN_VAIN, for_each_case};
-use crate::probe::{Probe, commands, in_some_attempt, index_of};
-use crate::proxy::Proxy;
-use crate::support::{Cluster, free_address, wait_for};
+use crate::operator::for_each_case;
+use crate::pair::ELECTION_TIMEOUT;
+use crate::probe::commands;
+use crate::support::{Cluster, wait_for};
 
 fn wait_for_rest(cluster: &Cluster) {
     let hosts: Vec<_> = cluster.hosts.values().map(|(host, _)| host).collect();
@@ -21,44 +20,18 @@ fn wait_for_rest(cluster: &Cluster) {
     });
 }
 
-/// A resting group with the command "a", which host 1 leads.
-fn rest_under_host_1(cluster: &Cluster) {
-    in_some_attempt("host 1 to lead at rest", || {
-        cluster.group(1).transfer_leadership(1).unwrap();
-        wait_for_rest(cluster);
-        cluster.leader() == 1
-    });
-}
-
-fn wait_for_another_leader(group: &Group) {
-    wait_for("another leader", || matches!(group.status().leader, Some(2 | 3)));
-}
-
 #[test]
 fn resting_groups_send_and_write_nothing() {
-    const GROUPS: u64 = 50;
-    let mut cluster = Cluster::new(&[1, 2, 3]);
-    cluster.change = patient;
-    let proxies = [1, 2, 3].map(|host| {
-        let hidden = cluster.hidden.entry(host).or_insert_with(free_address);
-        let proxy = Proxy::to(hidden, u64::MAX);
-        cluster.addresses.insert(host, proxy.address.clone());
-        proxy
+    let [one, fifty] = [1, 50].map(|groups| {
+        let mut engines = Engines::founded_with(3, groups, |_| {});
+        // Within an election timeout the hosts record how often the others have synced.
+        engines.run(ELECTION_TIMEOUT);
+        let (sent, written) = (engines.bytes_sent, engines.disk_operations());
+        engines.run(10 * ELECTION_TIMEOUT);
+        assert_eq!(engines.disk_operations(), written);
+        engines.bytes_sent - sent
     });
-    cluster.found();
-    for host in [1, 2, 3] {
-        let groups = (2..=GROUPS).map(|id| NewGroup::new(id, Probe::boxed(&Arc::default())));
-        cluster.host(host).groups(groups).unwrap();
-    }
-    let sent = || proxies.iter().map(|proxy| proxy.bytes.load(Ordering::Relaxed)).sum::<u64>();
-    let syncs = || [1, 2, 3].map(|host| cluster.host(host).metrics().log.syncs);
-    in_some_attempt("six quiet ticks", || {
-        wait_for_rest(&cluster);
-        let before = (sent(), syncs());
-        sleep(IN_VAIN);
-        // A heartbeat of one group takes more than 20 bytes.
-        sent() - before.0 < GROUPS * 20 && syncs() == before.1
-    });
+    assert_eq!(one, fifty, "only the pings of the hosts are sent");
 }
 
 #[test]
@@ -86,19 +59,15 @@ fn a_group_rests_while_a_host_is_down_and_wakes_when_it_returns() {
 }
 
 #[test]
-fn a_timer_wakes_a_resting_group() {
-    let cluster = Cluster::founded(&[1, 2, 3]);
-    let probes = cluster.probes();
-    in_some_attempt("rest before the deadline", || {
-        let index = index_of(&probes[&1].group, "timer:1500");
-        let mut has_rested = false;
-        wait_for("the timer", || {
-            let statuses: Vec<_> = probes.values().map(|probe| probe.group.status()).collect();
-            has_rested |= statuses.iter().all(|it| it.is_resting && it.commands == index);
-            statuses.iter().all(|status| status.commands > index)
-        });
-        has_rested
-    });
+fn a_timer_wakes_a_resting_group_at_its_deadline() {
+    let mut engines = Engines::founded(3);
+    // The deadline lies between two ticks.
+    engines.write(1, "timer:1550");
+    engines.run(Duration::from_millis(1549));
+    assert!(engines.rests());
+    let fired = |engines: &Engines| engines.controls[&1].deadlines.passed();
+    assert_eq!(engines.run_until(|engines| fired(engines) == 1), Duration::from_millis(1));
+    (1..=3).for_each(|host| assert_eq!(engines.commands(host), "timer:1550 fired@2"));
 }
 
 #[derive(Debug)]
@@ -114,50 +83,54 @@ fn resting_followers_elect_a_new_leader_without_a_call() {
         let mut cluster = Cluster::new(&[1, 2, 3]);
         let Relays { network, .. } = &Relays::new(&mut cluster, &[1, 2, 3]);
         cluster.found();
-        rest_under_host_1(&cluster);
+        wait_for_rest(&cluster);
+        let leader = cluster.leader();
+        let others = [1 + leader % 3, 1 + (leader + 1) % 3];
         match fault {
-            Fault::Ends => cluster.stop(1),
-            Fault::FallsSilent => network.isolate(1, &[2, 3]),
-            Fault::ClosesTheGroup => cluster.group(1).close().unwrap(),
+            Fault::Ends => cluster.stop(leader),
+            Fault::FallsSilent => network.isolate(leader, &others),
+            Fault::ClosesTheGroup => cluster.group(leader).close().unwrap(),
         }
-        wait_for_another_leader(cluster.group(2));
+        let follower = cluster.group(others[0]);
+        wait_for("another leader", || follower.status().leader.is_some_and(|new| new != leader));
     });
 }
 
 #[test]
 fn a_leader_that_restarts_at_once_is_not_taken_for_the_leader() {
-    let mut cluster = Cluster::founded(&[1, 2, 3]);
-    rest_under_host_1(&cluster);
-    let term = cluster.group(2).status().term;
-    cluster.restart(1);
-    wait_for("a new term", || cluster.group(2).status().term > term);
-    cluster.leader();
+    let mut engines = Engines::founded(3);
+    let term = engines.status(2).term;
+    engines.stop(1);
+    engines.start(1);
+    engines.run(2 * ELECTION_TIMEOUT);
+    let seen = [1, 2, 3].map(|host| (engines.status(host).term, engines.status(host).leader));
+    assert_eq!(seen, [(term + 1, Some(seen[0].1.unwrap())); 3]);
+}
+
+/// Stops these hosts, and checks that host 1 gives up its leadership. It notices the loss with its
+/// next tick, and checks its quorum once in each election timeout.
+fn assert_steps_down_without(engines: &mut Engines, hosts: &[u64]) {
+    let watch = engines.operate(1, OperationKind::WatchLeadership(engines.status(1).term));
+    engines.run(ELECTION_TIMEOUT);
+    assert!(engines.rests() && engines.answer(watch).is_none());
+    hosts.iter().for_each(|&host| engines.stop(host));
+    engines.run(TICK + 2 * ELECTION_TIMEOUT);
+    assert_eq!(engines.answer(watch), Some(&Ok(0u64.to_le_bytes().to_vec())));
+    assert!(!engines.status(1).is_ready);
 }
 
 #[test]
 fn a_resting_leader_steps_down_when_it_loses_its_majority() {
-    let mut cluster = Cluster::founded(&[1, 2, 3]);
-    rest_under_host_1(&cluster);
-    let term = cluster.group(1).watch_leadership(0).unwrap();
-    let watch = cluster.group(1).watch_leadership_async(term);
-    [2, 3].into_iter().for_each(|host| cluster.stop(host));
-    assert_eq!(watch.wait(), Ok(0));
-    wait_for("not ready", || !cluster.group(1).status().is_ready);
+    assert_steps_down_without(&mut Engines::founded(3), &[2, 3]);
 }
 
 #[test]
 fn a_host_that_has_closed_the_group_does_not_count_for_a_resting_leader() {
-    let mut cluster = Cluster::founded(&[1, 2, 3]);
-    cluster.group(3).close().unwrap();
-    in_some_attempt("host 1 to lead at rest", || {
-        cluster.group(1).transfer_leadership(1).unwrap();
-        wait_for_rest(&cluster);
-        cluster.group(1).status().leader == Some(1)
-    });
-    let term = cluster.group(1).watch_leadership(0).unwrap();
-    let watch = cluster.group(1).watch_leadership_async(term);
-    cluster.stop(2);
-    assert_eq!(watch.wait(), Ok(0));
+    let mut engines = Engines::founded(3);
+    let close = engines.operate(3, OperationKind::Close { deletes: false });
+    engines.wait(close).unwrap();
+    engines.run(3 * ELECTION_TIMEOUT);
+    assert_steps_down_without(&mut engines, &[2]);
 }
 
 /// Its `read` panics, which stops the member.

@@ -1,20 +1,18 @@
 //! Slow and hanging work of a program delays only what must wait for it.
 
 use std::sync::{Arc, mpsc};
-use std::thread::{self, sleep};
+use std::thread;
 use std::time::Duration;
 
 use raftcore_host::{ErrorKind, NewGroup};
 
-use crate::operator::{IN_VAIN, for_each_case};
+use crate::engines::{CALL_TIMEOUT, Engines, TICK};
+use crate::operator::for_each_case;
+use crate::pair::ELECTION_TIMEOUT;
 use crate::probe::{
-    Controls, Gate, PROBES, Probe, assert_times_out, assert_waits, commands, in_some_attempt,
-    index_of, kind,
+    Controls, Gate, PROBES, Probe, assert_times_out, assert_waits, commands, index_of, kind,
 };
 use crate::support::{Cluster, TIMEOUT, wait_for};
-
-/// Five election timeouts: a leader hands over after three.
-const LONG: Duration = Duration::from_millis(1500);
 
 /// Checks that host 1 leads, replicates, applies and reads in the cluster's own group.
 fn assert_group_1_works(cluster: &Cluster) {
@@ -156,12 +154,12 @@ fn a_hanging_callback_delays_only_the_later_callbacks_of_its_group() {
 fn a_call_ends_at_its_timeout_while_its_own_function_runs_and_nothing_runs_beside_that() {
     let (cluster, gate) = (Cluster::founded(&[1]), Arc::<Gate>::default());
     let (probe, held) = (cluster.probe(1), gate.hold());
-    in_some_attempt("the function to begin before the timeout", || {
-        let own = Arc::clone(&gate);
-        let answer = probe.group.with_timeout(IN_VAIN).read_fn(move || own.pass());
-        assert!(matches!(kind(answer), ErrorKind::NotAccepted | ErrorKind::OutcomeUnknown));
-        gate.blocked() == 1
-    });
+    probe.group.barrier().unwrap();
+    // The timeout is longer than the pauses of a busy machine, so the function begins before it.
+    let (group, own) = (probe.group.with_timeout(Duration::from_secs(5)), Arc::clone(&gate));
+    let answer = group.read_fn(move || own.pass());
+    assert!(matches!(kind(answer), ErrorKind::NotAccepted | ErrorKind::OutcomeUnknown));
+    assert_eq!(gate.blocked(), 1);
     let commit = probe.group.status().commit;
     let command = probe.group.propose_async("x");
     wait_for("the commit", || probe.group.status().commit > commit);
@@ -186,20 +184,37 @@ fn a_follower_whose_apply_hangs_still_replicates() {
 
 #[test]
 fn a_command_that_is_slow_on_every_member_causes_no_election() {
-    let cluster = Cluster::founded(&[1, 2, 3]);
-    let probes = cluster.probes();
-    let terms = || probes.values().map(|probe| probe.group.status().term).collect::<Vec<_>>();
-    in_some_attempt("a slow command without an election", || {
-        probes.values().for_each(|probe| assert!(probe.group.barrier().is_ok()));
-        let before = terms();
-        let held: Vec<_> = probes.values().map(|probe| probe.controls.apply.hold()).collect();
-        let command = probes[&1].group.propose_async("slow");
-        held.iter().for_each(|held| held.wait_for_a_call());
-        sleep(LONG);
-        drop(held);
-        command.wait().unwrap();
-        terms() == before
-    });
+    let mut engines = Engines::founded(3);
+    let term = engines.status(1).term;
+    (1..=3).for_each(|host| engines.hang(host, true));
+    let command = engines.propose(1, "slow");
+    engines.run(5 * ELECTION_TIMEOUT);
+    // The leader is the last to finish.
+    (2..=3).for_each(|host| engines.hang(host, false));
+    engines.run(ELECTION_TIMEOUT);
+    engines.hang(1, false);
+    assert_eq!(engines.wait(command), Ok(b"1".to_vec()));
+    assert_eq!([1, 2, 3].map(|host| engines.status(host).term), [term; 3]);
+}
+
+#[test]
+fn a_leader_whose_apply_hangs_hands_over_after_three_election_timeouts() {
+    let mut engines = Engines::founded(3);
+    engines.hang(1, true);
+    engines.propose(1, "x");
+    let took = engines.run_until(|engines| matches!(engines.status(2).leader, Some(2 | 3)));
+    assert!((3 * ELECTION_TIMEOUT..=3 * ELECTION_TIMEOUT + 2 * TICK).contains(&took), "{took:?}");
+}
+
+#[test]
+fn a_command_whose_apply_hangs_has_an_unknown_outcome_at_its_deadline() {
+    let mut engines = Engines::founded(3);
+    engines.hang(1, true);
+    let command = engines.propose(1, "x");
+    let took = engines.run_until(|engines| engines.answer(command).is_some());
+    assert!((CALL_TIMEOUT..=CALL_TIMEOUT + TICK).contains(&took), "{took:?}");
+    assert_eq!(kind(engines.wait(command)), ErrorKind::OutcomeUnknown);
+    assert_eq!(engines.commands(2), "x");
 }
 
 #[test]

@@ -61,14 +61,24 @@ pub(crate) struct Cluster {
     pub(crate) hosts: BTreeMap<u64, (Host, Group)>,
     pub(crate) change: fn(&mut Options),
     /// What the hosts have told: shown when a test fails.
-    events: Arc<Mutex<Vec<String>>>,
+    pub(crate) events: Arc<Mutex<Vec<String>>>,
     /// Ends the commands that hang.
     pub(crate) is_released: Arc<AtomicBool>,
 }
 
-/// After how long a call is answered in any case: no test ends because a machine is busy, and what
-/// must come sooner than this is compared with it.
+/// After how long a call is answered in any case: no test ends because a machine is busy.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
+
+/// An election timeout that is longer than the pauses of a busy machine: the leader changes only
+/// when a test asks for it.
+pub(crate) const fn steady(options: &mut Options) {
+    options.election_timeout = Duration::from_secs(5);
+}
+
+/// Calls do not time out, so a test hangs if only the timeout would end one.
+pub(crate) const fn without_timeout(options: &mut Options) {
+    options.timeout = Duration::from_secs(24 * 3600);
+}
 
 static FOLDERS: AtomicU64 = AtomicU64::new(0);
 
@@ -224,4 +234,11 @@ pub(crate) fn wait_for(what: &str, mut is_so: impl FnMut() -> bool) {
         assert!(start.elapsed() < 2 * TIMEOUT, "waited in vain for {what}");
         std::thread::sleep(Duration::from_millis(5));
     }
+}
+
+/// Runs a call that blocks; fails after two minutes.
+pub(crate) fn watched<T: Send + 'static>(call: impl FnOnce() -> T + Send + 'static) -> T {
+    let thread = std::thread::spawn(call);
+    wait_for("the end of a call", || thread.is_finished());
+    thread.join().unwrap()
 }

@@ -56,12 +56,7 @@ fn an_error_at_a_deadline_stops_the_member() {
 fn a_deadline_that_never_moves_is_reported() {
     let cluster = Cluster::founded(&[1]);
     let group = cluster.probe(1).group;
-    // Two calls without a wait between them may still get into different entries.
-    wait_for("the deadline to stay", || {
-        let set = group.propose_async("timer:50");
-        index_of(&group, "keep the deadline");
-        set.wait().unwrap();
-        commands(&group).ends_with("timer:50 keep the deadline")
-    });
+    index_of(&group, "keep the deadline");
+    index_of(&group, "timer:50");
     cluster.wait_for_event("deadline does not move");
 }

@@ -97,7 +97,7 @@ fn a_certificate_for_another_name_is_refused_until_it_is_replaced() {
     };
     wait_for("the refusal", || told(&cluster, "elsewhere.example"));
     wait_for("host 2 to answer", || !cluster.group(1).status().waits_for.contains(&2));
-    std::thread::sleep(Duration::from_millis(500));
+    cluster.assert_serves_nothing(1);
     assert_eq!(cluster.group(1).status().waits_for, [3]);
     // No restart: the next connection shows the new one.
     authority.sign(3, "localhost");

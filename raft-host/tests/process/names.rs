@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use libc::addrinfo;
 
-use crate::support::{Cluster, TIMEOUT};
+use crate::support::{Cluster, TIMEOUT, wait_for};
 
 static HANGING_LOOKUPS: AtomicU32 = AtomicU32::new(0);
 
@@ -71,8 +71,9 @@ fn a_name_that_hangs_delays_neither_another_name_nor_closing() {
     let names = ["hangs.test", "quick.test", "quick.test"];
     (2..=3).for_each(|host| start(&mut cluster, host, &names));
     cluster.wait_for_event("host 2: host 3: connected");
-    // After the first dial was given up, the next ones must not start more lookups.
     cluster.wait_for_event("host 2: host 1: not connected");
+    wait_for("a lookup of each host", || HANGING_LOOKUPS.load(Ordering::Relaxed) >= 2);
+    // The first dial was given up. The pause gives later ones the chance to start more lookups.
     sleep(Duration::from_secs(1));
     assert_eq!(HANGING_LOOKUPS.load(Ordering::Relaxed), 2);
     assert_eq!(cluster.hosts[&2].0.try_close(), Ok(()));

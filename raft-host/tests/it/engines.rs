@@ -1,0 +1,276 @@
+//! Any number of the engines of `pair.rs`, connected as they dial, in virtual time. Bytes take no
+//! time. Every run is the same, so a test can assert what happens when.
+
+use std::collections::BTreeMap;
+use std::mem::take;
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftcore_host::engine::{Ask, CommandKind, Operation, OperationKind, Request};
+use raftcore_host::{Answer, FirstStart, Options, Status};
+use raftcore_log::{PowerLoss, SimDisk};
+
+use crate::pair::{ELECTION_TIMEOUT, Side};
+use crate::probe::{Controls, Probe};
+
+/// An election timeout has ten ticks.
+pub(crate) const TICK: Duration = ELECTION_TIMEOUT.checked_div(10).unwrap();
+/// The timeout of every call.
+pub(crate) const CALL_TIMEOUT: Duration = ELECTION_TIMEOUT.saturating_mul(20);
+
+/// One direction of a connection. Each end is a host with its number of the connection. The number
+/// is `None` once that end is closed.
+struct Wire {
+    from: (u64, Option<u64>),
+    to: (u64, Option<u64>),
+    bytes: Vec<u8>,
+    is_held: bool,
+}
+
+/// A host, and its number of a call.
+pub(crate) type Call = (u64, u64);
+
+/// Hosts whose groups are numbered from 1. Their state machines are durable [`Probe`]s.
+pub(crate) struct Engines {
+    pub(crate) now: Duration,
+    /// The hosts that run.
+    pub(crate) sides: BTreeMap<u64, Side>,
+    /// Those of each host's state machine in group 1.
+    pub(crate) controls: BTreeMap<u64, Arc<Controls>>,
+    pub(crate) bytes_sent: usize,
+    pub(crate) refused_dials: usize,
+    /// All but the id are the same for every host.
+    options: Options,
+    groups: u64,
+    disks: BTreeMap<u64, SimDisk>,
+    wires: Vec<Wire>,
+    calls: u64,
+}
+
+impl Engines {
+    /// Hosts from 1 to `hosts` with one group. Host 1 leads, and the group rests.
+    pub(crate) fn founded(hosts: u64) -> Self {
+        Self::founded_with(hosts, 1, |_| {})
+    }
+
+    /// The same with more groups, or other options.
+    pub(crate) fn founded_with(hosts: u64, groups: u64, change: fn(&mut Options)) -> Self {
+        let mut options = Options::new(1, (1..=hosts).map(|id| (id, format!("host-{id}:1"))));
+        (options.election_timeout, options.first_start) = (ELECTION_TIMEOUT, FirstStart::Found);
+        (options.log.segment_bytes, options.log.reserve_bytes) = (256 << 10, 256 << 10);
+        options.balance_leaders = false;
+        change(&mut options);
+        let mut engines = Self {
+            now: Duration::ZERO,
+            sides: BTreeMap::new(),
+            controls: BTreeMap::new(),
+            bytes_sent: 0,
+            refused_dials: 0,
+            options,
+            groups,
+            disks: (1..=hosts).map(|host| (host, SimDisk::new(host))).collect(),
+            wires: Vec::new(),
+            calls: 0,
+        };
+        (1..=hosts).for_each(|host| engines.start(host));
+        engines.run(5 * ELECTION_TIMEOUT);
+        for group in 1..=groups {
+            let transfer = engines.ask_in(group, 1, Ask::Transfer(1));
+            engines.wait(transfer).unwrap();
+        }
+        engines.run_until(Self::rests);
+        engines
+    }
+
+    /// Starts a host on its disk, and opens its groups.
+    pub(crate) fn start(&mut self, host: u64) {
+        self.options.id = host;
+        let mut side = Side::open(&self.options, &self.disks[&host], self.calls);
+        side.outside.now = self.now;
+        self.sides.insert(host, side);
+        let first = Arc::clone(self.controls.entry(host).or_insert_with(Controls::durable));
+        for group in 1..=self.groups {
+            let controls = if group == 1 { Arc::clone(&first) } else { Controls::durable() };
+            self.ask_in(group, host, Ask::Open(Probe::boxed(&controls)));
+        }
+    }
+
+    /// Ends a host without handing over anything. What it has sent still arrives.
+    pub(crate) fn stop(&mut self, host: u64) {
+        self.sides.remove(&host);
+        self.disks.insert(host, self.disks[&host].restart(PowerLoss::WholeSectors));
+        self.close_ends(|end| end.0 == host);
+        self.settle();
+    }
+
+    /// Holds back the bytes from one host to another on the connections that exist, or lets them
+    /// arrive.
+    pub(crate) fn hold(&mut self, from: u64, to: u64, is_held: bool) {
+        let wires = self.wires.iter_mut().filter(|wire| (wire.from.0, wire.to.0) == (from, to));
+        wires.for_each(|wire| wire.is_held = is_held);
+        self.settle();
+    }
+
+    /// Lets the next call of a host's state machines hang, or return.
+    pub(crate) fn hang(&mut self, host: u64, hangs: bool) {
+        self.side(host).outside.hangs = hangs;
+        self.turn(host);
+        self.settle();
+    }
+
+    /// Begins a call in group 1.
+    pub(crate) fn ask(&mut self, host: u64, what: Ask) -> Call {
+        self.ask_in(1, host, what)
+    }
+
+    pub(crate) fn ask_in(&mut self, group: u64, host: u64, what: Ask) -> Call {
+        let (call, deadline) = (self.calls + 1, self.now + CALL_TIMEOUT);
+        self.side(host).outside.requests.push(Request { group, call, deadline, what });
+        self.begin_call(host)
+    }
+
+    /// Begins an operation in group 1.
+    pub(crate) fn operate(&mut self, host: u64, kind: OperationKind) -> Call {
+        let operation = Operation::new(1, self.calls + 1, self.now + CALL_TIMEOUT, kind);
+        self.side(host).outside.operations.push(operation);
+        self.begin_call(host)
+    }
+
+    pub(crate) fn propose(&mut self, host: u64, command: &str) -> Call {
+        self.ask(host, Ask::Propose(CommandKind::Plain, command.into()))
+    }
+
+    /// Applies a command.
+    pub(crate) fn write(&mut self, host: u64, command: &str) {
+        let call = self.propose(host, command);
+        self.wait(call).unwrap();
+    }
+
+    /// The commands of group 1, by a linearizable read.
+    pub(crate) fn commands(&mut self, host: u64) -> String {
+        let read = self.ask(host, Ask::Read(Vec::new()));
+        String::from_utf8(self.wait(read).unwrap()).unwrap()
+    }
+
+    pub(crate) fn answer(&self, (host, call): Call) -> Option<&Answer> {
+        self.sides[&host].outside.answers.get(&call)
+    }
+
+    /// Lets time pass until a call is answered.
+    pub(crate) fn wait(&mut self, call: Call) -> Answer {
+        self.run_until(|engines| engines.answer(call).is_some());
+        self.answer(call).unwrap().clone()
+    }
+
+    /// The status of a host in group 1.
+    pub(crate) fn status(&self, host: u64) -> &Status {
+        &self.sides[&host].outside.metrics.groups[0]
+    }
+
+    /// Whether all groups rest on all hosts.
+    pub(crate) fn rests(&self) -> bool {
+        self.sides.values().flat_map(|side| &side.outside.metrics.groups).all(|it| it.is_resting)
+    }
+
+    pub(crate) fn disk_operations(&self) -> u64 {
+        self.disks.values().map(SimDisk::operations).sum()
+    }
+
+    pub(crate) fn run(&mut self, time: Duration) {
+        let end = self.now + time;
+        while self.now < end {
+            self.advance(end);
+        }
+    }
+
+    /// Lets time pass until something is so, and returns how long that took.
+    #[track_caller]
+    pub(crate) fn run_until(&mut self, is_so: impl Fn(&Self) -> bool) -> Duration {
+        let (start, end) = (self.now, self.now + 2 * CALL_TIMEOUT);
+        while !is_so(self) {
+            assert!(self.now < end, "waited in vain");
+            self.advance(end);
+        }
+        self.now - start
+    }
+
+    /// Moves the clock to the next turn that an engine asks for, but not beyond `end`.
+    fn advance(&mut self, end: Duration) {
+        let next = self.sides.values().map(|side| side.engine.next_turn()).fold(end, Ord::min);
+        self.now = self.now.max(next);
+        self.sides.values_mut().for_each(|side| side.outside.now = self.now);
+        self.settle();
+    }
+
+    fn side(&mut self, host: u64) -> &mut Side {
+        self.sides.get_mut(&host).unwrap()
+    }
+
+    fn begin_call(&mut self, host: u64) -> Call {
+        self.calls += 1;
+        self.turn(host);
+        self.settle();
+        (host, self.calls)
+    }
+
+    /// Does all that takes no time.
+    fn settle(&mut self) {
+        for _ in 0..10_000 {
+            let is_due = |side: &Side| side.has_jobs() || side.engine.next_turn() <= self.now;
+            let due = self.sides.iter().find(|(_, side)| is_due(side)).map(|(host, _)| *host);
+            let Some(host) = due.or_else(|| self.deliver()) else { return };
+            self.turn(host);
+        }
+        panic!("the engines stay busy at {:?}", self.now);
+    }
+
+    /// Tells an engine of the bytes or the end of one wire. Returns its host.
+    fn deliver(&mut self) -> Option<u64> {
+        self.wires.retain(|wire| wire.to.1.is_some());
+        let has_news = |wire: &Wire| !wire.bytes.is_empty() || wire.from.1.is_none();
+        let wire = self.wires.iter_mut().find(|wire| !wire.is_held && has_news(wire))?;
+        let (to, bytes) = (wire.to, take(&mut wire.bytes));
+        if bytes.is_empty() {
+            self.side(to.0).engine.on_closed(to.1?, "closed");
+            self.close_ends(|end| end == to);
+        } else {
+            self.side(to.0).engine.on_received(to.1?, &bytes);
+        }
+        Some(to.0)
+    }
+
+    /// Gives an engine a turn, and carries out what it asks of the network.
+    fn turn(&mut self, host: u64) {
+        self.side(host).turn();
+        for (connection, bytes) in take(&mut self.side(host).outside.sent) {
+            self.bytes_sent += bytes.len();
+            let wire = self.wires.iter_mut().find(|wire| wire.from == (host, Some(connection)));
+            wire.into_iter().for_each(|wire| wire.bytes.extend(&bytes));
+        }
+        for connection in take(&mut self.side(host).outside.closed) {
+            self.close_ends(|end| end == (host, Some(connection)));
+        }
+        let dials = take(&mut self.side(host).outside.dials);
+        if !dials.is_empty() {
+            dials.into_iter().for_each(|(connection, other)| self.dial(host, connection, other));
+            self.turn(host);
+        }
+    }
+
+    fn dial(&mut self, host: u64, connection: u64, other: u64) {
+        let Some(callee) = self.sides.get_mut(&other) else {
+            self.refused_dials += 1;
+            return self.side(host).engine.on_closed(connection, "refused");
+        };
+        let (near, far) = ((host, Some(connection)), (other, Some(callee.engine.on_accepted())));
+        for (from, to) in [(near, far), (far, near)] {
+            self.wires.push(Wire { from, to, bytes: Vec::new(), is_held: false });
+        }
+        self.side(host).engine.on_connected(connection);
+    }
+
+    fn close_ends(&mut self, is_closed: impl Fn((u64, Option<u64>)) -> bool) {
+        let ends = self.wires.iter_mut().flat_map(|wire| [&mut wire.from, &mut wire.to]);
+        ends.filter(|end| is_closed(**end)).for_each(|end| end.1 = None);
+    }
+}
