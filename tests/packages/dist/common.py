@@ -77,8 +77,8 @@ def repository(folder: Path) -> Path:
 
 
 def try_greeting(program: Path) -> None:
-    with Process(program, folder=program.parent) as process:
-        expect("hello", process.read_line())
+    with Cluster() as cluster:
+        expect("hello", cluster.start(1, program).read_line())
 
 
 def try_service(*command: str | Path, folder: Path) -> None:
