@@ -74,6 +74,11 @@ fn without_value<T: 'static>(callback: Callback) -> Callback<T> {
     Box::new(move |answer| callback(answer.map(|_| Vec::new())))
 }
 
+fn open_group(host: &Host) -> Result<(Group, Registers), raftcore_host::Error> {
+    let registers = Registers::default();
+    Ok((host.group(1, Box::new(registers.clone()))?, registers))
+}
+
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let [id, folder, listen, address, founders @ ..] = &arguments[..] else {
@@ -90,8 +95,12 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     options.log.reserve_bytes = 512 << 10;
     options.on_event = Some(Arc::new(|event| eprintln!("{event}")));
     let host = Host::open(folder, &options)?;
-    let registers = Registers::default();
-    let group = host.group(1, Box::new(registers.clone()))?;
+    let (group, registers) = match open_group(&host) {
+        // A host on the folder that it left with may learn of its removal while the group opens.
+        // The error asks to open the group again.
+        Err(error) if error.reason.contains("was removed from the group") => open_group(&host)?,
+        opened => opened?,
+    };
     for line in io::stdin().lock().lines() {
         let line = line?;
         let (number, call) = line.split_once(' ').ok_or("a line has a number and a call")?;
