@@ -70,28 +70,22 @@ fn sizes_and_alignments_of_all_kinds() {
 #[test]
 fn values_live_as_long_as_a_handle_in_any_order_of_calls() {
     for seed in 1..=300u64 {
-        let mut random = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1;
-        let mut pick = |bound: u64| {
-            random ^= random << 13;
-            random ^= random >> 7;
-            random ^= random << 17;
-            (random >> 24) % bound
-        };
+        let mut random = fastrand::Rng::with_seed(seed);
         let life = Rc::new(());
-        let capacity = 1 + pick(8) as u32;
+        let capacity = random.u32(1..=8);
         let mut writer = Some(Writer::new(capacity));
         let mut readers: Vec<Shared<(usize, Rc<()>)>> = Vec::new();
         let mut written = 0;
         for _ in 0..60 {
-            let place = pick(readers.len().max(1) as u64) as usize;
-            match (pick(10), writer.as_mut()) {
+            let place = random.u64(..readers.len().max(1) as u64) as usize;
+            match (random.u64(..10), writer.as_mut()) {
                 (0..4, Some(writer)) => {
                     let pushed = writer.push((written, Rc::clone(&life)));
                     assert_eq!(pushed.is_ok(), written < capacity as usize);
                     written += usize::from(pushed.is_ok());
                 }
-                (4 | 5, Some(writer)) => readers.push(writer.share(pick(8) as u32)),
-                (6, Some(_)) if pick(6) == 0 => writer = None,
+                (4 | 5, Some(writer)) => readers.push(writer.share(random.u32(..8))),
+                (6, Some(_)) if random.u64(..6) == 0 => writer = None,
                 (7, _) => readers.extend(readers.get(place).map(|reader| reader.part(1, 9))),
                 (8 | 9, _) if !readers.is_empty() => drop(readers.swap_remove(place)),
                 _ => {}

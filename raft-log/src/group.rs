@@ -440,12 +440,9 @@ mod tests {
 
     #[test]
     fn copies_fill_every_gap_whatever_earlier_copies_are_left() {
-        let mut random = 1u32;
+        let mut random = fastrand::Rng::with_seed(1);
         for _ in 0..20_000 {
-            let mut next = || {
-                random = random.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
-                random >> 8
-            };
+            let mut next = || random.u32(..1 << 24);
             let mut group = Group { last: Index(20), ..Group::default() };
             let left = next();
             let earlier = runs(next() & next()).into_iter();

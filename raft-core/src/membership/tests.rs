@@ -3,6 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use fastrand::Rng;
+
 use super::{ChangeError, ConfChangeKind, ConfChangeSingle, ConfChangeV2, Membership, Transition};
 use crate::ids::NodeId;
 use crate::quorum::VoteResult;
@@ -12,47 +14,35 @@ const CHANGES: usize = 60;
 /// Small enough to try all sets of members.
 const IDS: u64 = 5;
 
-/// A xorshift generator: the same seed, the same walk.
-struct Random(u64);
-
-impl Random {
-    fn below(&mut self, limit: u64) -> u64 {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        self.0 % limit
-    }
-
-    fn change(&mut self) -> ConfChangeV2 {
-        let transitions = [Transition::Auto, Transition::JointImplicit, Transition::JointExplicit];
-        let kinds = [
-            ConfChangeKind::AddVoter,
-            ConfChangeKind::AddVoter,
-            ConfChangeKind::AddLearner,
-            ConfChangeKind::Remove,
-            ConfChangeKind::Update,
-        ];
-        let transition = transitions[self.below(3) as usize];
-        let changes = (0..self.below(5))
-            .map(|_| ConfChangeSingle {
-                kind: kinds[self.below(kinds.len() as u64) as usize],
-                node: self.below(IDS + 1),
-            })
-            .collect();
-        ConfChangeV2 { transition, changes, ..ConfChangeV2::default() }
-    }
+fn random_change(random: &mut Rng) -> ConfChangeV2 {
+    let transitions = [Transition::Auto, Transition::JointImplicit, Transition::JointExplicit];
+    let kinds = [
+        ConfChangeKind::AddVoter,
+        ConfChangeKind::AddVoter,
+        ConfChangeKind::AddLearner,
+        ConfChangeKind::Remove,
+        ConfChangeKind::Update,
+    ];
+    let transition = transitions[random.u64(..3) as usize];
+    let changes = (0..random.u64(..5))
+        .map(|_| ConfChangeSingle {
+            kind: kinds[random.u64(..kinds.len() as u64) as usize],
+            node: random.u64(..=IDS),
+        })
+        .collect();
+    ConfChangeV2 { transition, changes, ..ConfChangeV2::default() }
 }
 
 /// Walks, and shows every step that succeeded to `check`: the way it was made, before, after.
 fn walk(mut check: impl FnMut(&str, &ConfChangeV2, &Membership, &Membership, &str)) {
     for seed in 1..=WALKS {
-        let mut random = Random(seed.wrapping_mul(0x9E37_79B9_7F4A_7C15));
+        let mut random = Rng::with_seed(seed);
         let mut here = Membership::default();
         for _ in 0..CHANGES {
-            let change = random.change();
-            let (way, next) = match random.below(4) {
+            let change = random_change(&mut random);
+            let (way, next) = match random.u64(..4) {
                 0 => ("simple", here.simple(&change.changes)),
-                1 => ("enter", here.enter_joint(random.below(2) == 0, &change.changes)),
+                1 => ("enter", here.enter_joint(random.bool(), &change.changes)),
                 2 => ("leave", here.leave_joint()),
                 _ => ("apply", here.apply(&change)),
             };

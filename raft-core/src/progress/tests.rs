@@ -269,26 +269,20 @@ fn the_text_form_says_what_is_so_and_nothing_else() {
 #[test]
 fn the_laws_hold_on_every_way_through_the_states() {
     for seed in 1..=300u64 {
-        let mut noise = seed.wrapping_mul(0x9E37_79B9_7F4A_7C15);
-        let mut below = |limit: u64| {
-            noise ^= noise << 13;
-            noise ^= noise >> 7;
-            noise ^= noise << 17;
-            noise % limit
-        };
-        let mut member = Progress::new(Index(below(20)));
+        let mut random = fastrand::Rng::with_seed(seed);
+        let mut member = Progress::new(Index(random.u64(..20)));
         for _ in 0..200 {
             let before = member.clone();
-            let near = Index(member.match_index().0 + below(8));
-            let act = below(11);
+            let near = Index(member.match_index().0 + random.u64(..8));
+            let act = random.u64(..11);
             match act {
                 0 => member.become_probe(),
                 1 => member.become_replicate(),
                 2 => member.become_snapshot(near),
                 3 => member.abort_snapshot(),
                 4 | 5 if !matches!(member.state(), State::Snapshot { .. }) => {
-                    let count = if member.is_window_full(&LIMITS) { 0 } else { below(4) };
-                    member.on_sent_entries(count, below(60), &LIMITS);
+                    let count = if member.is_window_full(&LIMITS) { 0 } else { random.u64(..4) };
+                    member.on_sent_entries(count, random.u64(..60), &LIMITS);
                 }
                 6 => member.free_inflights_up_to(near),
                 // As a leader does: a stream that was rejected is probed.

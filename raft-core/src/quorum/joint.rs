@@ -40,7 +40,7 @@ pub fn vote_result(
 
 #[cfg(test)]
 mod tests {
-    use super::super::reference::{self, Random};
+    use super::super::reference;
     use super::*;
 
     fn check_commit(incoming: &[NodeId], outgoing: &[NodeId], acks: &[Option<u64>]) {
@@ -78,16 +78,16 @@ mod tests {
 
     #[test]
     fn random_halves_decide_as_the_reference_model() {
-        let mut random = Random::new(0x6a6f_696e);
+        let mut random = fastrand::Rng::with_seed(0x6a6f_696e);
         for _ in 0..20_000 {
-            let all = 1 + random.below(12);
-            let mut half = || reference::ids((1..=all).filter(|_| random.below(2) == 0));
+            let all = random.u64(1..=12);
+            let mut half = || reference::ids((1..=all).filter(|_| random.bool()));
             let (incoming, outgoing) = (half(), half());
             let acks: Vec<_> =
-                (0..all).map(|_| Some(random.below(30)).filter(|i| *i > 3)).collect();
+                (0..all).map(|_| Some(random.u64(..30)).filter(|i| *i > 3)).collect();
             check_commit(&incoming, &outgoing, &acks);
             let votes: Vec<_> = (0..all)
-                .map(|_| [None, Some(false), Some(true)][random.below(3) as usize])
+                .map(|_| [None, Some(false), Some(true)][random.u64(..3) as usize])
                 .collect();
             check_vote(&incoming, &outgoing, &votes);
         }

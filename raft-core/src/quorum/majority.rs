@@ -72,7 +72,7 @@ fn by_selection(mut indexes: SmallVec<[Index; STACK_VOTERS]>) -> Index {
 
 #[cfg(test)]
 mod tests {
-    use super::super::reference::{self, Random};
+    use super::super::reference;
     use super::*;
 
     fn check(acks: &[Option<u64>]) {
@@ -92,11 +92,11 @@ mod tests {
 
     #[test]
     fn commit_index_equals_the_reference_in_random_cases() {
-        let mut random = Random::new(0x7261_6674);
+        let mut random = fastrand::Rng::with_seed(0x7261_6674);
         for _ in 0..20_000 {
-            let voters = random.below(24);
+            let voters = random.u64(..24);
             let acks: Vec<_> =
-                (0..voters).map(|_| Some(random.below(50)).filter(|i| *i > 5)).collect();
+                (0..voters).map(|_| Some(random.u64(..50)).filter(|i| *i > 5)).collect();
             check(&acks);
         }
     }

@@ -66,20 +66,3 @@ pub(super) fn every_list<T: Copy>(values: &[T], len: usize, mut act: impl FnMut(
         act(&list);
     }
 }
-
-/// A xorshift generator: the same seed, the same cases.
-pub(super) struct Random(u64);
-
-impl Random {
-    pub(super) fn new(seed: u64) -> Self {
-        Self(seed)
-    }
-
-    /// A number below `limit`, which is above zero.
-    pub(super) fn below(&mut self, limit: u64) -> u64 {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        self.0 % limit
-    }
-}

@@ -11,6 +11,7 @@ mod proto;
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
+use fastrand::Rng;
 
 use super::*;
 use crate::context::Context;
@@ -25,42 +26,32 @@ use crate::message::{
 };
 use crate::state::{ConfState, HardState, Snapshot};
 
-/// A seeded source of values (SplitMix64), with a taste for the edges of every varint length.
-struct Random(u64);
+/// A seeded source of the protocol's values, with a taste for the edges of every varint length.
+struct Values {
+    random: Rng,
+}
 
-impl Random {
-    fn bits(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut z = self.0;
-        z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        z ^ (z >> 31)
-    }
-
-    fn below(&mut self, limit: u64) -> u64 {
-        self.bits() % limit
+impl Values {
+    fn new(seed: u64) -> Self {
+        Self { random: Rng::with_seed(seed) }
     }
 
     fn number(&mut self) -> u64 {
-        match self.below(4) {
+        match self.random.u64(..4) {
             0 => 0,
-            1 => (1u64 << self.below(64)).wrapping_sub(self.below(2)),
-            _ => self.bits() >> self.below(64),
+            1 => (1u64 << self.random.u64(..64)).wrapping_sub(self.random.u64(..2)),
+            _ => self.random.u64(..) >> self.random.u64(..64),
         }
     }
 
-    fn bool(&mut self) -> bool {
-        self.below(2) == 1
-    }
-
     fn bytes(&mut self) -> Bytes {
-        let len = [0, 1, 16, 127, 128, 300][self.below(6) as usize];
-        (0..len).map(|_| self.bits() as u8).collect()
+        let len = [0, 1, 16, 127, 128, 300][self.random.u64(..6) as usize];
+        (0..len).map(|_| self.random.u8(..)).collect()
     }
 
     fn context(&mut self) -> Context {
-        let len = [0, 1, 8, 15, 16, 17, 24, 25, 300][self.below(9) as usize];
-        (0..len).map(|_| self.bits() as u8).collect::<Vec<_>>().into()
+        let len = [0, 1, 8, 15, 16, 17, 24, 25, 300][self.random.u64(..9) as usize];
+        (0..len).map(|_| self.random.u8(..)).collect::<Vec<_>>().into()
     }
 
     fn id(&mut self) -> NodeId {
@@ -74,20 +65,20 @@ impl Random {
     fn entry(&mut self) -> Entry {
         let kinds = [EntryKind::Normal, EntryKind::ConfChange, EntryKind::ConfChangeV2];
         let Position { term, index } = self.position();
-        Entry { term, index, kind: kinds[self.below(3) as usize], data: self.bytes() }
+        Entry { term, index, kind: kinds[self.random.u64(..3) as usize], data: self.bytes() }
     }
 
     /// Entries in up to three blocks.
     fn entries(&mut self) -> Entries {
         let mut list = Entries::new();
-        for _ in 0..self.below(4) {
-            list.append((0..self.below(4)).map(|_| self.entry()).collect());
+        for _ in 0..self.random.u64(..4) {
+            list.append((0..self.random.u64(..4)).map(|_| self.entry()).collect());
         }
         list
     }
 
     fn ids(&mut self) -> Vec<u64> {
-        (0..self.below(4)).map(|_| self.number()).collect()
+        (0..self.random.u64(..4)).map(|_| self.number()).collect()
     }
 
     fn conf_state(&mut self) -> ConfState {
@@ -96,7 +87,7 @@ impl Random {
             learners: self.ids(),
             voters_outgoing: self.ids(),
             learners_next: self.ids(),
-            auto_leave: self.bool(),
+            auto_leave: self.random.bool(),
         }
     }
 
@@ -106,7 +97,7 @@ impl Random {
     }
 
     fn vote(&mut self) -> VoteRequest {
-        let transfer = self.bool();
+        let transfer = self.random.bool();
         let committed = if transfer { CommitPoint::default() } else { self.committed() };
         VoteRequest { last: self.position(), transfer, committed }
     }
@@ -116,12 +107,12 @@ impl Random {
     }
 
     fn vote_response(&mut self) -> VoteResponse {
-        VoteResponse { rejected: self.bool(), committed: self.committed() }
+        VoteResponse { rejected: self.random.bool(), committed: self.committed() }
     }
 
     fn append_response(&mut self) -> AppendResponse {
         let Position { term: hint_term, index: hint } = self.position();
-        let rejection = self.bool().then_some(Rejection { hint, hint_term });
+        let rejection = self.random.bool().then_some(Rejection { hint, hint_term });
         AppendResponse { index: Index(self.number()), rejection }
     }
 
@@ -160,12 +151,12 @@ impl Random {
         use Transition::{Auto, JointExplicit, JointImplicit};
         let kinds = [AddVoter, Remove, Update, AddLearner];
         let mut step = || {
-            let kind = kinds[self.below(4) as usize];
+            let kind = kinds[self.random.u64(..4) as usize];
             ConfChangeSingle { kind, node: self.number() }
         };
         let changes = [step(), step(), step()];
         let ConfChangeSingle { kind, node } = step();
-        if self.bool() {
+        if self.random.bool() {
             return AnyConfChange::One(ConfChange {
                 id: self.number(),
                 kind,
@@ -173,8 +164,8 @@ impl Random {
                 context: self.bytes(),
             });
         }
-        let transition = [Auto, JointImplicit, JointExplicit][self.below(3) as usize];
-        let changes = changes[..self.below(4) as usize].to_vec();
+        let transition = [Auto, JointImplicit, JointExplicit][self.random.u64(..3) as usize];
+        let changes = changes[..self.random.u64(..4) as usize].to_vec();
         AnyConfChange::Many(ConfChangeV2 { transition, changes, context: self.bytes() })
     }
 }
@@ -191,9 +182,9 @@ fn hex(lines: &str) -> Bytes {
 
 #[test]
 fn every_kind_of_message_comes_back() {
-    let mut random = Random(1);
+    let mut values = Values::new(1);
     for round in 0..500 {
-        for message in random.messages() {
+        for message in values.messages() {
             let bytes = encode(&message);
             assert_eq!(decode(bytes.clone()), Ok(message.clone()), "round {round}");
             let flat = schema::Message::from(&message);
@@ -206,21 +197,21 @@ fn every_kind_of_message_comes_back() {
 
 #[test]
 fn stored_values_come_back() {
-    let mut random = Random(2);
+    let mut values = Values::new(2);
     for _ in 0..500 {
-        let entry = random.entry();
+        let entry = values.entry();
         assert_eq!(decode_entry(encode_entry(&entry)), Ok(entry));
 
-        let snapshot = random.snapshot();
+        let snapshot = values.snapshot();
         assert_eq!(decode_snapshot(encode_snapshot(&snapshot)), Ok(snapshot));
-        let members = random.conf_state();
+        let members = values.conf_state();
         assert_eq!(decode_conf_state(encode_conf_state(&members)), Ok(members));
-        let vote = random.bool().then(|| random.id());
-        let Position { term, index: commit } = random.position();
+        let vote = values.random.bool().then(|| values.id());
+        let Position { term, index: commit } = values.position();
         let state = HardState { term, vote, commit };
         assert_eq!(decode_hard_state(encode_hard_state(&state)), Ok(state));
 
-        let change = random.conf_change();
+        let change = values.conf_change();
         let (kind, data) = encode_conf_change(&change);
         let entry = Entry { kind, data, ..Entry::default() };
         assert_eq!(decode_conf_change(&entry), Ok(Some(change)));
@@ -229,7 +220,7 @@ fn stored_values_come_back() {
 
 #[test]
 fn a_message_is_appended_behind_what_the_transport_wrote() {
-    let message = Random(3).messages().swap_remove(1);
+    let message = Values::new(3).messages().swap_remove(1);
     let mut out = BytesMut::from(&b"length"[..]);
     encode_into(&message, &mut out);
     assert_eq!(&out[..6], b"length");

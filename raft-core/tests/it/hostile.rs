@@ -660,11 +660,8 @@ fn a_read_without_exactly_one_context() {
 #[test]
 fn no_message_of_any_kind_with_extreme_numbers_harms_a_node() {
     let numbers = [0, 1, 2, 3, 4, 5, 9, u64::MAX / 2, u64::MAX / 2 + 1, u64::MAX - 1, u64::MAX];
-    let mut random = 1u64;
-    let mut pick = || {
-        random = random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-        numbers[(random >> 33) as usize % numbers.len()]
-    };
+    let mut random = fastrand::Rng::with_seed(1);
+    let mut pick = || random.choice(numbers).unwrap();
     for _ in 0..200 {
         for mut node in [follower(), candidate(), leader()] {
             for kind in 0..MessageKind::COUNT as i32 {

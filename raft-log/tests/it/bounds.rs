@@ -153,22 +153,18 @@ fn a_large_idle_group_is_copied_in_steps_and_keeps_no_garbage() {
 #[test]
 fn thousands_of_groups_that_write_and_compact_at_random_stay_within_the_bounds() {
     for seed in 1..=3u64 {
-        let mut state = seed;
-        let mut random = |limit: u64| {
-            state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(99);
-            (state >> 33) % limit
-        };
+        let mut random = fastrand::Rng::with_seed(seed);
         let mut work = Workload::new(1000 * seed, (256 * KIB) << (seed % 3));
         for _ in 0..500 {
-            for _ in 0..=random(30) {
+            for _ in 0..=random.u64(..30) {
                 // A few groups are busy. The others seldom write, and keep old files alive.
-                if random(4) == 0 {
-                    work.append(random(1000 * seed) as usize, 1, random(300));
+                if random.u64(..4) == 0 {
+                    work.append(random.u64(..1000 * seed) as usize, 1, random.u64(..300));
                 } else {
-                    work.append(random(10) as usize, 1 + random(4), random(2000));
+                    work.append(random.u64(..10) as usize, random.u64(1..=4), random.u64(..2000));
                 }
             }
-            work.compact(random(12) as usize);
+            work.compact(random.u64(..12) as usize);
             work.sync();
             work.check_files();
         }

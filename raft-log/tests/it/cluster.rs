@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use fastrand::Rng;
 use raftcore::{
     ConfState, Config, Entries, Message, Node, Reply, RoleKind, StorageAppend, StorageApply,
 };
@@ -23,7 +24,7 @@ struct Cluster {
     messages: Vec<Message>,
     /// What was applied first at each index.
     applied: Vec<Vec<u8>>,
-    random: u64,
+    random: Rng,
 }
 
 fn options(seed: u64) -> Options {
@@ -41,12 +42,7 @@ impl Cluster {
         let disk = |id| SimDisk::new(seed * 10 + id);
         let member = |id| Member { disk: disk(id), node: None };
         let members = (1..=MEMBERS).map(member).collect();
-        Self { members, messages: Vec::new(), applied: Vec::new(), random: seed }
-    }
-
-    fn random(&mut self, limit: u64) -> u64 {
-        self.random = self.random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(99);
-        (self.random >> 33) % limit
+        Self { members, messages: Vec::new(), applied: Vec::new(), random: Rng::with_seed(seed) }
     }
 
     fn start(&mut self, place: usize, seed: u64) -> Option<()> {
@@ -62,7 +58,7 @@ impl Cluster {
             }
         };
         let id = place as u64 + 1;
-        let mut config = Config::new(id, self.random(u64::MAX >> 34));
+        let mut config = Config::new(id, self.random.u64(..));
         config.async_storage_writes = is_async(seed);
         self.members[place].node = Some(Node::new(&config, storage).unwrap());
         Some(())
@@ -136,27 +132,27 @@ impl Cluster {
     }
 
     fn step(&mut self, seed: u64) {
-        let place = self.random(MEMBERS) as usize;
+        let place = self.random.u64(..MEMBERS) as usize;
         if self.members[place].node.is_none() {
-            if self.random(10) == 0 {
+            if self.random.u64(..10) == 0 {
                 let disk = self.members[place].disk.restart(PowerLoss::WholeSectors);
                 self.members[place].disk = disk;
                 self.start(place, seed).expect("there is power");
             }
             return;
         }
-        if self.random(150) == 0 {
+        if self.random.u64(..150) == 0 {
             let disk = &self.members[place].disk;
             disk.fail_power_at(disk.operations() + 1 + seed % 3);
         }
-        let is_received = self.random(4) > 0 && !self.messages.is_empty();
-        let propose = self.random(10) == 0;
+        let is_received = self.random.u64(..4) > 0 && !self.messages.is_empty();
+        let propose = self.random.u64(..10) == 0;
         let message = is_received.then(|| {
-            let at = self.random(self.messages.len() as u64) as usize;
+            let at = self.random.u64(..self.messages.len() as u64) as usize;
             self.messages.swap_remove(at)
         });
         let place = message.as_ref().map_or(place, |message| message.to.get() as usize - 1);
-        let number = self.random(1 << 30);
+        let number = self.random.u64(..1 << 30);
         let Some(node) = &mut self.members[place].node else { return };
         // Refusals are the node's business; here only what is stored counts.
         match message {

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use fastrand::Rng;
 use raftcore::{
     ConfState, Entry, HardState, Index, NodeId, Position, Ready, Snapshot, Storage, Term,
 };
@@ -122,7 +123,7 @@ pub(crate) fn compact_all(storage: &GroupStorage) {
 /// A program with a few groups that does something at random in each step.
 pub(crate) struct Program {
     pub(crate) folder: Folder,
-    random: u64,
+    random: Rng,
     /// What the log contained after each write of this life, the oldest first.
     pub(crate) history: Vec<Groups>,
     /// Which of them was confirmed last.
@@ -134,17 +135,12 @@ pub(crate) struct Program {
 impl Program {
     pub(crate) fn new(folder: Folder, seed: u64) -> Self {
         let history = vec![read_all(&folder)];
-        Self { folder, random: seed, history, confirmed: 0, has_idle_groups: false }
+        Self { folder, random: Rng::with_seed(seed), history, confirmed: 0, has_idle_groups: false }
     }
 
     /// The entries of idle groups keep old files alive until they are copied.
     pub(crate) fn with_idle_groups(folder: Folder, seed: u64) -> Self {
         Self { has_idle_groups: true, ..Self::new(folder, seed) }
-    }
-
-    fn random(&mut self, limit: u64) -> u64 {
-        self.random = self.random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(99);
-        (self.random >> 33) % limit
     }
 
     pub(crate) fn now(&self) -> &Groups {
@@ -153,12 +149,12 @@ impl Program {
 
     /// Does one thing to one group, and sometimes syncs.
     pub(crate) fn step(&mut self) -> Result<(), Error> {
-        let is_busy = self.has_idle_groups && self.random(30) > 0;
-        let id = if is_busy { 1 } else { 1 + self.random(3) };
+        let is_busy = self.has_idle_groups && self.random.u64(..30) > 0;
+        let id = if is_busy { 1 } else { self.random.u64(1..=3) };
         let mut groups = self.now().clone();
         if let Some(group) = groups.get_mut(&id) {
             let storage = self.folder.group(id)?;
-            let deletes = self.random(60) == 0;
+            let deletes = self.random.u64(..60) == 0;
             if deletes {
                 self.folder.delete_group(id)?;
                 groups.remove(&id);
@@ -172,7 +168,7 @@ impl Program {
             groups.insert(id, Group { members, snapshot, ..Group::default() });
         }
         self.history.push(groups);
-        if self.random(3) == 0 { self.sync() } else { Ok(()) }
+        if self.random.u64(..3) == 0 { self.sync() } else { Ok(()) }
     }
 
     pub(crate) fn sync(&mut self) -> Result<(), Error> {
@@ -182,12 +178,12 @@ impl Program {
     }
 
     fn change(&mut self, storage: &GroupStorage, group: &mut Group) -> Result<(), Error> {
-        match self.random(10) {
+        match self.random.u64(..10) {
             0 if !group.entries.is_empty() => self.compact(storage, group),
             1 if !group.entries.is_empty() => self.create_snapshot(storage, group),
             2 => self.receive_snapshot(storage, group),
             3 => {
-                let members = ConfState::with_voters([self.random(100) + 1]);
+                let members = ConfState::with_voters([self.random.u64(..100) + 1]);
                 storage.set_conf_state(group.last().index, members.clone())?;
                 group.members = members;
                 Ok(())
@@ -197,7 +193,7 @@ impl Program {
     }
 
     fn some_entry(&mut self, group: &Group) -> Position {
-        let place = self.random(group.entries.len() as u64) as usize;
+        let place = self.random.u64(..group.entries.len() as u64) as usize;
         group.entries[place].position()
     }
 
@@ -217,7 +213,7 @@ impl Program {
         if position.index <= group.snapshot.position.index {
             return Ok(());
         }
-        let data = Bytes::from(vec![7; self.random(3000) as usize]);
+        let data = Bytes::from(vec![7; self.random.u64(..3000) as usize]);
         storage.create_snapshot(position.index, Some(group.members.clone()), &data)?;
         group.snapshot = Snapshot { position, conf_state: group.members.clone(), data };
         Ok(())
@@ -226,10 +222,10 @@ impl Program {
     /// A snapshot from a leader comes in a Ready, as a stream.
     fn receive_snapshot(&mut self, storage: &GroupStorage, group: &mut Group) -> Result<(), Error> {
         let last = group.last().max(group.snapshot.position);
-        let position = Position { term: last.term, index: last.index.plus(1 + self.random(5)) };
-        let members = ConfState::with_voters([1, 2, self.random(100) + 3]);
+        let position = Position { term: last.term, index: last.index.plus(self.random.u64(1..=5)) };
+        let members = ConfState::with_voters([1, 2, self.random.u64(..100) + 3]);
         let mut writer = storage.write_snapshot(position, members.clone())?;
-        let data = vec![8; self.random(3000) as usize];
+        let data = vec![8; self.random.u64(..3000) as usize];
         if std::io::Write::write_all(&mut writer, &data).is_err() {
             // The disk failed. The next sync says so.
             return self.folder.sync();
@@ -244,16 +240,16 @@ impl Program {
     }
 
     fn append(&mut self, storage: &GroupStorage, group: &mut Group) -> Result<(), Error> {
-        let replaced = self.random(3).min(group.entries.len() as u64) as usize;
-        if self.random(5) == 0 {
+        let replaced = self.random.u64(..3).min(group.entries.len() as u64) as usize;
+        if self.random.u64(..5) == 0 {
             group.entries.truncate(group.entries.len() - replaced);
         }
         let mut term = group.hard_state.term.0.max(group.last().term.0).max(1);
         let next = group.last().index.0 + 1;
         let mut entries = Vec::new();
-        for index in next..=next + self.random(4) {
-            term += u64::from(self.random(8) == 0);
-            let bytes = if self.random(20) == 0 { 5000 } else { self.random(300) };
+        for index in next..=next + self.random.u64(..4) {
+            term += u64::from(self.random.u64(..8) == 0);
+            let bytes = if self.random.u64(..20) == 0 { 5000 } else { self.random.u64(..300) };
             entries.push(entry(term, index, vec![index as u8; bytes as usize]));
         }
         group.entries.extend_from_slice(&entries);
@@ -262,8 +258,8 @@ impl Program {
         let mut ready = Ready::default();
         ready.entries = entries.into();
         ready.hard_state = Some(group.hard_state);
-        let (key, value) = (self.random(3), [self.random(200) as u8]);
-        let value = if self.random(3) == 0 { &[][..] } else { &value };
+        let (key, value) = (self.random.u64(..3), [self.random.u64(..200) as u8]);
+        let value = if self.random.u64(..3) == 0 { &[][..] } else { &value };
         storage.write_with(&ready, &[(key, value)])?;
         group.records.insert(key, Bytes::copy_from_slice(value));
         group.records.retain(|_, value| !value.is_empty());

@@ -6,7 +6,7 @@ use std::fmt::Debug;
 use bytes::Bytes;
 use prost::Message as _;
 
-use super::{Random, hex, oracle};
+use super::{Values, hex, oracle};
 use crate::entry::{Entry, EntryKind};
 use crate::error::{DecodeError, Refusal};
 use crate::ids::{Position, Term};
@@ -88,14 +88,14 @@ fn compare(bytes: &Bytes) -> bool {
     is_message
 }
 
-impl Random {
+impl Values {
     /// A number in as many bytes as it needs, or more, or too many.
     fn varint(&mut self, out: &mut Vec<u8>) {
-        let mut number = match self.below(4) {
-            0 => self.below(4),
+        let mut number = match self.random.u64(..4) {
+            0 => self.random.u64(..4),
             _ => self.number(),
         };
-        let padding = [0, 0, 0, 0, 0, 0, 1, 3, 9, 11][self.below(10) as usize];
+        let padding = [0, 0, 0, 0, 0, 0, 1, 3, 9, 11][self.random.u64(..10) as usize];
         while number >= 0x80 {
             out.push(number as u8 | 0x80);
             number >>= 7;
@@ -112,25 +112,29 @@ impl Random {
     /// Fields in any order: known numbers and unknown ones, of the right type mostly.
     fn fields(&mut self, depth: u32) -> Vec<u8> {
         let mut out = Vec::new();
-        for _ in 0..self.below(7) {
-            let tag = if self.below(8) == 0 { self.below(2047) } else { 1 + self.below(15) };
-            let kind = match self.below(20) {
+        for _ in 0..self.random.u64(..7) {
+            let tag = if self.random.u64(..8) == 0 {
+                self.random.u64(..2047)
+            } else {
+                self.random.u64(1..=15)
+            };
+            let kind = match self.random.u64(..20) {
                 odd @ 0..8 => odd,
-                _ if [7, 9, 12, 14].contains(&tag) || self.below(5) == 0 => 2,
+                _ if [7, 9, 12, 14].contains(&tag) || self.random.u64(..5) == 0 => 2,
                 _ => 0,
             };
             let key = tag << 3 | kind;
             put_short_varint(&mut out, key);
             match kind {
                 0 => self.varint(&mut out),
-                1 => out.extend(self.bits().to_le_bytes()),
+                1 => out.extend(self.random.u64(..).to_le_bytes()),
                 2 => {
-                    let inner = match self.below(3) {
+                    let inner = match self.random.u64(..3) {
                         _ if depth == 0 => self.bytes().to_vec(),
                         0 => self.bytes().to_vec(),
                         _ => self.fields(depth - 1),
                     };
-                    let lie = if self.below(20) == 0 { self.below(3) } else { 1 };
+                    let lie = if self.random.u64(..20) == 0 { self.random.u64(..3) } else { 1 };
                     let len = (inner.len() as u64 + lie).saturating_sub(1);
                     put_short_varint(&mut out, len);
                     out.extend(inner);
@@ -139,7 +143,7 @@ impl Random {
                     out.extend(self.fields(depth.saturating_sub(1)));
                     put_short_varint(&mut out, tag << 3 | 4);
                 }
-                5 => out.extend(&self.bits().to_le_bytes()[..4]),
+                5 => out.extend(&self.random.u64(..).to_le_bytes()[..4]),
                 _ => {}
             }
         }
@@ -147,12 +151,12 @@ impl Random {
     }
 
     fn damage(&mut self, bytes: &mut Vec<u8>) {
-        for _ in 0..=self.below(3) {
-            let at = self.below(bytes.len() as u64 + 1) as usize;
-            match self.below(4) {
-                0 if at < bytes.len() => bytes[at] = self.bits() as u8,
-                1 if at < bytes.len() => bytes[at] ^= 1 << self.below(8),
-                2 => bytes.insert(at, self.bits() as u8),
+        for _ in 0..=self.random.u64(..3) {
+            let at = self.random.u64(..=bytes.len() as u64) as usize;
+            match self.random.u64(..4) {
+                0 if at < bytes.len() => bytes[at] = self.random.u8(..),
+                1 if at < bytes.len() => bytes[at] ^= 1 << self.random.u64(..8),
+                2 => bytes.insert(at, self.random.u8(..)),
                 _ => bytes.truncate(at),
             }
         }
@@ -161,19 +165,19 @@ impl Random {
 
 #[test]
 fn honest_and_damaged_bytes_mean_the_same_to_both() {
-    let mut random = Random(7);
+    let mut values = Values::new(7);
     let mut messages = 0;
     for _ in 0..300 {
-        for message in random.messages() {
+        for message in values.messages() {
             let bytes = encode(&message);
             assert!(compare(&bytes), "{message:?}");
             let mut damaged = bytes.to_vec();
-            random.damage(&mut damaged);
+            values.damage(&mut damaged);
             messages += u32::from(compare(&damaged.into()));
             // What another program adds is skipped by both, or refused by both.
-            let more = [&bytes[..], &random.fields(2)].concat();
+            let more = [&bytes[..], &values.fields(2)].concat();
             messages += u32::from(compare(&more.into()));
-            let before = [&random.fields(1)[..], &bytes].concat();
+            let before = [&values.fields(1)[..], &bytes].concat();
             messages += u32::from(compare(&before.into()));
         }
     }
@@ -182,13 +186,13 @@ fn honest_and_damaged_bytes_mean_the_same_to_both() {
 
 #[test]
 fn fields_of_all_kinds_mean_the_same_to_both() {
-    let mut random = Random(8);
+    let mut values = Values::new(8);
     let mut messages = 0;
     for _ in 0..20_000 {
-        let mut bytes = random.fields(3);
-        if random.below(2) == 0 {
+        let mut bytes = values.fields(3);
+        if values.random.bool() {
             // An envelope that is one, so that what follows counts.
-            bytes.splice(..0, [0x08, 2 + random.below(17) as u8, 0x10, 2, 0x18, 1, 0x20, 3]);
+            bytes.splice(..0, [0x08, 2 + values.random.u64(..17) as u8, 0x10, 2, 0x18, 1, 0x20, 3]);
         }
         messages += u32::from(compare(&bytes.into()));
     }
@@ -197,22 +201,22 @@ fn fields_of_all_kinds_mean_the_same_to_both() {
 
 #[test]
 fn stored_values_have_the_bytes_of_the_oracle() {
-    let mut random = Random(9);
+    let mut values = Values::new(9);
     for _ in 0..500 {
-        let entry = random.entry();
+        let entry = values.entry();
         let flat = oracle::Entry::from(schema::Entry::from(&entry));
         assert_eq!(encode_entry(&entry), flat.encode_to_vec());
-        let snapshot = random.snapshot();
+        let snapshot = values.snapshot();
         let flat = oracle::Snapshot::from(schema::Snapshot::from(&snapshot));
         assert_eq!(encode_snapshot(&snapshot), flat.encode_to_vec());
-        let members = random.conf_state();
+        let members = values.conf_state();
         let flat = oracle::ConfState::from(schema::ConfState::from(&members));
         assert_eq!(encode_conf_state(&members), flat.encode_to_vec());
-        let Position { term, index: commit } = random.position();
-        let state = HardState { term, vote: Some(random.id()), commit };
+        let Position { term, index: commit } = values.position();
+        let state = HardState { term, vote: Some(values.id()), commit };
         let flat = oracle::HardState::from(schema::HardState::from(&state));
         assert_eq!(encode_hard_state(&state), flat.encode_to_vec());
-        let flat = match random.conf_change() {
+        let flat = match values.conf_change() {
             AnyConfChange::One(change) => {
                 let flat = oracle::ConfChange::from(schema::ConfChange::from(&change));
                 (encode_conf_change(&change.into()).1, flat.encode_to_vec())
@@ -230,15 +234,15 @@ fn stored_values_have_the_bytes_of_the_oracle() {
 /// and how much room is left behind a payload.
 #[test]
 fn payloads_of_every_length_have_the_bytes_of_the_oracle() {
-    let mut random = Random(10);
+    let mut values = Values::new(10);
     let lengths = (0..300).chain([16_383, 16_384, 70_000, 2_097_151, 2_097_152]);
     for len in lengths {
         let data = Bytes::from(vec![5; len]);
-        let entry = |data| Entry { data, term: Term(random.number()), ..random.entry() };
+        let entry = |data| Entry { data, term: Term(values.number()), ..values.entry() };
         let entries = [Bytes::new(), data.clone(), data].map(entry).into_iter().collect();
-        let prev = random.position();
+        let prev = values.position();
         let body = Body::Append(Append { prev, entries, commit: prev.index });
-        let message = Message { to: random.id(), from: random.id(), term: Term(1), body };
+        let message = Message { to: values.id(), from: values.id(), term: Term(1), body };
         let bytes = encode(&message);
         assert_eq!(bytes, oracle::encode(&schema::Message::from(&message)), "{len}");
         assert_eq!(decode(bytes), Ok(message), "{len}");

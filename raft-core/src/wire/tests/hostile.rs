@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::{Random, hex, oracle};
+use super::{Values, hex, oracle};
 use crate::entry::{Entry, EntryKind};
 use crate::error::{DecodeError, Refusal};
 use crate::ids::{Index, NodeId};
@@ -107,9 +107,9 @@ fn a_snapshot_message_without_one_is_left_to_the_node() {
 
 #[test]
 fn a_message_cut_anywhere_is_another_message_or_none() {
-    let mut random = Random(4);
+    let mut values = Values::new(4);
     for _ in 0..20 {
-        for message in random.messages() {
+        for message in values.messages() {
             let bytes = encode(&message);
             for end in 0..bytes.len() {
                 assert_ne!(decode(bytes.slice(..end)), Ok(message.clone()), "cut at {end}");
@@ -143,24 +143,24 @@ fn feed(bytes: &Bytes) {
 
 #[test]
 fn noise_never_panics() {
-    let mut random = Random(5);
+    let mut values = Values::new(5);
     for _ in 0..20_000 {
-        let len = random.below(40);
-        feed(&(0..len).map(|_| random.bits() as u8).collect());
+        let len = values.random.u64(..40);
+        feed(&(0..len).map(|_| values.random.u8(..)).collect());
     }
 }
 
 #[test]
 fn damaged_messages_never_panic() {
-    let mut random = Random(6);
+    let mut values = Values::new(6);
     for _ in 0..300 {
-        for message in random.messages() {
+        for message in values.messages() {
             let mut bytes = encode(&message).to_vec();
-            for _ in 0..=random.below(3) {
-                let at = random.below(bytes.len() as u64) as usize;
-                match random.below(3) {
-                    0 => bytes[at] = random.bits() as u8,
-                    1 => bytes.insert(at, random.bits() as u8),
+            for _ in 0..=values.random.u64(..3) {
+                let at = values.random.u64(..bytes.len() as u64) as usize;
+                match values.random.u64(..3) {
+                    0 => bytes[at] = values.random.u8(..),
+                    1 => bytes.insert(at, values.random.u8(..)),
                     _ => bytes.truncate(at.max(1)),
                 }
             }

@@ -1,9 +1,10 @@
 //! A storage that fails or returns wrong data on request.
 
-use std::cell::{Cell, RefCell};
+use std::cell::RefCell;
 use std::fmt;
 use std::ops::RangeInclusive;
 
+use fastrand::Rng;
 use raftcore::{
     ConfState, Entries, Entry, HardState, Index, Membership, MemoryStorage, Snapshot, Storage,
     StorageError, Term,
@@ -56,9 +57,8 @@ struct Rule {
 pub(crate) struct FaultyStorage {
     pub(crate) inner: MemoryStorage,
     rules: RefCell<Vec<Rule>>,
-    /// The percentage of calls that fail, at random.
-    flaky_percent: Cell<u64>,
-    random: Cell<u64>,
+    /// The percentage of calls that fail, and the generator that chooses them.
+    flaky: RefCell<Option<(u64, Rng)>>,
 }
 
 impl FaultyStorage {
@@ -68,8 +68,7 @@ impl FaultyStorage {
 
     /// From now on, this percentage of the calls fails, at random.
     pub(crate) fn make_flaky(&self, percent: u64, seed: u64) {
-        self.flaky_percent.set(percent);
-        self.random.set(seed);
+        self.flaky.replace(Some((percent, Rng::with_seed(seed))));
     }
 
     /// From now on every such call fails.
@@ -85,13 +84,13 @@ impl FaultyStorage {
     /// From now on all results are correct.
     pub(crate) fn repair(&self) {
         self.rules.borrow_mut().clear();
-        self.flaky_percent.set(0);
+        self.flaky.take();
     }
 
     fn order(&self, call: Call) -> Option<Lie> {
-        let next = self.random.get().wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-        self.random.set(next);
-        if (next >> 33) % 100 < self.flaky_percent.get() {
+        if let Some((percent, random)) = &mut *self.flaky.borrow_mut()
+            && random.u64(..100) < *percent
+        {
             return Some(Lie::Fail(failure()));
         }
         let mut rules = self.rules.borrow_mut();
