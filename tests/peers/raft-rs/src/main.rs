@@ -1,9 +1,7 @@
 //! Runs the same schedules on a group of raft-rs and on one of raftcore, without faults, and
 //! compares after each step: leader, term, vote, log, commit index, applied index, members.
 //!
-//!     differential [--seconds S] [--from N]
-//!                                   new seeds for S seconds (10), after the first 200
-//!     differential --seed N         one seed, with all its operations
+//! `run` says how to start it.
 
 mod group;
 mod ours;
@@ -20,8 +18,8 @@ use theirs::Theirs;
 
 /// The number of steps of a seed. Some have several operations.
 const STEPS: usize = 60;
-/// The seeds that are always run.
-const FIRST_SEEDS: u64 = 200;
+/// The number of seeds in a run without arguments.
+const SEEDS: u64 = 1000;
 
 #[derive(Default)]
 struct Count {
@@ -41,10 +39,10 @@ fn main() -> ExitCode {
     let mut count = Count::default();
     let held = match value("--seed") {
         Some(seed) => play(seed, true, &mut count),
-        None => {
-            let time = Duration::from_secs(value("--seconds").unwrap_or(10));
-            play_many(time, value("--from"), &mut count)
-        }
+        None => match value("--seconds") {
+            Some(seconds) => play_for(Duration::from_secs(seconds), value("--from"), &mut count),
+            None => (1..=SEEDS).all(|seed| play(seed, false, &mut count)),
+        },
     };
     let Count { seeds, comparisons, entries, elections, changes } = count;
     println!(
@@ -55,13 +53,13 @@ fn main() -> ExitCode {
     if held { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-fn play_many(time: Duration, from: Option<u64>, count: &mut Count) -> bool {
+/// Runs seeds for this time. Without `from`, the clock chooses the first one.
+fn play_for(time: Duration, from: Option<u64>, count: &mut Count) -> bool {
     let began = Instant::now();
     let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |time| time.as_secs());
-    let fresh = from.unwrap_or(now * 1_000_000);
-    println!("seeds 1 to {FIRST_SEEDS}, then from {fresh} on");
-    (1..=FIRST_SEEDS).all(|seed| play(seed, false, count))
-        && (fresh..).take_while(|_| began.elapsed() < time).all(|seed| play(seed, false, count))
+    let first = from.unwrap_or(now * 1_000_000);
+    println!("seeds from {first} on");
+    (first..).take_while(|_| began.elapsed() < time).all(|seed| play(seed, false, count))
 }
 
 /// Prints the seed when a library panics.
@@ -79,7 +77,7 @@ impl Drop for Playing {
 fn play(seed: u64, shows: bool, count: &mut Count) -> bool {
     count.seeds += 1;
     let _playing = Playing(seed);
-    let mut random = schedule::Random::new(seed);
+    let mut random = fastrand::Rng::with_seed(seed);
     let (founders, setup) = schedule::setup(&mut random);
     let mut ours = Group::<Ours>::new(&founders, &setup);
     let mut theirs = Group::<Theirs>::new(&founders, &setup);

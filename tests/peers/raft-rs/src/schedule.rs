@@ -1,41 +1,22 @@
 //! The schedule of a seed: the founders, the configuration and the operations. They are drawn with
 //! the state of raftcore's group in view, so that most of them have an effect.
 
-use crate::group::{Change, Look, Op, Part, Setup};
 use std::collections::BTreeMap;
 
-/// A small generator (SplitMix64).
-pub struct Random(u64);
+use fastrand::Rng;
 
-impl Random {
-    pub fn new(seed: u64) -> Self {
-        Self(seed)
-    }
+use crate::group::{Change, Look, Op, Part, Setup};
 
-    fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut z = self.0;
-        z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        z ^ (z >> 31)
-    }
-
-    /// A number below `bound`, which is above zero.
-    pub fn below(&mut self, bound: u64) -> u64 {
-        self.next() % bound
-    }
-
-    fn pick<T: Copy>(&mut self, from: &[T]) -> T {
-        from[self.below(from.len() as u64) as usize]
-    }
+fn pick(random: &mut Rng, from: &[u64]) -> u64 {
+    *random.choice(from).expect("a list that is not empty")
 }
 
-pub fn setup(random: &mut Random) -> (Vec<u64>, Setup) {
-    let founders = (1..=1 + random.below(5)).collect();
+pub fn setup(random: &mut Rng) -> (Vec<u64>, Setup) {
+    let founders = (1..=random.u64(1..=5)).collect();
     let setup = Setup {
-        pre_vote: random.below(2) == 0,
-        check_quorum: random.below(2) == 0,
-        message_bytes: random.pick(&[0, 64, 1 << 20]),
+        pre_vote: random.bool(),
+        check_quorum: random.bool(),
+        message_bytes: pick(random, &[0, 64, 1 << 20]),
     };
     (founders, setup)
 }
@@ -54,11 +35,11 @@ pub fn has_leader(looks: &BTreeMap<u64, Look>) -> bool {
 }
 
 /// The next operations for a group in this state, without messages on their way.
-pub fn next(random: &mut Random, setup: &Setup, looks: &BTreeMap<u64, Look>) -> Vec<Op> {
+pub fn next(random: &mut Rng, setup: &Setup, looks: &BTreeMap<u64, Look>) -> Vec<Op> {
     let Some((leader, look)) = looks.iter().filter(|(_, look)| look.leads).max_by_key(|l| l.1.term)
     else {
         let voters: Vec<u64> = looks.iter().filter(|l| is_voter(*l.0, l.1)).map(|l| *l.0).collect();
-        let id = random.pick(&voters);
+        let id = pick(random, &voters);
         // As often as it takes to reach the highest term. A leader with a lower term would step
         // down when it meets the node with that term, which can be before or after its first entry
         // is committed.
@@ -73,19 +54,19 @@ pub fn next(random: &mut Random, setup: &Setup, looks: &BTreeMap<u64, Look>) -> 
     let all: Vec<u64> = looks.keys().copied().filter(|id| is_member(*id, look)).collect();
     if !voters.contains(leader) {
         // It was elected by the outgoing voters.
-        return vec![Op::Transfer(*leader, random.pick(&voters)), Op::Settle];
+        return vec![Op::Transfer(*leader, pick(random, &voters)), Op::Settle];
     }
-    match random.below(12) {
-        0 => vec![Op::Campaign(random.pick(&voters)), Op::Settle],
+    match random.u64(..12) {
+        0 => vec![Op::Campaign(pick(random, &voters)), Op::Settle],
         // A member whose term is ignored would campaign again after its library's own random
         // timeout.
         1 if setup.pre_vote || !setup.check_quorum => {
-            vec![Op::Timeout(random.pick(&all)), Op::Settle]
+            vec![Op::Timeout(pick(random, &all)), Op::Settle]
         }
-        2 => vec![Op::TickAll(1 + random.below(3) as u32)],
-        3 => vec![Op::Transfer(random.pick(&all), random.pick(&voters)), Op::Settle],
+        2 => vec![Op::TickAll(random.u64(1..=3) as u32)],
+        3 => vec![Op::Transfer(pick(random, &all), pick(random, &voters)), Op::Settle],
         // One entry stays: with an empty log, the storage of raft-rs forgets where the log ends.
-        4 => vec![Op::Compact(random.pick(&all), random.pick(&[1, 1, 2, 5]))],
+        4 => vec![Op::Compact(pick(random, &all), pick(random, &[1, 1, 2, 5]))],
         5 | 6 => change(random, *leader, look, looks),
         _ => proposals(random, &all),
     }
@@ -103,12 +84,12 @@ fn is_member(id: u64, look: &Look) -> bool {
 }
 
 /// Some proposals at any of the members, with messages delivered in between.
-fn proposals(random: &mut Random, all: &[u64]) -> Vec<Op> {
+fn proposals(random: &mut Rng, all: &[u64]) -> Vec<Op> {
     let mut ops = Vec::new();
-    for _ in 0..=random.below(6) {
-        let data = vec![random.next() as u8; 1 + random.below(40) as usize];
-        ops.push(Op::Propose(random.pick(all), data));
-        if random.below(3) == 0 {
+    for _ in 0..=random.u64(..6) {
+        let data = vec![random.u8(..); random.u64(1..=40) as usize];
+        ops.push(Op::Propose(pick(random, all), data));
+        if random.u64(..3) == 0 {
             ops.push(Op::Deliver);
         }
     }
@@ -118,7 +99,7 @@ fn proposals(random: &mut Random, all: &[u64]) -> Vec<Op> {
 
 /// A change of up to three members. The leader stays a voter, because the libraries differ on
 /// purpose in what happens to one that does not.
-fn change(random: &mut Random, leader: u64, look: &Look, looks: &BTreeMap<u64, Look>) -> Vec<Op> {
+fn change(random: &mut Rng, leader: u64, look: &Look, looks: &BTreeMap<u64, Look>) -> Vec<Op> {
     let mut ops = Vec::new();
     if !look.members.outgoing.is_empty() {
         let leave = Change { parts: Vec::new(), transition: 0 };
@@ -128,11 +109,11 @@ fn change(random: &mut Random, leader: u64, look: &Look, looks: &BTreeMap<u64, L
     let others: Vec<u64> =
         looks.keys().copied().filter(|id| *id != leader && is_member(*id, look)).collect();
     let mut parts = Vec::new();
-    for _ in 0..1 + random.below(3) {
-        let part = match random.below(4) {
-            0 if !others.is_empty() => Part::Removed(random.pick(&others)),
-            1 if !others.is_empty() => Part::Learner(random.pick(&others)),
-            2 if !others.is_empty() => Part::Voter(random.pick(&others)),
+    for _ in 0..random.u64(1..=3) {
+        let part = match random.u64(..4) {
+            0 if !others.is_empty() => Part::Removed(pick(random, &others)),
+            1 if !others.is_empty() => Part::Learner(pick(random, &others)),
+            2 if !others.is_empty() => Part::Voter(pick(random, &others)),
             kind => {
                 if next_id > 12 {
                     continue;
@@ -146,9 +127,9 @@ fn change(random: &mut Random, leader: u64, look: &Look, looks: &BTreeMap<u64, L
         parts.push(part);
     }
     if !parts.is_empty() {
-        let transition = random.below(3) as u8;
+        let transition = random.u64(..3) as u8;
         ops.push(Op::Change(leader, Change { parts, transition }));
-        if random.below(4) == 0 {
+        if random.u64(..4) == 0 {
             // A second change right after the first: both libraries refuse or replace it.
             let parts = vec![Part::Learner(next_id)];
             ops.push(Op::Change(leader, Change { parts, transition: 0 }));
