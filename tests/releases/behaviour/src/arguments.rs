@@ -1,6 +1,7 @@
 //! Random arguments: options, membership changes, damaged messages and any calls on a storage.
 
 use bytes::Bytes;
+use fastrand::Rng;
 use raftcore::{
     AnyConfChange, ConfChange, ConfChangeKind, ConfChangeSingle, ConfChangeV2, ConfState, Entry,
     EntryKind, HardState, Index, NodeId, Position, Snapshot, Term, Transition, wire,
@@ -8,7 +9,7 @@ use raftcore::{
 
 use crate::call::{Encoded, Setting, StorageCall, Stored};
 use crate::known;
-use crate::random::Random;
+use crate::random::Choices;
 use crate::versions::Version;
 
 pub const IDS: [u64; 4] = [1, 2, 3, 4];
@@ -17,7 +18,7 @@ pub const IDS: [u64; 4] = [1, 2, 3, 4];
 pub const VETO: &[u8] = b"veto";
 
 /// The options of a group. A node can start with each choice.
-pub fn options(random: &mut Random, release: Version) -> Vec<Setting> {
+pub fn options(random: &mut Rng, release: Version) -> Vec<Setting> {
     use Setting::*;
     let mut choices = vec![
         ElectionTimeoutTicks(random.pick(&[3, 5])),
@@ -41,7 +42,7 @@ pub fn options(random: &mut Random, release: Version) -> Vec<Setting> {
         choices.push(SnapshotTimeoutTicks(random.pick(&[0, 5])));
     }
     choices.retain(|_| random.one_in(3));
-    match random.below(8) {
+    match random.u64(..8) {
         0 => choices.extend([CheckQuorum(true), LeaseBased]),
         1 => choices.extend([CheckQuorum(true), LeaseUnverified]),
         2 => choices.extend([MaxMessageBytes(60), MaxInflightBytes(100)]),
@@ -54,7 +55,7 @@ pub fn options(random: &mut Random, release: Version) -> Vec<Setting> {
 }
 
 /// An option at a limit, where a node may refuse to start.
-pub fn extreme_option(random: &mut Random) -> Setting {
+pub fn extreme_option(random: &mut Rng) -> Setting {
     use Setting::*;
     let ticks = random.pick(&[0, 1, 2, u32::MAX]);
     random.pick(&[
@@ -67,19 +68,19 @@ pub fn extreme_option(random: &mut Random) -> Setting {
     ])
 }
 
-pub fn payload(random: &mut Random) -> Bytes {
-    vec![b'a' + random.below(26) as u8; random.pick(&[0, 1, 1, 5, 5, 40, 130])].into()
+pub fn payload(random: &mut Rng) -> Bytes {
+    vec![b'a' + random.u64(..26) as u8; random.pick(&[0, 1, 1, 5, 5, 40, 130])].into()
 }
 
 /// An entry with a membership change, which need not fit the group.
-pub fn change(random: &mut Random) -> Entry {
+pub fn change(random: &mut Rng) -> Entry {
     use ConfChangeKind::*;
     let context = Bytes::from_static(if random.one_in(5) { VETO } else { b"" });
-    let step = |random: &mut Random| ConfChangeSingle {
+    let step = |random: &mut Rng| ConfChangeSingle {
         kind: random.pick(&[AddVoter, AddVoter, AddVoter, AddLearner, AddLearner, Remove, Update]),
         node: if random.one_in(30) { random.pick(&[0, u64::MAX]) } else { random.pick(&IDS) },
     };
-    let change = match random.below(6) {
+    let change = match random.u64(..6) {
         0 => AnyConfChange::Many(ConfChangeV2::leave_joint()),
         1 | 2 => AnyConfChange::Many(ConfChangeV2 {
             transition: random.pick(&[
@@ -87,7 +88,7 @@ pub fn change(random: &mut Random) -> Entry {
                 Transition::JointImplicit,
                 Transition::JointExplicit,
             ]),
-            changes: (0..=random.below(3)).map(|_| step(random)).collect(),
+            changes: (0..=random.u64(..3)).map(|_| step(random)).collect(),
             context,
         }),
         _ => {
@@ -100,14 +101,14 @@ pub fn change(random: &mut Random) -> Entry {
 }
 
 /// The message with one numeric field replaced, or cut short.
-pub fn damaged(random: &mut Random, message: &Encoded, marks: &[u64]) -> Encoded {
+pub fn damaged(random: &mut Rng, message: &Encoded, marks: &[u64]) -> Encoded {
     if random.one_in(10) {
-        return Encoded(message.0.slice(..random.below(message.0.len() as u64) as usize));
+        return Encoded(message.0.slice(..random.u64(..message.0.len() as u64) as usize));
     }
     // In protobuf the last value of a field counts. The numbers are those of raft.proto.
-    let (field, mut value) = match random.below(4) {
-        0 => (1, random.below(25)),
-        1 => (random.pick(&[2, 3, 10]), random.below(6)),
+    let (field, mut value) = match random.u64(..4) {
+        0 => (1, random.u64(..25)),
+        1 => (random.pick(&[2, 3, 10]), random.u64(..6)),
         _ => (random.pick(&[4, 5, 6, 8, 11]), random.near(marks)),
     };
     let mut bytes = message.0.to_vec();
@@ -121,7 +122,7 @@ pub fn damaged(random: &mut Random, message: &Encoded, marks: &[u64]) -> Encoded
 }
 
 /// A membership that may be impossible.
-pub fn members(random: &mut Random) -> ConfState {
+pub fn members(random: &mut Rng) -> ConfState {
     let mut ids = |times| IDS.into_iter().filter(|_| random.one_in(times)).collect::<Vec<_>>();
     let (voters, mut learners, voters_outgoing, learners_next) = (ids(2), ids(5), ids(12), ids(40));
     if !random.one_in(10) {
@@ -136,26 +137,26 @@ pub fn marks(stored: &Stored) -> [u64; 5] {
     [first, last, first.midpoint(last), stored.snapshot.index().0, stored.hard_state.commit.0]
 }
 
-pub fn storage_read(random: &mut Random, stored: &Stored) -> StorageCall {
+pub fn storage_read(random: &mut Rng, stored: &Stored) -> StorageCall {
     let (low, high) = (random.near(&marks(stored)), random.near(&marks(stored)));
-    match random.below(3) {
+    match random.u64(..3) {
         0 => StorageCall::Term(low),
         _ => StorageCall::Entries { low, high, max_bytes: random.pick(&[0, 1, 30, 99, u64::MAX]) },
     }
 }
 
 /// Any write, whether or not it fits the log.
-pub fn storage_write(random: &mut Random, stored: &Stored) -> StorageCall {
+pub fn storage_write(random: &mut Rng, stored: &Stored) -> StorageCall {
     let index = random.near(&marks(stored));
     let last_term = stored.entries.last().map(|entry| entry.term.0).or(stored.base_term);
     let term = last_term.unwrap_or(0).saturating_add_signed(random.pick(&[-1, 0, 0, 0, 0, 1, 1]));
-    match random.below(16) {
+    match random.u64(..16) {
         0..5 => {
             let first = stored.last_index.saturating_add(1);
             StorageCall::Append(entries(random, term.max(1), first))
         }
         5..8 => {
-            let first = index.saturating_sub(random.below(4));
+            let first = index.saturating_sub(random.u64(..4));
             StorageCall::Append(entries(random, term, first))
         }
         8 => StorageCall::ApplySnapshot(Snapshot {
@@ -165,7 +166,7 @@ pub fn storage_write(random: &mut Random, stored: &Stored) -> StorageCall {
         }),
         9 | 10 => StorageCall::SetHardState(HardState {
             term: Term(term),
-            vote: NodeId::new(random.below(3)),
+            vote: NodeId::new(random.u64(..3)),
             commit: Index(index),
         }),
         11 => StorageCall::SetConfState { index, members: members(random) },
@@ -178,11 +179,11 @@ pub fn storage_write(random: &mut Random, stored: &Stored) -> StorageCall {
 }
 
 /// Entries from `first` on, now and then with a gap or with a change that cannot be decoded.
-fn entries(random: &mut Random, term: u64, first: u64) -> Vec<Entry> {
+fn entries(random: &mut Rng, term: u64, first: u64) -> Vec<Entry> {
     let mut entries = Vec::new();
     let mut index = first;
-    for _ in 0..random.below(6) {
-        let content = match random.below(30) {
+    for _ in 0..random.u64(..6) {
+        let content = match random.u64(..30) {
             0..4 => change(random),
             4 => Entry { kind: EntryKind::ConfChange, data: payload(random), ..Entry::default() },
             _ => Entry { data: payload(random), ..Entry::default() },

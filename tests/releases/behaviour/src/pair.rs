@@ -111,6 +111,8 @@ impl<'a> Pair<'a> {
         both.past.note(&call, &answer);
         both.past.uncommitted_bytes =
             new_answer.status.as_ref().map_or(0, |it| it.uncommitted_bytes);
+        both.past.has_other_members |=
+            new_answer.events.iter().any(|event| event.starts_with("MembershipDiffers"));
         both.calls.push(call);
         let mut then = Then::Continue;
         if answer != new_answer || answer.result.starts_with(PANIC) {

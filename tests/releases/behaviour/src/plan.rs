@@ -2,13 +2,14 @@
 
 use std::collections::VecDeque;
 
+use fastrand::Rng;
 use raftcore::{Body, ConfState};
 
 use crate::arguments::{self, IDS};
 use crate::call::{Call, LaterCall, NodeCall};
 use crate::pair::{End, Founding, Pair};
 use crate::program::{Program, World};
-use crate::random::Random;
+use crate::random::Choices;
 use crate::versions::Version;
 
 /// What the seeds of a comparison must have reached, or the plans have stopped testing it.
@@ -23,12 +24,16 @@ pub const REACHED: [&str; 7] = [
 ];
 
 pub fn play(pair: Pair<'_>, seed: u64) -> Result<(), End> {
-    let mut random = Random(seed);
+    let mut random = Rng::with_seed(seed);
     let options = arguments::options(&mut random, pair.comparison.old);
     // Earlier releases cannot propose the bytes that today's core makes of other changes.
     let encodes_changes = pair.comparison.old != Version::Va6b41e6 || seed.is_multiple_of(5);
     let mut world = World { pair, random, options, encodes_changes, network: VecDeque::new() };
-    if seed.is_multiple_of(3) { play_storage(&mut world) } else { Group::found(world)?.play() }
+    if seed.is_multiple_of(3) {
+        play_storage(&mut world)
+    } else {
+        Group::found(world, seed % 20 == 7)?.play()
+    }
 }
 
 /// Writes anything to a storage, and starts a node from what has become of it.
@@ -68,13 +73,15 @@ struct Group<'a> {
 }
 
 impl<'a> Group<'a> {
-    fn found(mut world: World<'a>) -> Result<Self, End> {
-        let founders = &IDS[..world.random.pick(&[1, 2, 3, 3, 3])];
-        let bootstraps = world.random.one_in(2);
+    /// `is_mixed`: two founders have a stored list, and the third is bootstrapped by mistake.
+    fn found(mut world: World<'a>, is_mixed: bool) -> Result<Self, End> {
+        let founders = &IDS[..if is_mixed { 3 } else { world.random.pick(&[1, 2, 3, 3, 3]) }];
+        let bootstraps = !is_mixed && world.random.one_in(2);
         let founding = if bootstraps { Founding::Bootstrap } else { Founding::Stored };
         world.pair.founding = founding(founders.into());
         let mut programs = Vec::new();
         for id in IDS {
+            let bootstraps = bootstraps || is_mixed && id == 3;
             let voters = if founders.contains(&id) && !bootstraps { founders } else { &[] };
             let mut program =
                 Program::new(&mut world, id, ConfState::with_voters(voters.to_vec()))?;
@@ -95,12 +102,12 @@ impl<'a> Group<'a> {
     fn step(&mut self) -> Result<(), End> {
         let world = &mut self.world;
         let leader = self.programs.iter().position(Program::leads);
-        let any = world.random.below(IDS.len() as u64) as usize;
+        let any = world.random.u64(..IDS.len() as u64) as usize;
         let program = &mut self.programs[leader.filter(|_| world.random.one_in(2)).unwrap_or(any)];
         if program.status.is_none() {
             return program.start(world);
         }
-        match world.random.below(100) {
+        match world.random.u64(..100) {
             0..8 if leader.is_none() => drop(program.on_node(world, NodeCall::Campaign)?),
             0..26 => self.exchange()?,
             26..30 => self.deliver()?,
@@ -133,7 +140,7 @@ impl<'a> Group<'a> {
     }
 
     fn tick_all(&mut self) -> Result<(), End> {
-        for _ in 0..=self.world.random.below(3) {
+        for _ in 0..=self.world.random.u64(..3) {
             for program in &mut self.programs {
                 program.on_node(&mut self.world, NodeCall::Tick)?;
             }
@@ -143,7 +150,7 @@ impl<'a> Group<'a> {
 
     /// Some rounds in which every program does its work and every message arrives.
     fn exchange(&mut self) -> Result<(), End> {
-        for _ in 0..=self.world.random.below(5) {
+        for _ in 0..=self.world.random.u64(..5) {
             self.programs.iter_mut().try_for_each(|program| program.drain(&mut self.world))?;
             (0..self.world.network.len()).try_for_each(|_| self.deliver())?;
         }
@@ -158,7 +165,7 @@ impl<'a> Group<'a> {
         let to = decoded.to.get();
         let Some(receiver) = self.programs.get_mut(to as usize - 1) else { return Ok(()) };
         let mut is_lost = self.cut_off == Some(to);
-        match world.random.below(40) {
+        match world.random.u64(..40) {
             0 => is_lost = true,
             1 | 2 => {
                 world.network.push_back((from, message.clone()));
@@ -186,13 +193,13 @@ impl<'a> Group<'a> {
 fn request(world: &mut World<'_>) -> NodeCall {
     let has_later_calls = world.pair.comparison.old != Version::V9301902;
     let random = &mut world.random;
-    let id = 1 + random.below(5);
-    match random.below(32) {
+    let id = random.u64(1..=5);
+    match random.u64(..32) {
         0..8 if world.encodes_changes => NodeCall::ProposeEncodedChange(arguments::change(random)),
         0..8 => NodeCall::ProposeChange(arguments::change(random)),
         8..11 => NodeCall::ReadIndex(arguments::payload(random)),
         11..13 => NodeCall::ProposeMany(
-            (0..random.below(4)).map(|_| arguments::payload(random)).collect(),
+            (0..random.u64(..4)).map(|_| arguments::payload(random)).collect(),
         ),
         13 => NodeCall::TransferLeader(id),
         14 => NodeCall::ReportUnreachable(id),
@@ -209,9 +216,9 @@ fn request(world: &mut World<'_>) -> NodeCall {
     }
 }
 
-fn out_of_order(random: &mut Random) -> NodeCall {
-    match random.below(12) {
-        0 => NodeCall::Bootstrap((0..random.below(3)).map(|_| random.pick(&IDS)).collect()),
+fn out_of_order(random: &mut Rng) -> NodeCall {
+    match random.u64(..12) {
+        0 => NodeCall::Bootstrap((0..random.u64(..3)).map(|_| random.pick(&IDS)).collect()),
         1 => NodeCall::ApplyChange(arguments::change(random)),
         2 => NodeCall::RepeatResponse,
         3 => random.pick(&[NodeCall::Appended, NodeCall::Applied]),

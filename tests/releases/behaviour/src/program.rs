@@ -4,6 +4,7 @@
 
 use std::collections::VecDeque;
 
+use fastrand::Rng;
 use raftcore::{ConfChangeV2, ConfState, Entry, wire};
 
 use crate::arguments::{self, VETO};
@@ -11,13 +12,13 @@ use crate::call::{
     Answer, Call, Encoded, NOTHING_TO_DO, NodeCall, Setting, Status, StorageCall, Stored,
 };
 use crate::pair::{End, Pair};
-use crate::random::Random;
+use crate::random::Choices;
 use crate::versions::Version;
 
 /// What all programs of a seed share.
 pub struct World<'a> {
     pub pair: Pair<'a>,
-    pub random: Random,
+    pub random: Rng,
     pub options: Vec<Setting>,
     /// Whether changes are proposed in encoded form, so that their entries name no membership.
     pub encodes_changes: bool,
@@ -136,7 +137,7 @@ impl Program {
         let random = &mut world.random;
         let mut options = world.options.clone();
         let marks = arguments::marks(&self.stored);
-        let applied = match random.below(8) {
+        let applied = match random.u64(..8) {
             0 => 0,
             1 => random.near(&marks),
             _ => self.checkpoint.max(self.stored.snapshot.index().0),
@@ -154,7 +155,7 @@ impl Program {
         (self.stage, self.unwritten) = (Stage::Take, 0);
         self.waiting_for_sync.clear();
         self.committed.clear();
-        let seed = random.below(1000);
+        let seed = random.u64(..1000);
         self.call(world, Call::Start { id, seed, options })?;
         if let Some(status) = &self.status {
             self.applied = (status.applied, status.members.clone());

@@ -1,30 +1,26 @@
-//! The source of every choice, so that a seed gives the same calls on every machine.
+//! The kinds of random choice that plans make.
 
-/// SplitMix64.
-pub struct Random(pub u64);
+use fastrand::Rng;
 
-impl Random {
-    pub fn number(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        mixed ^ (mixed >> 31)
-    }
+pub trait Choices {
+    fn one_in(&mut self, times: u64) -> bool;
 
-    pub fn below(&mut self, bound: u64) -> u64 {
-        self.number() % bound
-    }
-
-    pub fn one_in(&mut self, times: u64) -> bool {
-        self.below(times) == 0
-    }
-
-    pub fn pick<T: Clone>(&mut self, choices: &[T]) -> T {
-        choices[self.below(choices.len() as u64) as usize].clone()
-    }
+    fn pick<T: Clone>(&mut self, choices: &[T]) -> T;
 
     /// One of the marks or a neighbour of one; now and then a limit of the type.
-    pub fn near(&mut self, marks: &[u64]) -> u64 {
+    fn near(&mut self, marks: &[u64]) -> u64;
+}
+
+impl Choices for Rng {
+    fn one_in(&mut self, times: u64) -> bool {
+        self.u64(..times) == 0
+    }
+
+    fn pick<T: Clone>(&mut self, choices: &[T]) -> T {
+        self.choice(choices).expect("a list that is not empty").clone()
+    }
+
+    fn near(&mut self, marks: &[u64]) -> u64 {
         if self.one_in(25) {
             return self.pick(&[0, 1, i64::MAX as u64, 1 << 63, u64::MAX - 1, u64::MAX]);
         }

@@ -7,6 +7,7 @@ use crate::call::{Call, LaterCall, NodeCall, Setting, StorageCall};
 
 pub const KNOWN: &[Known] = &[
     rare("a snapshot takes its members from an entry", &[(snapshot_from_entry, EndSeed)]),
+    rare("a snapshot has the leader's members, not its node's", &[(snapshot_of_leader, EndSeed)]),
     rare("a joiner's snapshot guesses no members", &[(snapshot_of_joiner, EndSeed)]),
     rare("a recovery removes the members that entries name", &[(longer_recovery, StopNode)]),
     rare("a joiner's recovery establishes its members", &[(recovery_of_joiner, StopNode)]),
@@ -36,6 +37,14 @@ fn snapshot_from_entry(case: &mut Case<'_>) -> bool {
         node.applied == index && node.members.is_equivalent(&it.snapshot.conf_state)
     });
     has_field(case, 0, index) && !was_right && case.take_members_of_new_snapshot()
+}
+
+/// It does so even if the node has not followed the field, and has reported that the leader has
+/// other members. The release's snapshot had those of the node. Only a misuse leads there.
+fn snapshot_of_leader(case: &mut Case<'_>) -> bool {
+    case.past.has_other_members
+        && has_field(case, 0, u64::MAX)
+        && case.take_members_of_new_snapshot()
 }
 
 /// It keeps an empty membership if the node did not know its members.

@@ -15,6 +15,8 @@ pub struct Past {
     pub status: Option<Status>,
     /// Today's count before that call.
     pub uncommitted_bytes: u64,
+    /// Whether today's node has reported that the leader has other members.
+    pub has_other_members: bool,
     /// Whether the node started without a stored membership, and was since neither bootstrapped nor
     /// restored from a snapshot.
     pub is_joiner: bool,

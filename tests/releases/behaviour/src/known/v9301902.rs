@@ -6,7 +6,6 @@ use super::Then::{Continue, EndSeed, StopNode};
 use super::case::{Case, adopt, is_kind, receivers, stepped};
 use super::{Known, known, rare};
 use crate::call::{Call, Encoded, NodeCall, Sent, Setting, Stored};
-use crate::random::Random;
 use crate::versions::Version;
 
 pub const KNOWN: &[Known] = &[
@@ -56,9 +55,17 @@ pub const OPTIONS: [Setting; 2] =
 pub(super) fn adapt(release: Version, call: &Call) -> Call {
     let mut call = call.clone();
     if let (Version::V9301902, Call::Start { id, seed, .. }) = (release, &mut call) {
-        *seed ^= Random(*id).number();
+        *seed ^= mixed(*id);
     }
     call
+}
+
+/// As the core mixes an id: the first number of SplitMix64 with this seed.
+fn mixed(id: u64) -> u64 {
+    let z = id.wrapping_add(0x9e37_79b9_7f4a_7c15);
+    let z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    let z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+    z ^ (z >> 31)
 }
 
 /// Vote messages carry the sender's commit index, so that a group can elect a leader after any

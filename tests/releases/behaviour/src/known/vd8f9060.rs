@@ -22,6 +22,7 @@ pub const IN_CORE: &[Known] = &[
 pub const IN_MEMORY: &[Known] = &[
     known("compacted entries replace nothing", &[(compacted_append, EndSeed)]),
     known("a snapshot leaves out a vetoed change", &[(exact_membership, EndSeed)]),
+    rare("a snapshot trusts a wrong membership index", &[(wrong_index, EndSeed)]),
     rare("an older snapshot rolls no membership back", &[(replaced_membership, EndSeed)]),
 ];
 
@@ -90,6 +91,23 @@ fn exact_membership(case: &mut Case<'_>) -> bool {
     let was_right =
         old.is_some_and(|(node, it)| node.members.is_equivalent(&it.snapshot.conf_state));
     has_started && !was_right && case.take_members_of_new_snapshot()
+}
+
+/// It does so even if the program has named a `membership_index` that is too high, and the node has
+/// applied changes up to there again without their entries. d8f9060 took them from the log.
+fn wrong_index(case: &mut Case<'_>) -> bool {
+    let named = case.start().1.iter().find_map(|setting| match setting {
+        Setting::MembershipIndex(index) => Some(1..=*index),
+        _ => None,
+    });
+    let Some(covered) = named else { return false };
+    let mut life = case.calls.iter().rev().take_while(|it| !matches!(it, Call::Start { .. }));
+    let has_applied_again = life.any(|call| {
+        matches!(call, Call::Node(NodeCall::ApplyChange(it)) if covered.contains(&it.index.0))
+    });
+    has_applied_again
+        && case.new.stored.as_ref().is_some_and(|new| new.members == case.stored.members)
+        && case.take_members_of_new_snapshot()
 }
 
 /// d8f9060 wrote an index above `i64::MAX`, and the folder then did not open any more.
