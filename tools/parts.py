@@ -79,7 +79,8 @@ PARTS = [
         {SIM} {HASHES} > target/sim-release.txt
         test -s target/sim-debug.txt
         cmp target/sim-debug.txt target/sim-release.txt
-        for f in raft-sim/tests/schedules/*.txt; do {SIM} --replay $f || exit 1; done
+        {SIM} --schedules target/schedules
+        for f in target/schedules/*.txt; do {SIM_DEBUG} --replay $f || exit 1; done
         {EXPLORE} --proposals 1
         {EXPLORE} --proposals 0 --crashes 1""",
          soak=f"{SIM} --from $SEED --seconds $DURATION --jobs 0 --keep-going --summary"),

@@ -4,7 +4,7 @@
     tools/terms.py              the whole repository
     tools/terms.py raft-ffi     only what lies below these paths
 
-Text that is data (recorded schedules, corpora, licences, released headers) is left out.
+Text that is data (corpora, licences, released headers) is left out.
 """
 
 import re
@@ -36,9 +36,8 @@ TERMS = [
 PATTERNS = [(re.compile(pattern, re.IGNORECASE), instead) for pattern, instead in TERMS]
 SUFFIXES = {".rs", ".c", ".h", ".hpp", ".py", ".pyi", ".go", ".sh", ".md", ".toml", ".proto", ""}
 # Texts of others, data, and this list.
-LEFT_OUT = ("LICENSE", "Cargo.lock", "fuzz/corpus/", "raft-sim/tests/schedules/",
-            "tests/releases/upgrade/", "raft-ffi/tests/c/first_release/", "tools/terms.py",
-            "tools/test_tidy.py")
+LEFT_OUT = ("LICENSE", "Cargo.lock", "fuzz/corpus/", "tests/releases/upgrade/",
+            "raft-ffi/tests/c/first_release/", "tools/terms.py", "tools/test_tidy.py")
 
 
 def check_terms(name: str, text: str) -> Iterator[str]:

@@ -8,6 +8,7 @@ import (
 	"hash"
 	"hash/fnv"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -22,7 +23,7 @@ import (
 // TestRecordedSchedules replays what went into nodes of the simulator, and compares the hash of all
 // that comes out. The form of the files is in raft-sim/SCHEDULES.md.
 func TestRecordedSchedules(t *testing.T) {
-	files, err := filepath.Glob("../../raft-sim/tests/schedules/*.txt")
+	files, err := filepath.Glob(filepath.Join(schedulesFolder(t), "*.txt"))
 	must(t, err)
 	if len(files) < 10 {
 		t.Fatalf("only %d schedules", len(files))
@@ -38,6 +39,39 @@ func TestRecordedSchedules(t *testing.T) {
 			}
 		})
 	}
+}
+
+// schedulesFolder returns the folder with the schedules. The simulator writes them, unless
+// RAFTCORE_SCHEDULES says where it has done so.
+func schedulesFolder(t *testing.T) string {
+	t.Helper()
+	if folder := os.Getenv("RAFTCORE_SCHEDULES"); folder != "" {
+		return folder
+	}
+	const root, folder = "../..", "target/schedules"
+	if _, err := os.Stat(filepath.Join(root, "raft-sim/SCHEDULES.md")); err != nil {
+		skipVisibly(t, "the simulator is only in the repository")
+	}
+	if _, err := exec.LookPath("cargo"); err != nil {
+		skipVisibly(t, "the simulator needs cargo")
+	}
+	command := exec.Command("cargo", "run", "--release", "--locked", "--quiet", "-p", "raft-sim",
+		"--bin", "sim", "--", "--schedules", folder)
+	command.Dir = root
+	if output, err := command.CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", command, err, output)
+	}
+	return filepath.Join(root, folder)
+}
+
+// skipVisibly skips the test, or fails it if RAFTCORE_TEST_NO_SKIP is set.
+func skipVisibly(t *testing.T, reason string) {
+	t.Helper()
+	if _, isSet := os.LookupEnv("RAFTCORE_TEST_NO_SKIP"); isSet {
+		t.Fatal(reason)
+	}
+	fmt.Fprintf(os.Stderr, "skipped: %s: %s\n", t.Name(), reason)
+	t.SkipNow()
 }
 
 // replay plays a schedule, with storages that are called back or with the library's own.

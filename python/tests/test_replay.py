@@ -3,15 +3,18 @@
 The form is raft-sim/SCHEDULES.md.
 """
 
+import os
+import shutil
 import struct
+import subprocess
 from pathlib import Path
 
 import pytest
 
 import raftcore as raft
 
-FOLDER = Path(__file__).resolve().parents[2] / "raft-sim" / "tests" / "schedules"
-SCHEDULES = sorted(FOLDER.glob("*.txt"))
+ROOT = Path(__file__).resolve().parents[2]
+SIM = ["cargo", "run", "--release", "--locked", "--quiet", "-p", "raft-sim", "--bin", "sim", "--"]
 CAN = {"async-storage-writes", "conf-state", "reads-fail", "snapshot-busy", "nothing"}
 
 
@@ -266,12 +269,26 @@ class Replay:
             member.applies.append(ready.apply)
 
 
-def test_there_are_schedules():
-    assert len(SCHEDULES) >= 8
+@pytest.fixture
+def schedules() -> list[Path]:
+    """The simulator writes them, unless RAFTCORE_SCHEDULES says where it has done so."""
+    folder = os.environ.get("RAFTCORE_SCHEDULES")
+    if not folder:
+        if not shutil.which("cargo") or not (ROOT / "raft-sim/tests").is_dir():
+            end = pytest.fail if "RAFTCORE_TEST_NO_SKIP" in os.environ else pytest.skip
+            end("the simulator needs cargo and the repository")
+        folder = str(ROOT / "target/schedules")
+        subprocess.run([*SIM, "--schedules", folder], cwd=ROOT, check=True)
+    return sorted(Path(folder).glob("*.txt"))
 
 
-@pytest.mark.parametrize("path", SCHEDULES, ids=lambda path: path.stem)
-def test_a_recorded_schedule_gives_the_same_hash(path):
+def test_the_recorded_schedules_give_the_same_hashes(schedules: list[Path]) -> None:
+    assert len(schedules) >= 8
+    for path in schedules:
+        check_schedule(path)
+
+
+def check_schedule(path: Path) -> None:
     first, needs, *lines = path.read_text().splitlines()
     assert first == "raft-schedule 2"
     needed = set(needs.split()[1:])
@@ -281,8 +298,8 @@ def test_a_recorded_schedule_gives_the_same_hash(path):
     for line in lines:
         command, *words = line.split(" ")
         if command == "hash":
-            assert f"{replay.hash.value:016x}" == words[0]
+            assert f"{replay.hash.value:016x}" == words[0], path.name
             return
         if not command.startswith("#"):
             replay.line(command, words)
-    raise AssertionError("no hash at the end")
+    raise AssertionError(f"no hash at the end of {path.name}")

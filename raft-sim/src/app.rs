@@ -75,6 +75,7 @@ impl World {
 
     /// An `advance` failed. The node returns the same Ready again.
     fn take_back(&mut self, slot: usize) -> Next {
+        self.summary.count("advance_repeated");
         let Some(Ok(ready)) = self.call(slot, Input::ReadyAgain, |node| node.ready()) else {
             return Next::At(crate::swarm::TICK);
         };

@@ -324,33 +324,12 @@ impl World {
         if corrupted {
             self.deliver_corrupted(to, &bytes, salt);
         } else if let Ok(message) = wire::decode(bytes) {
+            self.make_noise(to, &message, salt);
             // Copying it only counts references.
             let copy = message.clone();
             self.call(to, Input::Step(&message), |node| node.step(copy));
         }
         self.wake(to);
-    }
-
-    /// Delivers bytes that were changed on the way. A transport with checksums drops them if they
-    /// are still a valid message, except from hostile peers.
-    fn deliver_corrupted(&mut self, to: usize, bytes: &Bytes, salt: u64) {
-        let mut random = Random::new(salt);
-        let mut changed = bytes.to_vec();
-        for _ in 0..=random.below(3) {
-            let at = random.below(changed.len() as u64) as usize;
-            match random.below(4) {
-                0 => changed.truncate(at.max(1)),
-                1 => changed[at] ^= 1 << random.below(8),
-                2 => changed[at] = random.next() as u8,
-                _ => changed.insert(at, random.pick(&[0, 1, 0x7f, 0x80, 0xff])),
-            }
-        }
-        if !self.plan.hostile && wire::decode(changed.clone()).is_ok() {
-            return;
-        }
-        self.summary.count("corrupted");
-        let copy = changed.clone();
-        self.call(to, Input::Bytes(&changed), |node| node.step_encoded(copy));
     }
 
     /// Every call on a node.
@@ -374,6 +353,12 @@ impl World {
         {
             self.trace(slot, || format!("  error: {error}"));
         }
+        match error {
+            Some(Error::Refused(_)) => self.summary.count("calls_refused"),
+            Some(Error::Dropped(_)) => self.summary.count("calls_dropped"),
+            Some(Error::Storage(_)) => self.summary.count("calls_failed_by_storage"),
+            _ => {}
+        }
         self.recorder.on_call(slot, &input, error);
         let verdict = self.check_step(slot, &input, error);
         self.note(verdict);
@@ -383,7 +368,14 @@ impl World {
     pub(crate) fn note(&mut self, verdict: Verdict) {
         // With hostile peers or unchecked membership changes, only the node's own health is
         // checked.
-        let robust = ["no_node_faults", "storage_takes_what_ready_says"];
+        let robust = [
+            "no_node_faults",
+            "storage_takes_what_ready_says",
+            "storage_responses_are_taken",
+            "restart_succeeds",
+            "calls_fail_only_with_a_reason",
+            "invalid_messages_change_nothing",
+        ];
         if let Err(violation) = verdict
             && (self.plan.is_checked || robust.contains(&violation.check))
         {

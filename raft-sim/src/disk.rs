@@ -33,7 +33,7 @@ pub(crate) struct Saved {
 }
 
 /// A disk.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Disk {
     /// Everything that was written, synced or not: this is what the node reads.
     view: MemoryStorage,
@@ -48,7 +48,6 @@ pub(crate) struct Disk {
     pub(crate) reads_fail: Cell<bool>,
     /// Whether a snapshot is being made, so that none can be sent.
     pub(crate) snapshot_busy: Cell<bool>,
-    pub(crate) failed_reads: Cell<u64>,
     pub(crate) full_until: u64,
     pub(crate) stalled_until: u64,
     /// A planted mistake: entries that were overwritten by fewer entries are there again after a
@@ -63,6 +62,13 @@ pub(crate) struct Disk {
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Lost {
     pub(crate) batches: usize,
+}
+
+/// Without the content, so that a node is printed fast: it never writes to its storage.
+impl std::fmt::Debug for Disk {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Disk").finish_non_exhaustive()
+    }
 }
 
 impl Disk {
@@ -272,7 +278,6 @@ impl Disk {
 
     fn readable(&self) -> Result<(), StorageError> {
         if self.reads_fail.get() {
-            self.failed_reads.set(self.failed_reads.get() + 1);
             return Err(StorageError::failed("the simulated disk cannot be read"));
         }
         Ok(())

@@ -6,9 +6,9 @@
 //! [`run`] runs a seed: a group in virtual time, under faults of machines, disks and the network,
 //! with every rule of the protocol checked after every step (`check`). `swarm` draws the
 //! configuration and the faults of a seed, `cluster` has the clock and the event queue, `host` and
-//! `app` are a node with its application, `faults` and `workload` carry out what happens to it, and
-//! `settle` is the phase without faults in which the group must recover. [`Referee`] has only the
-//! invariant checks, for nodes that another program drives.
+//! `app` are a node with its application, `faults`, `noise` and `workload` carry out what happens
+//! to it, and `settle` is the phase without faults in which the group must recover. [`Referee`] has
+//! only the invariant checks, for nodes that another program drives.
 
 mod app;
 mod check;
@@ -18,9 +18,11 @@ mod disk;
 mod durable_log;
 mod explore;
 mod faults;
+mod forge;
 mod host;
 mod input;
 mod network;
+mod noise;
 mod observe;
 mod random;
 mod referee;
@@ -42,6 +44,6 @@ pub use referee::Referee;
 pub use regressions::REGRESSIONS;
 pub use run::{Options, Outcome, catch_panics, minimise, run};
 pub use sabotage::Sabotage;
-pub use schedule::{Replayed, replay};
+pub use schedule::{Replayed, replay, sample, write_sample};
 pub use summary::Summary;
 pub use swarm::Overrides;

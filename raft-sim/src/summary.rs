@@ -54,6 +54,11 @@ impl Summary {
         *self.faults.entry(name).or_default() += 1;
     }
 
+    /// The branches that were taken.
+    pub(crate) fn branches(&self) -> impl Iterator<Item = &'static str> {
+        self.branches.keys().copied()
+    }
+
     /// Counts an event.
     #[must_use]
     pub fn of(&self, name: &str) -> u64 {

@@ -9,6 +9,7 @@ use std::fmt;
 use raftcore::{Config, ReadOnly};
 
 use crate::network::{Conditions, SLOTS};
+use crate::noise::Noise;
 use crate::random::Random;
 use crate::sabotage::Sabotage;
 
@@ -18,6 +19,8 @@ pub(crate) const TICK: u64 = 1000;
 /// The random stream for the founding. With this one, the regression seeds that are older than it
 /// keep their plans.
 const FOUNDING_STREAM: u64 = 3705;
+/// The random stream for the noise, chosen in the same way.
+const NOISE_STREAM: u64 = 11;
 
 /// The node that an action is about, chosen when the action is carried out.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -134,6 +137,7 @@ pub(crate) struct Plan {
     pub(crate) changes: Changes,
     /// Whether peers may send arbitrary bytes.
     pub(crate) hostile: bool,
+    pub(crate) noise: Noise,
     /// Whether the protocol's rules are checked. They cannot hold with hostile peers or unchecked
     /// membership changes: then only the node's own health is checked.
     pub(crate) is_checked: bool,
@@ -157,6 +161,10 @@ pub struct Overrides {
     pub unverified: bool,
     /// Membership changes without validation, with all rules checked.
     pub unchecked: bool,
+    /// Invalid messages and stray calls between the messages.
+    pub noisy: bool,
+    /// Peers that forge messages. Only the health of each node is checked.
+    pub hostile: bool,
     /// A planted mistake.
     pub sabotage: Sabotage,
     /// Whether the nodes run on the library's durable log.
@@ -177,6 +185,12 @@ impl fmt::Display for Overrides {
         }
         if self.unchecked {
             write!(f, " --unchecked")?;
+        }
+        if self.noisy {
+            write!(f, " --noisy")?;
+        }
+        if self.hostile {
+            write!(f, " --hostile")?;
         }
         if self.uses_log {
             write!(f, " --log")?;
@@ -200,7 +214,7 @@ impl Plan {
         let leases = overrides.leases.is_some() || spread <= 5 && r.chance(150);
         let drawn = r.pick(&[40, 80, 80, 160]);
         let length = overrides.length.unwrap_or(drawn);
-        let hostile = !leases && r.chance(40);
+        let hostile = !leases && r.chance(40) || overrides.hostile;
         // Leases fail at the extremes: a slow leader with fast members.
         let percent = |r: &mut Random| match leases {
             true => 100 + r.pick(&[0, 0, 0, spread]),
@@ -225,6 +239,7 @@ impl Plan {
             leases,
             changes: Changes::ByCore,
             hostile,
+            noise: Noise::default(),
             is_checked: !hostile,
             actions: Vec::new(),
             safety_ends: length * election,
@@ -253,7 +268,18 @@ impl Plan {
             configs.for_each(|config| config.snapshot_timeout_ticks = election_ticks as u32);
         }
         plan.found_from_list(&mut Random::fork(seed, FOUNDING_STREAM));
+        plan.add_noise(&mut Random::fork(seed, NOISE_STREAM), overrides);
         plan
+    }
+
+    fn add_noise(&mut self, r: &mut Random, overrides: &Overrides) {
+        if r.chance(100) || overrides.noisy {
+            self.noise.invalid = r.pick(&[20, 200, 400]);
+            self.noise.stray_calls = r.pick(&[5, 20, 100]);
+        }
+        if self.hostile && (r.chance(750) || overrides.hostile) {
+            self.noise.forged = r.pick(&[10, 100, 500]);
+        }
     }
 
     /// Founds some groups without entries that name the founders.

@@ -292,7 +292,7 @@ impl World {
 }
 
 /// Draws a change that is often valid after this configuration.
-fn draw_change(random: &mut Random, now: &Membership) -> AnyConfChange {
+pub(crate) fn draw_change(random: &mut Random, now: &Membership) -> AnyConfChange {
     let id = |random: &mut Random| random.between(1, SLOTS as u64);
     if now.is_joint() && random.chance(700) {
         return ConfChangeV2::leave_joint().into();

@@ -1,50 +1,61 @@
-//! Tests of the simulator: known seeds, new seeds, planted mistakes that must be found, and
+//! Tests of the simulator: seeds that find nothing, planted mistakes that must be found, and
 //! recorded schedules.
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::ops::Range;
+use std::path::Path;
 
-use raft_sim::{Options, Outcome, Overrides, REGRESSIONS, Sabotage, replay, run};
+use raft_sim::{Options, Overrides, REGRESSIONS, Sabotage, Summary, replay, run, sample};
 
 fn with(overrides: Overrides) -> Options {
     Options { overrides, ..Options::default() }
 }
 
-fn check(seed: u64, outcome: &Outcome) {
-    if let Some(violation) = &outcome.violation {
-        panic!(
-            "seed {seed}: {violation}\nreplay: cargo run --release -p raft-sim --bin sim -- \
-             --seed {seed} --trace"
-        );
+/// Runs these seeds, none of which may find anything, and adds up their counters.
+fn check_seeds(seeds: Range<u64>, overrides: Overrides) -> Summary {
+    let mut summary = Summary::default();
+    for seed in seeds {
+        let outcome = run(seed, &with(overrides));
+        if let Some(violation) = &outcome.violation {
+            panic!(
+                "seed {seed}: {violation}\nreplay: cargo run --release -p raft-sim --bin sim -- \
+                 --seed {seed}{overrides} --trace"
+            );
+        }
+        summary.add(&outcome.summary);
     }
+    summary
 }
 
 #[test]
 fn seeds_that_found_something_find_nothing_more() {
     for (seed, _) in REGRESSIONS {
-        check(*seed, &run(*seed, &Options::default()));
+        check_seeds(*seed..seed + 1, Overrides::default());
     }
 }
 
 #[test]
-fn fresh_seeds_find_nothing() {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |time| time.as_secs());
-    let first = now * 1_000_000;
-    println!("seeds from {first} on");
-    let began = Instant::now();
-    for seed in (first..).take_while(|_| began.elapsed() < Duration::from_secs(2)) {
-        check(seed, &run(seed, &Options::default()));
-    }
+fn ordinary_seeds_find_nothing() {
+    check_seeds(200..220, Overrides::default());
+}
+
+#[test]
+fn groups_agree_despite_invalid_messages_and_stray_calls() {
+    let noisy = Overrides { noisy: true, length: Some(40), ..Overrides::default() };
+    let summary = check_seeds(1..33, noisy);
+    assert!(summary.of("invalid") > 8000 && summary.of("stray_calls") > 2000, "{summary}");
+}
+
+#[test]
+fn forged_messages_break_no_node() {
+    let hostile = Overrides { hostile: true, length: Some(40), ..Overrides::default() };
+    let summary = check_seeds(1..161, hostile);
+    assert!(summary.of("forged") > 15_000, "{summary}");
 }
 
 #[test]
 fn nodes_on_the_durable_log_find_everything_again() {
-    let overrides = Overrides { uses_log: true, ..Overrides::default() };
-    for seed in 0..12 {
-        let violation = run(seed, &with(overrides)).violation;
-        assert!(violation.is_none(), "sim --seed {seed}{overrides}: {violation:?}");
-    }
+    check_seeds(0..12, Overrides { uses_log: true, ..Overrides::default() });
 }
 
 #[test]
@@ -57,7 +68,7 @@ fn the_same_seed_gives_the_same_hash() {
 }
 
 /// Some seed finds the mistake by the check with this name. Serious mistakes need fewer faults.
-fn check_finds(overrides: Overrides, seeds: std::ops::Range<u64>, expected: &str) {
+fn check_finds(overrides: Overrides, seeds: Range<u64>, expected: &str) {
     let found = |seed| run(seed, &with(overrides)).violation.map(|violation| violation.check);
     let mut others = Vec::new();
     for seed in seeds {
@@ -110,9 +121,7 @@ fn membership_changes_that_nobody_checks_are_found() {
 #[test]
 fn lease_reads_hold_within_the_bound_and_not_beyond_it() {
     // The clock bound of the core: ticks that differ by a tenth.
-    for seed in 1..6 {
-        check(seed, &run(seed, &with(Overrides { leases: Some(10), ..Overrides::default() })));
-    }
+    check_seeds(1..6, Overrides { leases: Some(10), ..Overrides::default() });
     // Reads are stale when some clocks run three times as fast: the check must find this.
     let beyond = Overrides { leases: Some(200), ..Overrides::default() };
     check_finds(beyond, 91..92, "read_covers_what_was_committed");
@@ -121,49 +130,28 @@ fn lease_reads_hold_within_the_bound_and_not_beyond_it() {
     check_finds(unverified, 1..40, "read_covers_what_was_committed");
 }
 
-fn schedules() -> Vec<PathBuf> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/schedules");
-    let entries = std::fs::read_dir(folder).expect("the folder can be read");
-    let mut files: Vec<PathBuf> = entries.filter_map(|e| e.ok().map(|e| e.path())).collect();
-    files.sort();
-    files
+/// The sample with the names of its files. Another build may have written it.
+fn schedules() -> Vec<(String, String)> {
+    let Some(folder) = std::env::var_os("RAFTCORE_SCHEDULES") else { return sample().unwrap() };
+    let entries = std::fs::read_dir(folder).expect("RAFTCORE_SCHEDULES names a folder");
+    let files = entries.map(|entry| entry.unwrap().path());
+    let files = files.filter(|file| file.extension().is_some_and(|extension| extension == "txt"));
+    files.map(|file| (file.display().to_string(), std::fs::read_to_string(file).unwrap())).collect()
 }
 
 #[test]
 fn recorded_schedules_replay_with_their_hash() {
     let files = schedules();
     let mut needs = BTreeSet::new();
-    for file in files {
-        if std::env::var_os("REWRITE").is_some_and(|value| value == "1") {
-            rewrite(&file);
-        }
-        let text = std::fs::read_to_string(&file).expect("the file can be read");
-        let replayed = replay(&text).unwrap_or_else(|error| panic!("{}: {error}", file.display()));
-        assert_eq!(replayed.got, replayed.expected, "{}: record it again?", file.display());
+    for (name, text) in &files {
+        let replayed = replay(text).unwrap_or_else(|error| panic!("{name}: {error}"));
+        assert_eq!(replayed.got, replayed.expected, "{name}");
         let line = text.lines().nth(1).and_then(|line| line.strip_prefix("needs "));
         needs.extend(line.expect("needs").split(' ').map(str::to_owned));
     }
     let all = ["async-storage-writes", "conf-state", "nothing", "reads-fail", "snapshot-busy"];
     assert!(needs.iter().eq(all), "what the schedules ask of a replayer: {needs:?}");
-}
-
-/// Runs the command in the third line of the file again, after an intended change of the core.
-fn rewrite(file: &Path) {
-    let text = std::fs::read_to_string(file).expect("the file can be read");
-    let command = text.lines().nth(2).and_then(|line| line.strip_prefix("# sim ")).expect("# sim");
-    let mut words = command.split(' ');
-    let (mut seed, mut overrides) = (0, Overrides::default());
-    while let Some(word) = words.next() {
-        let number = words.next().and_then(|word| word.parse().ok()).expect("a number");
-        match word {
-            "--seed" => seed = number,
-            "--length" => overrides.length = Some(number),
-            "--lease" => overrides.leases = Some(number),
-            _ => panic!("{}: what is {word}?", file.display()),
-        }
-    }
-    let outcome = run(seed, &Options { records: true, ..with(overrides) });
-    std::fs::write(file, outcome.recorded.expect("a recording")).expect("the file can be written");
+    assert!(files.len() >= 16, "{} schedules", files.len());
 }
 
 /// The names of checks in a text: quoted, in lower case with underscores.

@@ -22,6 +22,7 @@ C_TESTS = ROOT / "raft-ffi/tests"
 C_FLAGS = ["-std=c99", "-D_POSIX_C_SOURCE=200809L", "-D_DARWIN_C_SOURCE", "-DRAFTCORE_DEBUG_BUILD"]
 STRICT = ["-Wall", "-Wextra", "-Werror", f"-I{ROOT / 'include'}"]
 CPP_FLAGS = ["-std=c++17"]
+SIM = ["cargo", "run", "--release", "--locked", "--quiet", "-p", "raft-sim", "--bin", "sim", "--"]
 # Without those that measure time, or test forks, signals and the example service.
 PYTHON_TESTS = ["aio", "durable", "durable_nodes", "host", "host_aio", "misuse", "raw_node",
                 "recovery", "replicated", "testing", "values"]
@@ -99,11 +100,9 @@ class Tests:
         folder.mkdir(parents=True)
         check([sys.executable, C_TESTS / "c/certificates.py", folder / "certificates"],
               self.logs / "certificates.log")
-        schedules = sorted(ROOT.glob("raft-sim/tests/schedules/*.txt"),
-                           key=lambda path: path.stat().st_size)
         arguments = {
             "host_tls": [self.platform.path(folder / "certificates")],
-            "schedules": [self.platform.path(path) for path in schedules[:6]],
+            "schedules": [self.platform.path(path) for path in self.short_schedules()],
         }
 
         def play(source: Path) -> bool:
@@ -124,6 +123,14 @@ class Tests:
             went_well = dict(zip(sources, pool.map(play, sources), strict=True))
         failed = sorted(source.name for source in sources if not went_well[source])
         return Result(len(sources) - len(failed), failed)
+
+    def short_schedules(self) -> list[Path]:
+        """Recorded on this machine, so a replay shows that the platform has the same hashes."""
+        folder = os.environ.get("RAFTCORE_SCHEDULES")
+        if not folder:
+            folder = str(ROOT / "target/schedules")
+            check([*SIM, "--schedules", folder], self.logs / "schedules.log", 20)
+        return sorted(Path(folder).glob("short-*.txt"))
 
     def python(self) -> Result:
         """The package with its native module, as a wheel has it."""

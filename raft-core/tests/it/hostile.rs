@@ -690,6 +690,18 @@ fn no_message_of_any_kind_with_extreme_numbers_harms_a_node() {
     }
 }
 
+#[test]
+fn random_bytes_stop_no_node() {
+    let mut random = fastrand::Rng::with_seed(77);
+    let mut member = Member::new(1, &[1, 2, 3]);
+    for _ in 0..20_000 {
+        let bytes: Vec<u8> = (0..random.u8(..40)).map(|_| random.u8(..)).collect();
+        let _ = member.node.step_encoded(bytes);
+    }
+    assert_eq!(member.fault(), None);
+    assert!(member.metrics().received(MessageKind::Append) < 20_000);
+}
+
 /// A false leader can overwrite entries while they are being written, and then restore them. They
 /// are durable when that write is finished, because they are not written again.
 #[test]

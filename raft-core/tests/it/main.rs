@@ -21,7 +21,6 @@ mod hostile;
 mod hung_disk;
 mod joining;
 mod lease;
-mod live_cluster;
 mod lost_quorum;
 mod many_groups;
 mod membership;

@@ -7,11 +7,13 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use raft_sim::{
-    Options, Outcome, REGRESSIONS, Replayed, Sabotage, Summary, catch_panics, minimise, replay, run,
+    Options, Outcome, REGRESSIONS, Replayed, Sabotage, Summary, catch_panics, minimise, replay,
+    run, sample, write_sample,
 };
 
 const HELP: &str = "\
 sim [--seed N | --seeds FROM..TO | --seconds S] [options]
+sim --schedules FOLDER   writes the schedules that the tests of each language replay
   --seed N         runs one seed
   --seeds A..B     runs the seeds from A on, B not included
   --seconds S      runs the seeds that once failed, then others for S seconds
@@ -25,6 +27,8 @@ sim [--seed N | --seeds FROM..TO | --seconds S] [options]
   --lease PERCENT  lease reads, with clocks that differ by at most so much
   --unverified     with --lease: unverified leases, as upstream has them
   --unchecked      membership changes without validation, with all rules checked
+  --noisy          invalid messages and stray calls between the messages
+  --hostile        forged messages; only the health of each node is checked
   --log            the nodes run on the library's durable log
   --sabotage NAME  an application that breaks the contract: send-before-sync, never-sync,
                    forget-vote, apply-twice, keep-tails, hasty-votes
@@ -49,15 +53,17 @@ struct Arguments {
     find: Option<String>,
     record: Option<String>,
     replay: Option<String>,
+    schedules: Option<String>,
 }
 
 fn main() -> ExitCode {
     match parse() {
         Ok(arguments) => {
             catch_panics();
-            let held = match &arguments.replay {
-                Some(file) => replay_file(file),
-                None => go(&arguments),
+            let held = match (&arguments.replay, &arguments.schedules) {
+                (Some(file), _) => replay_file(file),
+                (None, Some(folder)) => write_schedules(folder),
+                (None, None) => go(&arguments),
             };
             if held { ExitCode::SUCCESS } else { ExitCode::FAILURE }
         }
@@ -109,6 +115,8 @@ fn parse() -> Result<Arguments, String> {
             "--lease" => overrides.leases = Some(number(&value()?)?),
             "--unverified" => overrides.unverified = true,
             "--unchecked" => overrides.unchecked = true,
+            "--noisy" => overrides.noisy = true,
+            "--hostile" => overrides.hostile = true,
             "--log" => overrides.uses_log = true,
             "--sabotage" => overrides.sabotage = sabotage(&value()?)?,
             "--find" => parsed.find = Some(value()?),
@@ -117,6 +125,7 @@ fn parse() -> Result<Arguments, String> {
                 parsed.record = Some(value()?);
             }
             "--replay" => parsed.replay = Some(value()?),
+            "--schedules" => parsed.schedules = Some(value()?),
             _ => return Err(format!("what is {word}?")),
         }
     }
@@ -239,6 +248,12 @@ fn replay_file(file: &str) -> bool {
             false
         }
     }
+}
+
+/// Writes the sample of schedules. Returns whether this worked.
+fn write_schedules(folder: &str) -> bool {
+    let write = |files: Vec<_>| write_sample(&files, folder.as_ref()).map_err(|it| it.to_string());
+    sample().and_then(write).inspect_err(|error| eprintln!("{folder}: {error}")).is_ok()
 }
 
 /// Writes the recorded schedule.

@@ -1,12 +1,13 @@
 //! What a node must do for an application that keeps its contract: start from what the disk has,
 //! ask the storage only for what it can do, take the responses that it attached, return an error if
-//! the disk cannot be read, and never stop.
+//! the disk cannot be read and none without a reason, refuse invalid messages, and never stop.
 
 use std::fmt::Display;
 
 use raftcore::{Error, Fault, NodeId};
 
 use super::{Verdict, ensure};
+use crate::input::Input;
 
 fn must_work<T, E: Display>(id: NodeId, result: &Result<T, E>, rule: &'static str) -> Verdict {
     let error = result.as_ref().err();
@@ -48,11 +49,49 @@ pub(crate) fn on_fault(id: NodeId, fault: Option<&Fault>) -> Verdict {
     })
 }
 
+/// A call failed. `may_blame_storage`: the disk cannot be read, or its content may be forged.
+pub(crate) fn on_error(
+    id: NodeId,
+    input: &Input<'_>,
+    error: &Error,
+    may_blame_storage: bool,
+) -> Verdict {
+    let cannot_be_refused = matches!(
+        input,
+        Input::Tick
+            | Input::Campaign
+            | Input::ForgetLeader
+            | Input::Unreachable(_)
+            | Input::SnapshotStatus(..)
+            | Input::Ready
+            | Input::Advance
+    );
+    let has_reason = match error {
+        Error::Storage(_) => may_blame_storage,
+        // The simulator also asks for impossible transfers and changes.
+        Error::Misuse(_) => matches!(input, Input::Transfer(_) | Input::ProposeConfChange(_)),
+        _ => !cannot_be_refused,
+    };
+    ensure(has_reason, "calls_fail_only_with_a_reason", || format!("node {id}: {error}"))
+}
+
+/// A node got an invalid message. `states` describe all of it, before and after.
+pub(crate) fn on_invalid_message(
+    id: NodeId,
+    result: &Result<(), Error>,
+    (before, after): (&str, &str),
+) -> Verdict {
+    let is_refused = matches!(result, Err(Error::Refused(_)));
+    ensure(is_refused && before == after, "invalid_messages_change_nothing", || {
+        format!("node {id}: {result:?}: {before} and then {after}")
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::super::assert_objects;
     use super::*;
-    use raftcore::StorageError;
+    use raftcore::{Misuse, Refusal, StorageError};
 
     #[test]
     fn calls_that_must_work_and_do_not_are_seen() {
@@ -68,5 +107,25 @@ mod tests {
         assert_objects(on_start_unread(id, &Ok(())), "storage_errors_are_reported");
         on_fault(id, None).unwrap();
         assert_objects(on_fault(id, Some(&Fault::Invariant("broken"))), "no_node_faults");
+    }
+
+    #[test]
+    fn an_error_without_a_reason_is_seen() {
+        let (id, rule) = (NodeId::new(1).unwrap(), "calls_fail_only_with_a_reason");
+        let (bytes, storage) = (Input::Bytes(b""), Error::Storage(StorageError::failed("no")));
+        on_error(id, &bytes, &storage, true).unwrap();
+        assert_objects(on_error(id, &bytes, &storage, false), rule);
+        on_error(id, &bytes, &Refusal::NoEntries.into(), false).unwrap();
+        assert_objects(on_error(id, &Input::Tick, &Refusal::NoEntries.into(), true), rule);
+        assert_objects(on_error(id, &bytes, &Misuse::ReadyOutstanding.into(), true), rule);
+    }
+
+    #[test]
+    fn an_invalid_message_that_is_taken_or_changes_something_is_seen() {
+        let (id, rule) = (NodeId::new(1).unwrap(), "invalid_messages_change_nothing");
+        let refused = Err(Refusal::NoEntries.into());
+        on_invalid_message(id, &refused, ("a", "a")).unwrap();
+        assert_objects(on_invalid_message(id, &refused, ("a", "b")), rule);
+        assert_objects(on_invalid_message(id, &Ok(()), ("a", "a")), rule);
     }
 }

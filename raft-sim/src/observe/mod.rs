@@ -42,11 +42,23 @@ impl World {
         let host = &mut self.hosts[slot];
         let Some(node) = &host.node else { return Ok(()) };
         contract::on_fault(host.id, node.fault())?;
+        if let Some(error) = error {
+            let may_blame_storage = node.storage().reads_fail.get() || !self.plan.is_checked;
+            contract::on_error(host.id, input, error, may_blame_storage)?;
+        }
         let (after, last) = (node.status(), node.last_position());
         self.hash = mix_status(self.hash, slot, &after);
         let Some(before) = host.status.replace(after.clone()) else { return Ok(()) };
         if !self.plan.is_checked {
             return Ok(());
+        }
+        // The membership of a received snapshot counts before the applied index has followed.
+        let applied = after.applied;
+        if applied != before.applied
+            && applied.0 == host.applied
+            && after.first_index <= applied.next()
+        {
+            self.invariants.membership.on_state(host.id, applied.0, &after.membership)?;
         }
         let now = self.summary.steps;
         let step = Step { slot, before: &before, after: &after, input, error, last, now };

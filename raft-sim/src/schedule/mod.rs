@@ -5,6 +5,7 @@
 mod hash;
 mod record;
 mod replay;
+mod sample;
 mod settings;
 
 use std::fmt::Write as _;
@@ -13,6 +14,7 @@ use bytes::Bytes;
 
 pub(crate) use record::Recorder;
 pub use replay::{Replayed, replay};
+pub use sample::{sample, write_sample};
 
 /// The first line of every schedule.
 const HEADER: &str = "raft-schedule 2";

@@ -142,11 +142,6 @@ impl Group {
         others.into_iter().for_each(|other| self.cut(id, other));
     }
 
-    /// Whether this link is cut.
-    pub(crate) fn is_cut(&self, from: u64, to: u64) -> bool {
-        self.cuts.contains(&(from, to))
-    }
-
     /// Repairs all links.
     pub(crate) fn heal(&mut self) {
         self.cuts.clear();

@@ -1,0 +1,219 @@
+//! Chooses the schedules that the tests of each language replay, and writes them to a folder.
+//!
+//! The seeds are tried in order, so the choice depends only on the core and the simulator.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::{fs, io, process};
+
+use crate::run::{Options, run};
+use crate::summary::Summary;
+use crate::swarm::{Overrides, Plan, TICK};
+
+/// The search gives up after so many seeds.
+const SEEDS: u64 = 20_000;
+
+/// A part of the sample.
+#[derive(Clone, Copy)]
+struct Part {
+    /// How the names of its files begin.
+    name: &'static str,
+    least_files: usize,
+    most_lines: usize,
+    /// What one of its schedules must have: see [`features`].
+    wanted: &'static [&'static str],
+}
+
+/// For slow replayers, as under valgrind or an emulator.
+const SHORT: Part = Part {
+    name: "short",
+    least_files: 6,
+    most_lines: 1500,
+    wanted: &["needs nothing", "needs async-storage-writes", "store conf-state", "snapshot-busy"],
+};
+
+/// Together with the short ones: every kind of line, and every kind of answer.
+#[rustfmt::skip]
+const LONG: Part = Part {
+    name: "long",
+    least_files: 9,
+    most_lines: 5000,
+    wanted: &[
+        // Lines.
+        "store hard", "store restore", "store entry", "store snapshot", "bootstrap", "tick",
+        "campaign", "forget-leader", "step", "propose", "propose-conf-change 1",
+        "propose-conf-change 2", "read-index", "transfer-leader", "report-unreachable",
+        "report-snapshot 0", "report-snapshot 1", "ready", "persist", "advance", "compact",
+        "append-response", "apply-response",
+        // Lines that a replayer carries out in two ways.
+        "sync store conf-state", "sync reads-fail", "sync snapshot-busy", "sync apply-conf-change",
+        "async store conf-state", "async reads-fail", "async snapshot-busy",
+        "async apply-conf-change",
+        // Settings.
+        "check_quorum=0", "check_quorum=1", "pre_vote=0", "pre_vote=1", "coalesce_appends=0",
+        "coalesce_appends=1", "forward_proposals=0", "validate_conf_changes=0",
+        "max_uncommitted_bytes=100", "snapshot_timeout_ticks=10",
+        // Counters of the run.
+        "snapshots_restored", "reads_released", "joint_entered", "calls_refused", "calls_dropped",
+        "calls_failed_by_storage", "advance_repeated",
+    ],
+};
+
+/// Groups with leases have busy clients, so they get a shorter run of their own.
+const LEASE: Part =
+    Part { name: "lease", least_files: 1, most_lines: 8000, wanted: &["reads_released"] };
+
+/// Returns the file name and the text of each schedule of the sample.
+///
+/// # Errors
+/// A seed violates a rule, or no seed has something that is wanted.
+pub fn sample() -> Result<Vec<(String, String)>, String> {
+    let ordinary = Overrides { length: Some(8), ..Overrides::default() };
+    let leases = Overrides { length: Some(1), leases: Some(10), ..Overrides::default() };
+    Ok([search(&[SHORT, LONG], ordinary)?, search(&[LEASE], leases)?].concat())
+}
+
+/// Gives each seed to the first part that takes it. What it has counts for the later parts too.
+fn search(parts: &[Part], overrides: Overrides) -> Result<Vec<(String, String)>, String> {
+    let mut searches: Vec<Search> = parts.iter().copied().map(Search::new).collect();
+    let options = Options { overrides, records: true, ..Options::default() };
+    for seed in (1..SEEDS).filter(|seed| is_suitable(*seed, &overrides)) {
+        let outcome = run(seed, &options);
+        if let Some(violation) = outcome.violation {
+            return Err(format!("sim --seed {seed}{overrides}: {violation}"));
+        }
+        let text = outcome.recorded.unwrap_or_default();
+        let has = features(&text, &outcome.summary);
+        if let Some(at) = searches.iter().position(|search| search.wants(&text, &has)) {
+            let name = format!("{}-{seed}.txt", parts[at].name);
+            searches[at].files.push((name, text));
+            for search in &mut searches[at..] {
+                search.missing.retain(|wanted| !has.contains(*wanted));
+            }
+        }
+        if searches.iter().all(Search::is_done) {
+            return Ok(searches.into_iter().flat_map(|search| search.files).collect());
+        }
+    }
+    let missing: Vec<_> = searches.into_iter().flat_map(|search| search.missing).collect();
+    Err(format!("no schedule with{overrides} has {missing:?}"))
+}
+
+/// Larger groups and busier clients only make longer schedules. With forged messages, a replayer's
+/// storage need not behave as the simulator's.
+fn is_suitable(seed: u64, overrides: &Overrides) -> bool {
+    let plan = Plan::of(seed, overrides);
+    let is_busy = plan.clients > 0 && plan.think < TICK && overrides.leases.is_none();
+    (2..=3).contains(&plan.voters) && !is_busy && !plan.hostile
+}
+
+/// The schedules of a part so far.
+struct Search {
+    part: Part,
+    missing: Vec<&'static str>,
+    files: Vec<(String, String)>,
+}
+
+impl Search {
+    fn new(part: Part) -> Self {
+        Self { missing: part.wanted.to_vec(), part, files: Vec::new() }
+    }
+
+    /// Whether a schedule has something that is missing, or only the number of files is too small.
+    fn wants(&self, text: &str, has: &BTreeSet<String>) -> bool {
+        let is_new = self.missing.iter().any(|wanted| has.contains(*wanted));
+        let fills = self.missing.is_empty() && !self.is_done();
+        (is_new || fills) && text.lines().count() <= self.part.most_lines
+    }
+
+    fn is_done(&self) -> bool {
+        self.missing.is_empty() && self.files.len() >= self.part.least_files
+    }
+}
+
+/// What a schedule has: its line `needs`, its settings, the names of its counters, and its kinds of
+/// line, each also with `sync` or `async` for the node that it is about.
+fn features(text: &str, summary: &Summary) -> BTreeSet<String> {
+    let mut has: BTreeSet<String> = summary.branches().map(str::to_owned).collect();
+    let (mut asynchronous, mut kinds) = (BTreeSet::new(), BTreeSet::new());
+    for line in text.lines() {
+        let words: Vec<&str> = line.split(' ').collect();
+        let (command, id, detail) = match words[..] {
+            ["needs", ..] => {
+                has.insert(line.to_owned());
+                continue;
+            }
+            ["node", id, ref settings @ ..] => {
+                if settings.contains(&"async_storage_writes=1") {
+                    asynchronous.extend(id.strip_prefix("id="));
+                }
+                has.extend(settings.iter().map(|setting| (*setting).to_owned()));
+                continue;
+            }
+            [command @ ("store" | "propose-conf-change"), id, detail, ..]
+            | [command @ "report-snapshot", id, _, detail] => (command, id, Some(detail)),
+            [command, id, ..] => (command, id, None),
+            _ => continue,
+        };
+        kinds.insert((if asynchronous.contains(id) { "async" } else { "sync" }, command, detail));
+    }
+    for (way, command, detail) in kinds {
+        let kind = detail.map_or(command.to_owned(), |detail| format!("{command} {detail}"));
+        has.extend([format!("{way} {kind}"), kind]);
+    }
+    has
+}
+
+/// Writes these schedules to a folder, and removes those of an earlier sample. Other processes may
+/// do the same at the same time, and read the files: each appears whole.
+///
+/// # Errors
+/// The folder cannot be written.
+pub fn write_sample(files: &[(String, String)], folder: &Path) -> io::Result<()> {
+    fs::create_dir_all(folder)?;
+    let unfinished = folder.join(format!("{}.tmp", process::id()));
+    for (name, text) in files {
+        let path = folder.join(name);
+        if !fs::read(&path).is_ok_and(|old| old == text.as_bytes()) {
+            fs::write(&unfinished, text)?;
+            fs::rename(&unfinished, path)?;
+        }
+    }
+    for entry in fs::read_dir(folder)? {
+        let name = entry?.file_name().to_string_lossy().into_owned();
+        if is_of_a_sample(&name) && !files.iter().any(|(current, _)| *current == name) {
+            match fs::remove_file(folder.join(name)) {
+                Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
+                _ => {}
+            }
+        }
+    }
+    Ok(())
+}
+
+fn is_of_a_sample(file: &str) -> bool {
+    let parts = file.strip_suffix(".txt").and_then(|stem| stem.split_once('-'));
+    parts.is_some_and(|(name, seed)| {
+        [SHORT.name, LONG.name, LEASE.name].contains(&name) && seed.parse::<u64>().is_ok()
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_new_sample_replaces_the_old_one_and_leaves_other_files() {
+        let folder = std::env::temp_dir().join(format!("raft-sim-sample-{}", process::id()));
+        let file = |name: &str, text: &str| (name.to_owned(), text.to_owned());
+        let old = [file("long-1.txt", "old"), file("short-2.txt", "old"), file("notes.txt", "")];
+        write_sample(&old, &folder).unwrap();
+        write_sample(&[file("long-1.txt", "new")], &folder).unwrap();
+        let entries = fs::read_dir(&folder).unwrap();
+        let names: BTreeSet<_> = entries.map(|entry| entry.unwrap().file_name()).collect();
+        let text = fs::read_to_string(folder.join("long-1.txt")).unwrap();
+        fs::remove_dir_all(folder).unwrap();
+        assert_eq!(names, ["long-1.txt".into(), "notes.txt".into()].into());
+        assert_eq!(text, "new");
+    }
+}
