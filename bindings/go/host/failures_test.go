@@ -206,6 +206,7 @@ func TestCloseEndsCallsThatWaitAndCallbacksThatCall(t *testing.T) {
 	<-told
 	removed := make(chan error)
 	go func() { removed <- group.RemoveMember(context.Background(), 2) }()
+	// Most likely the call waits by then. The result is the same if it begins later.
 	time.Sleep(100 * time.Millisecond)
 	if err := h.Close(); err != nil {
 		t.Error(err)

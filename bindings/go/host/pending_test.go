@@ -65,24 +65,40 @@ func TestAWaitThatEndsCanBeRepeated(t *testing.T) {
 	}
 }
 
-// On a busy machine the host's answer may come too late, which spoils the attempt.
+// lateContext has a deadline but does not end at it, so the host's answer always comes first.
+type lateContext struct {
+	context.Context
+	deadline time.Time
+}
+
+func (c lateContext) Deadline() (time.Time, bool) { return c.deadline, true }
+
 func TestACallThatReachesItsDeadlineSaysWhy(t *testing.T) {
 	options := alone()
 	options.FirstStart = FirstStartJoin
 	_, group := open(t, t.TempDir(), options, &list{})
-	for end := time.Now().Add(time.Minute); time.Now().Before(end); {
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		_, err := group.Propose(ctx, []byte("a"))
-		cancel()
-		if !errors.Is(err, context.DeadlineExceeded) {
-			t.Fatal(err)
-		}
-		if errors.Is(err, ErrNotAccepted) && strings.Contains(err.Error(), "member") {
-			return
-		}
-		t.Log(err)
+	_, err := group.Propose(lateContext{t.Context(), time.Now().Add(time.Second)}, []byte("a"))
+	fails(t, err, ErrNotAccepted, "member")
+	fails(t, err, context.DeadlineExceeded, "")
+}
+
+func TestACallWaitsBeyondItsDeadlineForTheAnswerOfTheHost(t *testing.T) {
+	machine := &list{}
+	group, release := held(t, machine, machine)
+	defer release()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	deadline, _ := ctx.Deadline()
+	var grace time.Duration
+	_, err := wait(ctx, group.host, func() *Pending[[]byte] {
+		grace = time.Until(deadline) / 10
+		// The host does not know the deadline, so it does not answer.
+		return group.ProposeAsync(t.Context(), []byte("a"))
+	})
+	if waited := time.Since(deadline); waited < grace {
+		t.Errorf("it has waited for %v of %v", waited, grace)
 	}
-	t.Error("no error had the host's answer")
+	fails(t, err, context.DeadlineExceeded, "")
 }
 
 func TestAStateMachineMayBeginACallButNotWaitForIt(t *testing.T) {

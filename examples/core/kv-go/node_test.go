@@ -3,11 +3,16 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log"
 	"math"
+	"os"
 	"path/filepath"
+	"runtime"
+	"runtime/debug"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -76,38 +81,57 @@ func (n *node) put(t *testing.T, key string, value []byte) {
 	}
 }
 
-// A node answers while it writes a snapshot, however many keys it has.
-// A busy machine can delay a write by itself, but a node that waits does so each time.
+// A node answers while it writes a snapshot. The snapshot's file is a pipe that nobody empties.
 func TestWritesDoNotWaitForASnapshot(t *testing.T) {
-	for range 10 {
-		if longest, took := writeDuringASnapshot(t); longest <= took/2 {
-			return
-		}
+	var pipe *os.File
+	// This ends the write with an error, after the node has stopped.
+	t.Cleanup(func() { pipe.Close() })
+	n := alone(t, stateOf(200_000))
+	var err error
+	n.now(func() {
+		name := fmt.Sprintf("%016x-%016x.snap", n.term, n.state.index)
+		path := filepath.Join(n.store.snapsDir, name)
+		made := syscall.Mkfifo(path, 0o600)
+		pipe, err = os.OpenFile(path, os.O_RDWR, 0)
+		err = errors.Join(made, err, n.beginSnapshot())
+	})
+	must(t, err)
+	_, err = pipe.Read(make([]byte, 1))
+	must(t, err)
+	for range 100 {
+		n.put(t, "small", []byte("x"))
 	}
-	t.Error("each time, a write took more than half as long as the snapshot")
+	var isWriting bool
+	n.now(func() { isWriting = n.isWritingSnapshot })
+	if !isWriting {
+		t.Error("the snapshot has ended before the writes")
+	}
+	if stack := stackOfDump(); stack == "" || strings.Contains(stack, "(*node).run") {
+		t.Errorf("the state must be encoded beside the node's loop, not in %q", stack)
+	}
 }
 
-// writeDuringASnapshot returns how long the slowest write and the snapshot took.
-func writeDuringASnapshot(t *testing.T) (longest, took time.Duration) {
-	n := alone(t, stateOf(200_000), "--snapshot-entries", "1")
-	look := func() (made uint64, isWriting bool) {
-		n.now(func() { made, isWriting = n.snapshotsMade, n.isWritingSnapshot })
-		return made, isWriting
+// stackOfDump returns the functions that have allocated the data of a node's snapshot. The memory
+// profile samples twice in each MiB, so it has every allocation of 20 MiB.
+func stackOfDump() (stack string) {
+	// The profile is up to two collections old.
+	runtime.GC()
+	runtime.GC()
+	count, _ := runtime.MemProfile(nil, true)
+	records := make([]runtime.MemProfileRecord, 2*count)
+	count, _ = runtime.MemProfile(records, true)
+	for _, record := range records[:count] {
+		names, frames := "", runtime.CallersFrames(record.Stack())
+		for more := true; more; {
+			var frame runtime.Frame
+			frame, more = frames.Next()
+			names += frame.Function + " "
+		}
+		if strings.Contains(names, "(*frozen).dump") && strings.Contains(names, "(*node).") {
+			stack += names
+		}
 	}
-	for isWriting := false; !isWriting; _, isWriting = look() {
-		n.put(t, "large", make([]byte, 1<<20))
-	}
-	begun := time.Now()
-	writes := 0
-	for made := uint64(0); made == 0; made, _ = look() {
-		before := time.Now()
-		n.put(t, "small", []byte("x"))
-		longest = max(longest, time.Since(before))
-		writes++
-	}
-	took = time.Since(begun)
-	t.Logf("%d writes in the %v of a snapshot, the longest took %v", writes, took, longest)
-	return longest, took
+	return stack
 }
 
 func cpuTime(t *testing.T) time.Duration {
@@ -189,23 +213,22 @@ func TestCostGrowsWithTheWork(t *testing.T) {
 				least := time.Duration(math.MaxInt64)
 				for range 3 {
 					act := operation.prepare(size)
+					// Only the larger runs would cause collections.
+					runtime.GC()
+					percent := debug.SetGCPercent(-1)
 					before := cpuTime(t)
 					act()
 					least = min(least, cpuTime(t)-before)
+					debug.SetGCPercent(percent)
 				}
 				return least
 			}
-			// A busy machine can spoil one measurement. A quadratic cost shows in all of them.
-			var ratio float64
-			for range 4 {
-				once, tenfold := cost(operation.size), cost(10*operation.size)
-				ratio = float64(tenfold) / float64(once)
-				t.Logf("%d: %v, tenfold: %v, ratio %.1f", operation.size, once, tenfold, ratio)
-				if ratio <= operation.most {
-					return
-				}
+			once, tenfold := cost(operation.size), cost(10*operation.size)
+			ratio := float64(tenfold) / float64(once)
+			t.Logf("%d: %v, tenfold: %v, ratio %.1f", operation.size, once, tenfold, ratio)
+			if ratio > operation.most {
+				t.Errorf("ten times the work costs %.1f times as much", ratio)
 			}
-			t.Errorf("ten times the work costs %.1f times as much", ratio)
 		})
 	}
 }
