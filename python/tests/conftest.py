@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import sys
 import threading
+from collections.abc import Callable
+from concurrent.futures import Future
 from pathlib import Path
 
 import hypothesis
@@ -176,6 +178,20 @@ class Gated(Jobs):
         if command == "held":
             assert self.may_return.wait(120)
         return super().apply(command, at)
+
+
+def watched(call: Callable[[], object]) -> object:
+    """Return or raise what a call does. Fail if it hangs for two minutes."""
+    outcome: Future[object] = Future()
+
+    def run() -> None:
+        try:
+            outcome.set_result(call())
+        except Exception as error:
+            outcome.set_exception(error)
+
+    threading.Thread(target=run, daemon=True).start()
+    return outcome.result(120)
 
 
 def free_addresses(count):

@@ -47,6 +47,4 @@ def test_idle_nodes_take_less_than_a_hundredth_of_a_core():
             await asyncio.sleep(ticks * tick_seconds)
             return (time.process_time() - before) / (ticks * tick_seconds)
 
-    # Once is enough: nothing here makes it look cheaper.
-    shares = (asyncio.run(idle()) - asyncio.run(bare()) for _ in range(3))
-    assert any(share < 0.01 for share in shares)
+    assert asyncio.run(idle()) - asyncio.run(bare()) < 0.01

@@ -2,11 +2,14 @@
 
 import asyncio
 import contextlib
-import re
+import os
+import select
 import shutil
+import signal
 import subprocess
 import sys
 import threading
+from pathlib import Path
 
 import pytest
 from conftest import Group
@@ -216,18 +219,21 @@ def test_a_restart_from_applied_knows_later_members(tmp_path):
         node.recover_lost_quorum()
 
 
-SLOW_DISK = """
-import sys, threading, time
+HANGING_DISK = """
+import os, pathlib, sys, threading, time
 import raftcore
 
-storage = raftcore.DurableStorage(sys.argv[1], memory_bytes=1)
+folder, trace, call, number = sys.argv[1:]
+storage = raftcore.DurableStorage(folder, memory_bytes=1)
 # A vote takes some hundred ticks until it is durable.
 config = raftcore.Config(id=1, max_committed_bytes_per_ready=1, election_timeout_ticks=500)
 node = raftcore.RawNode(config, storage)
+# strace watches the open file from now on.
+os.rename(folder + "/0000000001.log", folder + "/hanging")
 applied = []
 
 def work():
-    while len(applied) < 4:
+    while True:
         if (ready := node.ready()) is None:
             time.sleep(0.001)
         else:
@@ -235,44 +241,49 @@ def work():
             applied.extend(entry.data for entry in ready.committed if entry.data)
             node.advance(ready)
 
-thread = threading.Thread(target=work)
-thread.start()
-longest, before = 0, time.monotonic()
-while thread.is_alive():
+def use():
     node.tick()
     if node.status().role is raftcore.Role.LEADER and len(applied) == 3:
         node.propose(b"fourth")
     time.sleep(0.001)
-    longest, before = max(longest, time.monotonic() - before), time.monotonic()
-print(longest)
+
+threading.Thread(target=work).start()
+while pathlib.Path(trace).read_text().count(call + "(") < int(number):
+    use()
+for _ in range(100):
+    use()
+print("used", flush=True)
 """
 
 
 @pytest.mark.skipif(shutil.which("strace") is None, reason="this test needs strace")
-def test_the_disk_blocks_neither_the_node_nor_the_interpreter(tmp_path):
-    """A busy machine can cause a pause by itself, but a disk that blocks does so each time."""
-    assert any(longest_pause_on_a_slow_disk(tmp_path / str(run)) < 0.25 for run in range(10))
+@pytest.mark.parametrize(
+    ("call", "number"), [("pread64", 1), ("pwritev2", 1), ("pwritev2", 2), ("pwritev2", 3)]
+)
+def test_the_disk_blocks_neither_the_node_nor_the_interpreter(
+    tmp_path: Path, call: str, number: int
+) -> None:
+    """One read or write never returns, and meanwhile another thread uses the node.
 
-
-def longest_pause_on_a_slow_disk(folder):
-    """Every write and read takes 0.3 s, during which another thread uses the node."""
-    folder.mkdir()
+    The program reads its old entries once, and writes a vote and two entries.
+    """
     program = {}
     exec(RAW, program)
-    path = folder / "data"
+    path, trace = tmp_path / "data", tmp_path / "trace"
     with raft.DurableStorage(path, voters=[1], segment_bytes=65536) as storage:
         list(program["run"](storage, iter([b"first", b"second", b"third"])))
-    trace, log = folder / "trace", path / "0000000001.log"
-    delay = "inject=pwritev2,pread64:delay_enter=300000"
-    command = ["strace", "-f", "-o", str(trace), "-P", str(log), "-e", delay]
-    command += [sys.executable, "-P", "-c", SLOW_DISK, str(path)]
-    result = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
-    assert result.returncode == 0, result.stderr
-    calls = re.findall(r"(pwritev2|pread64)\(.*DELAYED", trace.read_text())
-    # Some of them when the folder was opened.
-    assert calls.count("pread64") > 3
-    assert calls[-1] == "pwritev2"
-    return float(result.stdout)
+    delay = f"inject={call}:delay_enter=3600s:when={number}"
+    command = ["strace", "-f", "-o", trace, "-P", path / "hanging", "-e", delay]
+    command += [sys.executable, "-P", "-c", HANGING_DISK, path, trace, call, str(number)]
+    with subprocess.Popen(
+        command, stdout=subprocess.PIPE, text=True, start_new_session=True
+    ) as process:
+        try:
+            assert select.select([process.stdout], [], [], 120)[0], "the other thread is blocked"
+            assert process.stdout.readline() == "used\n"
+        finally:
+            os.killpg(process.pid, signal.SIGKILL)
+    assert "DELAYED" not in trace.read_text(), "the call has returned"
 
 
 FAILING_DISK = """

@@ -150,11 +150,8 @@ async def threads(count):
 )
 def test_cost_grows_like_the_work(operation, count):
     # The least of several runs is the one that was disturbed least.
-    small = min(asyncio.run(operation(count)) for _ in range(3))
-    ratios = []
-    for _ in range(3):
-        ratios.append(asyncio.run(operation(10 * count)) / small)
-        print(f"{operation.__name__}: {small:.3f} s for {count}, {ratios[-1]:.1f} times for ten")
-        if ratios[-1] < LIMIT:
-            return
-    raise AssertionError(f"ten times the work takes {min(ratios):.0f} times as long")
+    small, large = (
+        min(asyncio.run(operation(size)) for _ in range(3)) for size in (count, 10 * count)
+    )
+    print(f"{operation.__name__}: {small:.3f} s for {count}, {large / small:.1f} times for ten")
+    assert large / small < LIMIT

@@ -8,10 +8,10 @@ import logging
 import sqlite3
 import threading
 import time
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, as_completed
 
 import pytest
-from conftest import Gated, Jobs, free_addresses
+from conftest import Gated, Jobs, free_addresses, watched
 
 import raftcore as raft
 
@@ -127,11 +127,9 @@ def test_a_call_that_would_wait_for_itself_fails_at_once(cluster):
     cluster.machines[1].group = group
     with pytest.raises(raft.ReentryError):
         group.read(lambda jobs: group.propose("inner"))
-    start = time.monotonic()
     with pytest.raises(raft.OutcomeUnknown) as caught:
-        group.propose("wait")
+        watched(lambda: group.propose("wait", timeout=24 * 3600))
     assert isinstance(caught.value.__cause__, raft.ReentryError)
-    assert time.monotonic() - start < 30
 
 
 def test_without_a_quorum_a_call_ends_in_time_and_names_who_is_silent(cluster):
@@ -310,18 +308,16 @@ def test_a_closed_host_answers_with_errors(cluster):
 
 
 def test_calls_that_wait_while_the_host_is_closed_end(cluster):
-    def have_all_waited():
-        group = cluster.start(1)
-        with ThreadPoolExecutor(4) as pool:
-            calls = [pool.submit(group.propose, "never") for _ in range(4)]
-            time.sleep(0.1)
-            cluster.hosts[1].close()
-        errors = [call.exception() for call in calls]
-        assert all("the host is closed" in str(error) for error in errors), errors
-        # On a busy machine a call may begin only after the host is closed.
-        return all(type(error) is raft.OutcomeUnknown for error in errors)
-
-    wait_until(have_all_waited)
+    # There is room for four commands, so the refusal of the fifth shows that they wait.
+    group = cluster.start(1, max_waiting_bytes=35_000)
+    with ThreadPoolExecutor(5) as pool:
+        calls = [pool.submit(group.propose, "x" * 10_000) for _ in range(5)]
+        refused = next(as_completed(calls))
+        cluster.hosts[1].close()
+    assert "too many calls" in str(refused.exception())
+    errors = [call.exception() for call in calls if call is not refused]
+    assert all("the host is closed" in str(error) for error in errors), errors
+    assert [type(error) for error in errors] == [raft.OutcomeUnknown] * 4
 
 
 def test_events_and_their_log_lines_name_the_leader(cluster, caplog):

@@ -237,13 +237,12 @@ def test_ctrl_c_interrupts_a_call_that_waits(tmp_path, call):
     program = f"""
         # A process that a shell starts in the background ignores the signal.
         signal.signal(signal.SIGINT, signal.default_int_handler)
-        host, group = start({{1: "127.0.0.1:0", 2: "127.0.0.1:1"}}, timeout=50)
+        host, group = start({{1: "127.0.0.1:0", 2: "127.0.0.1:1"}}, timeout=3600)
         threading.Timer(0.5, os.kill, (os.getpid(), signal.SIGINT)).start()
-        start = time.monotonic()
         try:
             {call}
         except KeyboardInterrupt:
-            print("interrupted" if time.monotonic() - start < 25 else "late")
+            print("interrupted")
         """
     result = run(tmp_path, program)
     assert (result.returncode, result.stdout) == (0, "interrupted\n"), result.stderr

@@ -1,7 +1,6 @@
 """What Python adds to the calls of tests/host/languages: timers, `lead`, opening, and threads."""
 
 import asyncio
-import contextlib
 import gc
 import inspect
 import json
@@ -258,22 +257,22 @@ def test_leader_work_that_failed_starts_again_in_the_next_term(tmp_path, caplog)
         terms.put(term)
         raise ZeroDivisionError
 
-    options = {"members": free_addresses(2), "first_start": "found", "timeout": 30}
+    options = {"members": free_addresses(2), "first_start": "found", "timeout": 60}
+    # It is longer than the pauses of a busy machine, so only the test changes the leader.
+    options["election_timeout"] = 5
     with (
         raft.Host(tmp_path / "1", id=1, **options) as one,
         raft.Host(tmp_path / "2", id=2, **options) as two,
     ):
-        group, seen, end = one.group(Jobs()), set(), time.monotonic() + 120
+        group = one.group(Jobs())
         two.group(Jobs())
         group.barrier()
+        group.transfer_leadership(1)
         with group.lead(work):
-            while len(seen) < 2:
-                assert time.monotonic() < end
-                # A slow machine can cause other elections.
-                with contextlib.suppress(raft.NotAccepted, queue.Empty):
-                    for leader in (2, 1):
-                        group.transfer_leadership(leader)
-                    seen.add(terms.get(timeout=5))
+            first = terms.get(timeout=60)
+            for leader in (2, 1):
+                group.transfer_leadership(leader)
+            assert terms.get(timeout=60) > first
     assert "ZeroDivisionError" in caplog.text
 
 

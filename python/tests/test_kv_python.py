@@ -99,28 +99,48 @@ def test_a_node_whose_memory_is_exhausted_ends(start, before):
     assert "MemoryError" in node.log_tail(50)
 
 
-def test_writes_are_served_while_a_snapshot_is_made(start):
-    before = """
+def test_writes_are_served_while_a_snapshot_is_made(start, tmp_path):
+    gate = tmp_path / "gate"
+    before = f"""
+        import pathlib
         import time
 
+        import ready
         import state
 
-        dump = state.State.dump
+        dump, make = state.State.dump, ready.Snapshots.make
+        gate = pathlib.Path({str(gate)!r})
 
-        def slow(self):
-            time.sleep(1.5)
+        def held_dump(self):
+            gate.touch()
+            while gate.exists():
+                time.sleep(0.01)
             return dump(self)
 
-        state.State.dump = slow
+        def held_make(*arguments):
+            state.State.dump = held_dump  # The dump at the start is not held.
+            return make(*arguments)
+
+        ready.Snapshots.make = held_make
     """
     node = start("--snapshot-entries", "20", "--catch-up-entries", "5", before=before)
-    slowest, count = 0.0, 0
-    while node.status()["snapshots"]["made"] < 2:
-        began = time.monotonic()
+    count = 0
+
+    def write() -> None:
+        nonlocal count
         assert node.ask("PUT", f"/{count}", b"value").status == 204
-        slowest, count = max(slowest, time.monotonic() - began), count + 1
+        count += 1
         assert count < 10_000
-    assert slowest < 1.2
+
+    for made in range(2):
+        while not gate.exists():
+            write()
+        for _ in range(10):
+            write()
+        assert node.status()["snapshots"]["made"] == made
+        gate.unlink()
+        while node.status()["snapshots"]["made"] == made:
+            write()
     status = node.status()
     assert status["keys"] == count
     assert status["first_index"] > 1
