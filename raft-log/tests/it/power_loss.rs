@@ -2,12 +2,14 @@
 //! synced.
 
 use std::io;
+use std::sync::mpsc;
 use std::time::Duration;
 
 use raftcore::{ConfState, Ready, Storage};
 use raftcore_log::{Disk, ErrorKind, PowerLoss, SimDisk};
 
-use crate::support::{Groups, Program, entry, open, read_all};
+use crate::support::{Groups, Program, entry, open, read_all, small_options};
+use crate::watched;
 
 const STEPS: usize = 40;
 
@@ -173,16 +175,19 @@ fn after_a_failed_sync_the_log_stops_and_what_it_shows_when_reopened_is_durable(
 #[test]
 fn a_hung_sync_stops_neither_the_node_nor_other_writes() {
     let disk = SimDisk::new(1);
-    let mut program = Program::new(open(&disk).unwrap(), 5);
+    let (folder, watch) = watched::open(&disk, &small_options());
+    let mut program = Program::new(folder, 5);
     program.step().unwrap();
     program.sync().unwrap();
     let id = program.folder.groups()[0];
     let storage = program.folder.group(id).unwrap();
     storage.write_records(&[(7, b"value")]).unwrap();
     disk.hang(true);
+    let (sender, writes) = mpsc::channel();
+    *watch.before_write.lock().unwrap() = Some(Box::new(move || sender.send(()).unwrap()));
     let folder = program.folder.clone();
     let sync = std::thread::spawn(move || folder.sync());
-    std::thread::sleep(Duration::from_millis(20));
+    writes.recv_timeout(Duration::from_secs(120)).unwrap();
     storage.last_index().unwrap();
     storage.write_records(&[(8, b"value")]).unwrap();
     assert!(!sync.is_finished());
