@@ -19,10 +19,10 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support/python"))
 
 from processes import Cluster
-from services import Service
+from services import STEADY, Service
 
 PEER_PORTS = {1: 24831, 2: 24832, 3: 24833}
-ARGUMENTS = ["--snapshot-entries", "150", "--catch-up-entries", "50"]
+ARGUMENTS = [*STEADY, "--snapshot-entries", "150", "--catch-up-entries", "50"]
 
 
 def stored():
