@@ -1,0 +1,57 @@
+//go:build cgo
+
+package capi
+
+import (
+	"runtime"
+	"syscall"
+	"testing"
+	"time"
+	"unsafe"
+)
+
+// threadTime returns the CPU time of the calling thread in a function. Load does not change it.
+func threadTime(work func()) time.Duration {
+	const clockThreadCPUTime = 3
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	var before, after syscall.Timespec
+	syscall.Syscall(syscall.SYS_CLOCK_GETTIME, clockThreadCPUTime,
+		uintptr(unsafe.Pointer(&before)), 0)
+	work()
+	syscall.Syscall(syscall.SYS_CLOCK_GETTIME, clockThreadCPUTime,
+		uintptr(unsafe.Pointer(&after)), 0)
+	return time.Duration(after.Nano() - before.Nano())
+}
+
+func largeStorage(t *testing.T) *Storage {
+	t.Helper()
+	storage, err := NewMemory()
+	if err != nil {
+		t.Fatal(err)
+	}
+	data := make([]byte, 200)
+	for index := uint64(1); index <= 300_000; index++ {
+		one := entries(index, 1, 1)
+		one[0].Data = data
+		if err := storage.Append(one); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return storage
+}
+
+// A user's test that looks for leaked goroutines must see none that frees a storage. So the
+// garbage collector's cleanup leaves that work to a thread of C.
+func TestCleanupDoesNotFreeAStorageOnItsOwnThread(t *testing.T) {
+	closed, collected := largeStorage(t), largeStorage(t)
+	collected.cleanup.Stop()
+	defer count(-1)
+
+	closing := threadTime(func() { _ = closed.Close() })
+	cleanup := threadTime(func() { freeStorage(collected.pointer) })
+
+	if cleanup*5 > closing {
+		t.Errorf("the cleanup took %v of CPU time, and Close %v", cleanup, closing)
+	}
+}
