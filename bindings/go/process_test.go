@@ -144,7 +144,7 @@ func fillTheDisk(t *testing.T, path string) {
 
 func TestFullDiskLosesNothing(t *testing.T) {
 	if _, err := exec.LookPath("unshare"); err != nil {
-		t.Skip("it needs unshare, of util-linux")
+		skipVisibly(t, "it needs unshare, of util-linux")
 	}
 	// A file system of 400 KB, which only the program can see.
 	path := t.TempDir()
@@ -186,7 +186,7 @@ func surviveAFailedWrite(t *testing.T, path string) {
 
 func TestFailedWriteStopsTheStorage(t *testing.T) {
 	if _, err := exec.LookPath("strace"); err != nil {
-		t.Skip("it needs strace")
+		skipVisibly(t, "it needs strace")
 	}
 	path := t.TempDir()
 	must(t, openStorage(t, path).Close())
@@ -218,7 +218,7 @@ func tickDuringAWrite(t *testing.T, path string) {
 
 func TestNodeGoesOnWhileTheDiskIsBusy(t *testing.T) {
 	if _, err := exec.LookPath("strace"); err != nil {
-		t.Skip("it needs strace")
+		skipVisibly(t, "it needs strace")
 	}
 	path := t.TempDir()
 	must(t, openStorage(t, path).Close())

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+import shutil
 import sys
 import threading
 from collections.abc import Callable
@@ -192,6 +194,18 @@ def watched(call: Callable[[], object]) -> object:
 
     threading.Thread(target=run, daemon=True).start()
     return outcome.result(120)
+
+
+def require_program(name):
+    """Skip the test if the machine lacks a program, or fail if RAFTCORE_TEST_NO_SKIP is set."""
+    if shutil.which(name) is None:
+        stop = pytest.fail if "RAFTCORE_TEST_NO_SKIP" in os.environ else pytest.skip
+        stop(f"skipped: this test needs {name}")
+
+
+@pytest.fixture
+def strace():
+    require_program("strace")
 
 
 def free_addresses(count):

@@ -6,13 +6,12 @@ import io
 import logging
 import os
 import pickle
-import shutil
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
-from conftest import Group
+from conftest import Group, require_program
 
 import raftcore as raft
 from raftcore.testing import check_storage
@@ -496,8 +495,7 @@ with raftcore.DurableStorage(folder + "/log", **sizes) as storage:
 
 def run_on_small_disk(program, tmp_path):
     """Run it with the path of a file system of 400 KB, which only it can see."""
-    if shutil.which("unshare") is None:
-        pytest.skip("this test needs unshare, of util-linux")
+    require_program("unshare")
     script = tmp_path / "program.py"
     script.write_text(program)
     folder = tmp_path / "small"

@@ -256,7 +256,7 @@ print("used", flush=True)
 """
 
 
-@pytest.mark.skipif(shutil.which("strace") is None, reason="this test needs strace")
+@pytest.mark.usefixtures("strace")
 @pytest.mark.parametrize(
     ("call", "number"), [("pread64", 1), ("pwritev2", 1), ("pwritev2", 2), ("pwritev2", 3)]
 )
@@ -324,7 +324,7 @@ with raftcore.DurableStorage(sys.argv[1]) as storage:
 """
 
 
-@pytest.mark.skipif(shutil.which("strace") is None, reason="this test needs strace")
+@pytest.mark.usefixtures("strace")
 def test_a_failed_write_stops_the_node_and_loses_nothing(tmp_path):
     """Of the writes to the log, one fails with EIO."""
     path = tmp_path / "data"
