@@ -271,6 +271,6 @@ IN_OTHER_PARTS = {
     "examples/host/shards.rs": "tests/host/examples",
     "examples/host/sql.py": "tests/host/examples",
     "examples/host/store-axum/src/main.rs": "tests/host/examples",
-    "examples/host/store-go/main.go": "bindings/go",
+    "examples/host/store-go/main.go": "tests/host/examples",
 }
 """The programs of this tree that a part in tools/parts.py builds and runs."""
