@@ -25,6 +25,7 @@ type member struct {
 	power   sync.Mutex // held while a process starts or is killed, and taken before mu
 	mu      sync.Mutex
 	isOn    bool
+	isFull  bool
 	input   io.Writer
 	waiting map[int]chan string // by the number of the call; closed when the process ends
 	next    int
@@ -48,6 +49,7 @@ func (m *member) start() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.input, m.waiting = input, waiting
+	m.MayEnd(m.isFull)
 	return m.Start(process)
 }
 
@@ -139,7 +141,10 @@ func (m *member) ballast() string { return filepath.Join(m.disk, "ballast") }
 
 // fill leaves no space on the disk.
 func (m *member) fill() {
+	m.mu.Lock()
+	m.isFull = true
 	m.MayEnd(true) // It cannot start without space.
+	m.mu.Unlock()
 	if file, err := os.Create(m.ballast()); err == nil {
 		block := make([]byte, 4096)
 		for err == nil {
@@ -151,4 +156,7 @@ func (m *member) fill() {
 
 func (m *member) empty() {
 	_ = os.Remove(m.ballast())
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.isFull = false
 }
