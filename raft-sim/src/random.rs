@@ -1,5 +1,8 @@
 //! Random numbers and hashes that are the same on every machine and in every build. They are fast,
 //! not cryptographic.
+//!
+//! Other tests use the crate `fastrand`. The simulator keeps this generator because the seeds in
+//! `regressions` reach their situations only with it.
 
 /// A small generator (SplitMix64). [`Random::fork`] makes independent streams, so that one part of
 /// the simulation does not change the numbers of another.
