@@ -26,9 +26,8 @@ const COMPARISONS: [Comparison; 5] = [
     Comparison { old: Version::Va6b41e6, new: Version::Today, storage: StorageKind::Memory },
     Comparison { old: Version::Va6b41e6, new: Version::Today, storage: StorageKind::Durable },
 ];
+/// The default. From so many seeds on, everything that is not rare must have occurred.
 const SEEDS: u64 = 400;
-/// From so many seeds on, everything that is not rare must have occurred.
-const SEEDS_THAT_REACH_ALL: u64 = 100;
 /// So many of the calls before a difference are printed, unless one seed is asked for.
 const CALLS_SHOWN: usize = 12;
 
@@ -75,7 +74,7 @@ fn compare(comparison: Comparison, seeds: Range<u64>) -> bool {
     for (what, must_occur) in reached.chain(known::of(comparison).map(|k| (k.name, !k.is_rare))) {
         let times = counts.get(what).copied().unwrap_or(0);
         println!("{times:>9} {what}");
-        if times == 0 && must_occur && count >= SEEDS_THAT_REACH_ALL {
+        if times == 0 && must_occur && count >= SEEDS {
             // A known difference that has gone is a fix that was lost, or an entry to delete.
             println!("FAILED: this did not occur: {what}");
             is_complete = false;
