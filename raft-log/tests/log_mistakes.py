@@ -56,7 +56,7 @@ MISTAKES = [
      "let program = self.program.iter().take(0);"),
     ("idle groups keep old files", "groups::files_go_although_idle",
      "folder.rs", "group.put_moved(Run::new(record, batch));", ""),
-    ("copies of old entries leave gaps", "soak::files_with_copies",
+    ("copies of old entries leave gaps", "copies_fill_every_gap",
      "group.rs", "self.runs.partition_point(|other| other.end() <= run.end());", "start;"),
     ("a node waits for the disk although it must not", "groups::memory_is_bounded",
      "storage.rs", "if !self.has_blocking_reads {", "if false {"),

@@ -61,11 +61,12 @@ fn a_snapshot_travels_as_a_stream_from_one_folder_to_another() {
     assert_eq!([first, rest.clone()].concat(), contents());
     assert_eq!(leader.open_snapshot(&sent).unwrap_err().kind, ErrorKind::UnknownSnapshot);
 
-    // The reference means nothing in another folder.
+    // The reference means nothing in another folder, even if that has a file of this number and
+    // length.
+    let received = write(&follower, 20);
     let mut ready = Ready::default();
     ready.snapshot = Some(Arc::new(Snapshot { position: at(20), ..sent.clone() }));
     assert_eq!(follower.write(&ready).unwrap_err().kind, ErrorKind::UnknownSnapshot);
-    let received = write(&follower, 20);
     ready.snapshot = Some(Arc::new(received.clone()));
     follower.write(&ready).unwrap();
     follower.folder().sync().unwrap();
