@@ -53,6 +53,7 @@ EXPLORE = "cargo run --release --locked --quiet -p raft-sim --bin explore --"
 # store-axum turns on the optional features of the host. Release builds leave it out, and so share
 # the host with the C library.
 HOST_SIM = "cargo test --release --locked --workspace --exclude store-axum --test sim"
+LOG_SOAK = "cargo test --release --locked -p raftcore-log --test it -- --ignored soak --nocapture"
 DEBUG_LIBRARY = "cargo build --locked --quiet -p raftcore-ffi"
 BENCH_LINTS = ("cargo clippy --manifest-path benches/Cargo.toml --target-dir target/bench "
                "-p bench-harness -p bench-raftcore -p bench-floor --release --locked "
@@ -68,12 +69,13 @@ PARTS = [
         make --silent lib queues kv-c kv-go member
         tools/python-env
         {PYTHON} -m compileall -q examples/core/kv-python"""),
-    Part("rust", quick="cargo test --workspace --locked --no-fail-fast", ci=RUST_EXAMPLES),
+    Part("rust", quick="cargo test --workspace --locked --no-fail-fast", ci=RUST_EXAMPLES,
+         soak=f"env SEED=$SEED SECONDS=$DURATION {LOG_SOAK}"),
     Part("tests/sanitize", ci="tests/sanitize/run c", long="tests/sanitize/run rust threads"),
     Part("python", quick="python/check pytest", ci="python/check types", after=BUILD),
     Part("check", quick="make --silent check"),
     Part("raft-sim", quick=f"""
-        {SIM} --seeds 1..1000 --jobs 1 --summary
+        {SIM} --seeds 1..3001 --jobs 1 --summary
         make --silent conformance""", long=f"""
         {SIM_DEBUG} {HASHES} > target/sim-debug.txt
         {SIM} {HASHES} > target/sim-release.txt
@@ -112,7 +114,7 @@ PARTS = [
         cargo test --locked --quiet -p raftcore-ffi --test abi -- --ignored""", after=BUILD),
     Part("tests/peers/etcd", ci="tests/peers/etcd/run"),
     Part("tests/peers/raft-rs", long="tests/peers/raft-rs/run",
-         soak="tests/peers/raft-rs/run --seconds $DURATION"),
+         soak="tests/peers/raft-rs/run --seconds $DURATION --from $SEED"),
     Part("tests/peers/ported", long="tests/peers/ported/run", after=BUILD),
     Part("tests/packages/install", ci="tests/packages/install/run", after=BUILD),
     Part("tests/packages/dist", long="tests/packages/dist/run", after=BUILD),
