@@ -90,7 +90,7 @@ PARTS = [
          long="bindings/go/run sanitizers", after=BUILD),
     Part("tests/peers/replace", ci="tests/peers/replace/run", after=BUILD),
     Part("raft-host/tests/sim", ci=f"HOST_SIM_EVENTS=50000000 {HOST_SIM}",
-         soak=f"HOST_SIM_SECONDS=$DURATION {HOST_SIM}"),
+         soak=f"HOST_SIM_FIRST=$SEED HOST_SIM_SECONDS=$DURATION {HOST_SIM}"),
     Part("fuzz", ci="fuzz/run corpus", soak="fuzz/run $((DURATION / 7 + 1))"),
     Part("raft-ffi/tests/c", quick=f"""
         {DEBUG_LIBRARY}
