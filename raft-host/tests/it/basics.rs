@@ -83,7 +83,7 @@ fn a_group_goes_on_without_its_leader() {
 
 #[test]
 fn without_a_quorum_a_call_ends_in_time_and_names_who_is_silent() {
-    let mut cluster = Cluster::founded_with(&[1, 2, 3], without_timeout);
+    let mut cluster = watched(|| Cluster::founded_with(&[1, 2, 3], without_timeout));
     // The status may be older than the answer.
     cluster.leader();
     cluster.stop(2);
@@ -125,12 +125,12 @@ fn a_call_that_would_wait_inside_a_callback_fails_at_once() {
 
 #[test]
 fn what_waits_when_a_host_is_closed_is_answered() {
-    let mut cluster = Cluster::founded_with(&[1, 2, 3], without_timeout);
+    let mut cluster = watched(|| Cluster::founded_with(&[1, 2, 3], without_timeout));
     let pending: Vec<_> = (0..100).map(|_| cluster.group(1).propose_async("b")).collect();
     let (host, group) = cluster.hosts.remove(&1).unwrap();
     watched(move || host.close());
     watched(move || pending.into_iter().for_each(|pending| drop(pending.wait())));
-    assert_eq!(group.propose("c").unwrap_err().kind, ErrorKind::CannotContinue);
+    assert_eq!(kind(watched(move || group.propose("c"))), ErrorKind::CannotContinue);
 }
 
 #[test]
@@ -198,6 +198,17 @@ fn each_reason_why_a_member_is_gone_is_reported_once() {
         let told: Vec<_> = side.outside.events.iter().map(Event::to_string).collect();
         assert_eq!(told, ["host 3: not connected: closed", "host 3: not connected: refused"]);
     }
+}
+
+#[test]
+fn a_refused_connection_has_the_same_reason_at_each_dial() {
+    let mut cluster = Cluster::new(&[1, 2]);
+    cluster.start(1);
+    let refusals = || cluster.told().iter().filter(|line| line.contains("start that host")).count();
+    wait_for("a refused dial", || refusals() > 0);
+    // Time for several more dials. A reason that varies would be reported for each.
+    std::thread::sleep(Duration::from_secs(2));
+    assert_eq!(refusals(), 1, "{:#?}", cluster.told());
 }
 
 #[test]
