@@ -189,6 +189,22 @@ fn the_same_seed_gives_the_same_run() {
     assert_ne!(trace(5), trace(6));
 }
 
+/// Programs keep the seeds that found their faults. Every delay and every fault takes a number from
+/// one generator, so the last number shows whether a run has changed.
+#[test]
+fn released_seeds_give_the_same_runs() {
+    let last_step = |(seed, members)| {
+        let mut setup = Setup::new(seed);
+        setup.members = members;
+        setup.digest = Some(Workers::digest);
+        let mut simulation = Simulation::new(&setup, |_| Workers::default()).unwrap();
+        simulation.run(60, client).unwrap();
+        simulation.step().unwrap()
+    };
+    let expected = [(1, 7010702073337818600), (2, 2654170330763571848), (3, 6768667056837762585)];
+    assert_eq!([(1, 1), (2, 3), (3, 5)].map(last_step), expected);
+}
+
 #[test]
 fn a_timer_fires_in_virtual_time_after_the_leader_has_crashed() -> Result<(), raftcore_host::Error>
 {
