@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-use super::world::World;
+use super::cluster::Cluster;
 use crate::calls::{
     Answer, Call, Callback, check_may_wait, enter_host_thread, is_host_thread, lock,
 };
@@ -26,7 +26,7 @@ pub(super) type MakeCall = Box<dyn FnOnce(u64, Duration) -> Call + Send>;
 enum Task {
     /// A call on a member in one of its lives.
     Call((u64, u64), Duration, Reply, MakeCall),
-    Run(Box<dyn FnOnce(&mut World) + Send>),
+    Run(Box<dyn FnOnce(&mut Cluster) + Send>),
     End,
 }
 
@@ -82,15 +82,15 @@ pub(super) struct Driver {
 }
 
 impl Driver {
-    pub(super) fn start(mut world: World) -> Result<Self, Error> {
+    pub(super) fn start(mut cluster: Cluster) -> Result<Self, Error> {
         let (tasks, queued) = channel();
         let run = move || {
             enter_host_thread();
             loop {
                 match queued.recv_timeout(MAX_IDLE) {
-                    Ok(Task::Call(to, limit, reply, make)) => world.call(to, limit, reply, make),
-                    Ok(Task::Run(act)) => act(&mut world),
-                    Err(RecvTimeoutError::Timeout) => world.refuse_watches(),
+                    Ok(Task::Call(to, limit, reply, make)) => cluster.call(to, limit, reply, make),
+                    Ok(Task::Run(act)) => act(&mut cluster),
+                    Err(RecvTimeoutError::Timeout) => cluster.refuse_watches(),
                     Ok(Task::End) | Err(_) => break,
                 }
             }
@@ -109,21 +109,21 @@ impl Driver {
     /// Runs a function on the simulation's thread, and waits for its result.
     pub(super) fn run<T: Send + 'static>(
         &self,
-        act: impl FnOnce(&mut World) -> T + Send + 'static,
+        act: impl FnOnce(&mut Cluster) -> T + Send + 'static,
     ) -> Result<T, Error> {
         check_may_wait()?;
         let result = Arc::new(Mutex::new(None));
         let slot = Arc::clone(&result);
-        self.run_boxed(Box::new(move |world| *lock(&slot) = Some(act(world))));
+        self.run_boxed(Box::new(move |cluster| *lock(&slot) = Some(act(cluster))));
         lock(&result).take().ok_or_else(|| Error::stopped(ENDED))
     }
 
     /// Not generic, so that the library has one copy of it.
-    fn run_boxed(&self, act: Box<dyn FnOnce(&mut World) + Send>) {
+    fn run_boxed(&self, act: Box<dyn FnOnce(&mut Cluster) + Send>) {
         let (pending, callback) = Pending::new();
         let reply = Reply(Some(callback));
-        let _ = self.tasks.send(Task::Run(Box::new(move |world| {
-            act(world);
+        let _ = self.tasks.send(Task::Run(Box::new(move |cluster| {
+            act(cluster);
             drop(reply);
         })));
         // The reply comes also if the task is dropped.

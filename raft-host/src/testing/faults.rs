@@ -1,6 +1,6 @@
 //! The faults that a seed chooses. A majority stays up and connected, so that calls succeed.
 
-use super::world::{Event, MILLIS, SECONDS, World};
+use super::cluster::{Cluster, Event, MILLIS, SECONDS};
 
 /// What a step leaves to the test's thread, which makes the state machines.
 pub(super) struct Step {
@@ -14,7 +14,7 @@ pub(super) struct Step {
     pub(super) number: u64,
 }
 
-impl World {
+impl Cluster {
     /// Injects the next fault, if any.
     pub(super) fn disturb(&mut self) -> Step {
         self.crash_if_planned();

@@ -41,15 +41,15 @@
 mod driver;
 mod faults;
 // The host's own simulator in tests/sim includes these two files, and uses all that they have.
+mod cluster;
+mod member;
 #[allow(dead_code)]
 mod network;
 mod observed;
-mod process;
 #[allow(dead_code)]
 mod random;
 mod referee;
 mod simulation;
-mod world;
 
 pub(crate) use self::driver::Port;
 pub use self::observed::Subject;

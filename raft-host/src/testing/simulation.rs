@@ -4,10 +4,10 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use std::{fmt, io};
 
+use super::cluster::Cluster;
 use super::driver::Driver;
 use super::observed::{Observed, Subject};
 use super::referee::{Failure, Referee};
-use super::world::World;
 use crate::calls::lock;
 use crate::engine::OperationKind;
 use crate::error::Error;
@@ -121,7 +121,7 @@ impl<G> Simulation<G> {
             return Err(Error::misuse(reason));
         }
         let referee = Arc::new(Mutex::new(Referee::new(seed)));
-        let driver = Driver::start(World::new(seed, members, Arc::clone(&referee)))?;
+        let driver = Driver::start(Cluster::new(seed, members, Arc::clone(&referee)))?;
         let (make, groups) = (Box::new(make), Vec::new());
         let mut this = Self { driver, referee, make, groups, compare_results, has_stepped: false };
         for member in 1..=members {
@@ -144,7 +144,7 @@ impl<G> Simulation<G> {
     /// election timeouts to step down.
     #[must_use]
     pub fn leader(&self) -> Option<u64> {
-        self.driver.run(|world| world.leader()).ok()?
+        self.driver.run(|cluster| cluster.leader()).ok()?
     }
 
     /// Lets virtual time pass, a week at most.
@@ -155,7 +155,7 @@ impl<G> Simulation<G> {
         if time > MAX_ADVANCE {
             return Err(Error::misuse(format!("{time:?} is too long: advance by a week at most")));
         }
-        self.driver.run(move |world| world.run_for(time.as_micros() as u64))
+        self.driver.run(move |cluster| cluster.run_for(time.as_micros() as u64))
     }
 
     /// Cuts a member off from all others, until [`heal`](Self::heal).
@@ -164,7 +164,7 @@ impl<G> Simulation<G> {
     /// There is no such member.
     pub fn cut(&mut self, member: u64) -> Result<(), Error> {
         self.place(member)?;
-        self.driver.run(move |world| world.cut(member))
+        self.driver.run(move |cluster| cluster.cut(member))
     }
 
     /// Ends all cuts.
@@ -172,7 +172,7 @@ impl<G> Simulation<G> {
     /// # Errors
     /// See [`Simulation`].
     pub fn heal(&mut self) -> Result<(), Error> {
-        self.driver.run(World::heal)
+        self.driver.run(Cluster::heal)
     }
 
     /// Cuts the power of a member: its state machine is dropped, and its disk loses what was not
@@ -182,7 +182,7 @@ impl<G> Simulation<G> {
     /// There is no such member.
     pub fn crash(&mut self, member: u64) -> Result<(), Error> {
         self.place(member)?;
-        self.driver.run(move |world| world.crash(member))
+        self.driver.run(move |cluster| cluster.crash(member))
     }
 
     /// Starts a member again with a new state machine. A member that runs is crashed first.
@@ -217,7 +217,7 @@ impl<G> Simulation<G> {
     pub fn step(&mut self) -> Result<(u64, u64), Failure> {
         self.has_stepped = true;
         self.checked(|this| {
-            let step = this.driver.run(World::disturb)?;
+            let step = this.driver.run(Cluster::disturb)?;
             step.snapshot.inspect(|member| this.snapshot(*member));
             step.restarts.iter().try_for_each(|member| this.restart(*member))?;
             this.advance(Duration::from_micros(step.pause))?;
@@ -232,11 +232,11 @@ impl<G> Simulation<G> {
     /// As [`run`](Self::run), about the whole simulation. Steps without any command fail too.
     pub fn check(&mut self) -> Result<(), Failure> {
         self.checked(|this| {
-            this.driver.run(World::crash_if_planned)?;
+            this.driver.run(Cluster::crash_if_planned)?;
             this.heal()?;
             let members = 1..=this.groups.len() as u64;
             for member in members.clone() {
-                if !this.driver.run(move |world| world.is_up(member))? {
+                if !this.driver.run(move |cluster| cluster.is_up(member))? {
                     this.restart(member)?;
                 }
             }
@@ -295,11 +295,11 @@ impl<G> Simulation<G> {
             version: 1,
         };
         let port = self.driver.port(member);
-        let link = self.driver.run(move |world| world.start(member, port))??;
+        let link = self.driver.run(move |cluster| cluster.start(member, port))??;
         let group = Group::new(GROUP, Arc::clone(&link), link.timeout);
         let open = OperationKind::Open { machine: Box::new(machine), members: None };
         if let Err(error) = Pending::of(|reply| group.start(open, reply)).wait() {
-            self.driver.run(move |world| world.crash(member))?;
+            self.driver.run(move |cluster| cluster.crash(member))?;
             let reason = format!("member {member} does not start: {}", error.reason);
             return Err(Error { reason, ..error });
         }

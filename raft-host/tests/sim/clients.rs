@@ -10,13 +10,13 @@ use raftcore_host::engine::{
 use raftcore_host::{Answer, ErrorKind, Verification};
 
 use crate::failure::check;
+use crate::history::History;
 use crate::machine::{is_rejected, read_state};
 use crate::network::address_text;
 use crate::operator::{BackupCall, Order};
 use crate::plan::{Feature, Plan};
 use crate::random::Random;
-use crate::referee::Referee;
-use crate::world::{GROUPS, HOSTS, STRANGERS};
+use crate::simulator::{GROUPS, HOSTS, STRANGERS};
 
 /// A command in a session.
 #[derive(Clone, Copy, Debug)]
@@ -68,7 +68,7 @@ pub(crate) enum Access {
 /// All callers.
 pub(crate) struct Clients {
     /// One for each group, and then those of the second cluster.
-    referees: Vec<Arc<Mutex<Referee>>>,
+    histories: Vec<Arc<Mutex<History>>>,
     requests: Vec<Vec<Request>>,
     /// By host: the group, number, deadline and kind of each new operation.
     pub(crate) operations: Vec<Vec<(u64, u64, Duration, OperationKind)>>,
@@ -119,15 +119,15 @@ pub(crate) fn remove_request(host: usize) -> Ask {
     Ask::Propose(CommandKind::RemoveMember, (host as u64 + 1).to_le_bytes().to_vec())
 }
 
-fn referee_place(host: usize, group: usize) -> usize {
+fn history_place(host: usize, group: usize) -> usize {
     if STRANGERS.contains(&host) { GROUPS + group } else { group }
 }
 
 impl Clients {
     pub(crate) fn new(plan: &Plan, seed: u64) -> Self {
-        let referee = |_| Arc::new(Mutex::new(Referee::new()));
+        let history = |_| Arc::new(Mutex::new(History::new()));
         Self {
-            referees: (0..2 * GROUPS).map(referee).collect(),
+            histories: (0..2 * GROUPS).map(history).collect(),
             requests: (0..STRANGERS.end).map(|_| Vec::new()).collect(),
             operations: (0..STRANGERS.end).map(|_| Vec::new()).collect(),
             has_service_calls: plan.has(Feature::Service),
@@ -163,19 +163,19 @@ impl Clients {
     }
 
     /// The referee of a group in the cluster of this host.
-    pub(crate) fn referee(&self, host: usize, group: usize) -> MutexGuard<'_, Referee> {
-        self.referees[referee_place(host, group)].lock().unwrap_or_else(PoisonError::into_inner)
+    pub(crate) fn history(&self, host: usize, group: usize) -> MutexGuard<'_, History> {
+        self.histories[history_place(host, group)].lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(crate) fn share_referee(&self, host: usize, group: usize) -> Arc<Mutex<Referee>> {
-        Arc::clone(&self.referees[referee_place(host, group)])
+    pub(crate) fn share_history(&self, host: usize, group: usize) -> Arc<Mutex<History>> {
+        Arc::clone(&self.histories[history_place(host, group)])
     }
 
     /// A turn of this host begins.
     pub(crate) fn set_time(&mut self, host: usize, now: u64) {
         self.now = now;
         self.successes.clear();
-        (0..GROUPS).for_each(|group| self.referee(host, group).now = now);
+        (0..GROUPS).for_each(|group| self.history(host, group).now = now);
     }
 
     fn send(&mut self, host: usize, group: usize, call: Call, what: Ask, deadline: Duration) {
@@ -236,7 +236,7 @@ impl Clients {
     }
 
     fn read_locally(&mut self, host: usize, group: usize, now: Duration) {
-        let (index, least) = self.referee(host, group).last_index();
+        let (index, least) = self.history(host, group).last_index();
         let read =
             OperationKind::Read { reader: Reader::Query(Vec::new()), min_index: Some(index) };
         self.operate(host, group, Call::LocalRead { least }, read, now + self.timeout);
@@ -263,7 +263,7 @@ impl Clients {
     fn new_command(&mut self, host: usize, group: usize) -> u64 {
         let command = self.next_command;
         self.next_command += 1;
-        self.referee(host, group).begin_write(command, self.now);
+        self.history(host, group).begin_write(command, self.now);
         command
     }
 
@@ -277,7 +277,7 @@ impl Clients {
     }
 
     fn read(&mut self, host: usize, group: usize, now: Duration) {
-        let floor = self.referee(host, group).floor();
+        let floor = self.history(host, group).floor();
         self.start(host, group, Call::Read { floor }, Ask::Read(Vec::new()), now);
     }
 
@@ -372,11 +372,11 @@ impl Clients {
         match (call, answer) {
             (Call::LocalRead { least }, Ok(state)) => {
                 let (count, hash) = read_state(&state);
-                self.referee(host, group).check_state(count, hash);
+                self.history(host, group).check_state(count, hash);
                 check!(count >= least, "stale-read", "a local read saw {count} of {least} writes");
             }
             (Call::Once { command, .. }, Ok(place)) => {
-                self.referee(host, group).on_written(command, number(&place));
+                self.history(host, group).on_written(command, number(&place));
             }
             (Call::Verify, Ok(answer)) => {
                 let found = Verification::decode(&answer);
@@ -389,7 +389,7 @@ impl Clients {
             (Call::CloseGroup, Ok(_)) => self.closed.push(group),
             (Call::Read { floor }, Ok(state)) => {
                 let (count, hash) = read_state(&state);
-                self.referee(host, group).on_read(floor, count, hash);
+                self.history(host, group).on_read(floor, count, hash);
                 self.successes.push((group, Access::Read));
             }
             (Call::OpenGroup, Err(error)) => self.open_errors[host][group] = Some(error.reason),
@@ -397,7 +397,7 @@ impl Clients {
             (Call::Order(order), answer) => self.outcomes.push((order, answer)),
             (Call::Write { command } | Call::InSession(InSession { command, .. }), Ok(place)) => {
                 check!(!is_rejected(command), "answer", "command {command} should be rejected");
-                self.referee(host, group).on_written(command, number(&place));
+                self.history(host, group).on_written(command, number(&place));
                 self.successes.push((group, Access::Write));
             }
             (Call::Write { command } | Call::InSession(InSession { command, .. }), Err(error))
@@ -406,7 +406,7 @@ impl Clients {
                 check!(is_rejected(command), "answer", "command {command}: {error}");
             }
             (Call::Write { command }, Err(error)) if error.kind != ErrorKind::OutcomeUnknown => {
-                self.referee(host, group).on_refused(command);
+                self.history(host, group).on_refused(command);
             }
             (Call::InSession(call), Err(_)) => self.repeat(group, call, now),
             _ => {}

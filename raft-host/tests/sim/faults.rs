@@ -7,9 +7,9 @@ use raftcore_log::{Disk, ErrorKind, Folder, PowerLoss};
 
 use crate::failure::check;
 use crate::plan::Feature;
-use crate::world::{Event, HOSTS, MILLIS, SECONDS, World, seconds, trace};
+use crate::simulator::{Event, HOSTS, MILLIS, SECONDS, Simulator, seconds, trace};
 
-impl World {
+impl Simulator {
     /// Something goes wrong, or gets better.
     pub(crate) fn fault(&mut self) {
         if !self.has_faults {

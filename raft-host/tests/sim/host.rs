@@ -16,12 +16,12 @@ use crate::network::address_text;
 use crate::operator::FolderState;
 use crate::plan::Feature;
 use crate::random::Random;
-use crate::world::{CLONE, Event, GROUPS, HOSTS, MILLIS, SECONDS, STRANGERS, World, trace};
+use crate::simulator::{CLONE, Event, GROUPS, HOSTS, MILLIS, SECONDS, STRANGERS, Simulator, trace};
 
 /// The wall clock of a host that counts as right is ahead by less than this.
 pub(crate) const MAX_SKEW: u64 = 10 * SECONDS;
 
-pub(crate) struct SimHost {
+pub(crate) struct HostState {
     place: usize,
     pub(crate) id: u64,
     pub(crate) address: u64,
@@ -67,7 +67,7 @@ pub(crate) struct SimHost {
     pub(crate) is_closed: [bool; GROUPS],
 }
 
-impl SimHost {
+impl HostState {
     pub(crate) fn new(place: usize, random: &mut Random) -> Self {
         Self {
             place,
@@ -119,7 +119,7 @@ impl SimHost {
     }
 }
 
-impl fmt::Display for SimHost {
+impl fmt::Display for HostState {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let role = match self.place {
             ..HOSTS => "host",
@@ -130,7 +130,7 @@ impl fmt::Display for SimHost {
     }
 }
 
-impl World {
+impl Simulator {
     /// The clock of a host. It runs a little faster than that of the world, and never stands.
     pub(crate) fn host_time(&self, host: usize) -> Duration {
         Duration::from_micros(self.now + self.now * self.hosts[host].drift / 1_000_000)
@@ -207,10 +207,10 @@ impl World {
     }
 
     pub(crate) fn open_group(&mut self, host: usize, group: usize) {
-        let referee = self.clients.share_referee(host, group);
+        let history = self.clients.share_history(host, group);
         let database = self.hosts[host].databases.as_ref().map(|all| Arc::clone(&all[group]));
         let is_big = self.plan.has(Feature::BigSnapshots);
-        let mut machine = Machine::new(referee, self.random.percent(50), is_big, database);
+        let mut machine = Machine::new(history, self.random.percent(50), is_big, database);
         machine.supported = self.hosts[host].program;
         machine.has_timers = self.plan.has(Feature::Service);
         self.clients.ask(host, group, Ask::Open(Box::new(machine)), self.host_time(host));

@@ -7,8 +7,8 @@ use std::time::Duration;
 use raftcore_host::{ApplyError, At, Frozen, StateMachine};
 
 use crate::failure::check;
-use crate::referee::{Applied, Referee, mix};
-use crate::world::GROUPS;
+use crate::history::{Applied, History, mix};
+use crate::simulator::GROUPS;
 
 /// The length of a big snapshot: three chunks of a transfer.
 const BIG_SNAPSHOT_BYTES: usize = (2 << 20) + 4096;
@@ -50,7 +50,7 @@ fn snapshot(state: [u8; 16], is_big: bool) -> Vec<u8> {
 pub(crate) struct Machine {
     /// `None` if its state is in memory only.
     pub(crate) database: Option<Arc<Mutex<Database>>>,
-    pub(crate) referee: Arc<Mutex<Referee>>,
+    pub(crate) history: Arc<Mutex<History>>,
     /// Whether it takes pictures for its snapshots.
     pub(crate) can_freeze: bool,
     pub(crate) is_big: bool,
@@ -67,14 +67,14 @@ pub(crate) struct Machine {
 
 impl Machine {
     pub(crate) fn new(
-        referee: Arc<Mutex<Referee>>,
+        history: Arc<Mutex<History>>,
         can_freeze: bool,
         is_big: bool,
         database: Option<Arc<Mutex<Database>>>,
     ) -> Self {
         Self {
             database,
-            referee,
+            history,
             can_freeze,
             is_big,
             count: 0,
@@ -118,11 +118,11 @@ impl StateMachine for Machine {
         let place = self.count;
         self.count += 1;
         self.hash = mix(self.hash, command ^ u64::from(self.version) << 48);
-        let mut referee = self.referee.lock().expect("no panic before");
-        referee.on_apply(place, Applied { command, hash: self.hash, at });
+        let mut history = self.history.lock().expect("no panic before");
+        history.on_apply(place, Applied { command, hash: self.hash, at });
         if self.has_timers && command % 8 == 1 {
             self.deadline = at.time.as_micros() as u64 + command % 1000 * 1000;
-            referee.timer_indexes.0 = referee.timer_indexes.0.max(at.index);
+            history.timer_indexes.0 = history.timer_indexes.0.max(at.index);
         }
         Ok(place.to_le_bytes().to_vec())
     }
@@ -136,8 +136,8 @@ impl StateMachine for Machine {
         let is_due = self.next_deadline().is_some_and(|deadline| deadline <= at.time);
         check!(is_due, "timer", "{at:?} is before the deadline {}", self.deadline);
         (self.last, self.deadline) = (at, 0);
-        let mut referee = self.referee.lock().expect("no panic before");
-        referee.timer_indexes.1 = referee.timer_indexes.1.max(at.index);
+        let mut history = self.history.lock().expect("no panic before");
+        history.timer_indexes.1 = history.timer_indexes.1.max(at.index);
         Ok(())
     }
 
@@ -165,7 +165,7 @@ impl StateMachine for Machine {
         }
         (self.count, self.hash) = read_state(&state);
         self.last = At::default();
-        self.referee.lock().expect("no panic before").check_state(self.count, self.hash);
+        self.history.lock().expect("no panic before").check_state(self.count, self.hash);
         Ok(())
     }
 
@@ -203,7 +203,7 @@ impl StateMachine for Machine {
         let database = database.lock().expect("no panic before");
         let Some((count, hash, last, deadline, mark)) = &database.0 else { return Ok(None) };
         (self.count, self.hash, self.last, self.deadline) = (*count, *hash, *last, *deadline);
-        self.referee.lock().expect("no panic before").check_state(*count, *hash);
+        self.history.lock().expect("no panic before").check_state(*count, *hash);
         Ok(Some(mark.clone()))
     }
 }

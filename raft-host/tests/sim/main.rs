@@ -16,9 +16,11 @@
 //! | `HOST_SIM_TRACE=1` | Prints actions, faults and the main events; `2` prints all events. |
 
 mod clients;
+mod conditions;
 mod environment;
 mod failure;
 mod faults;
+mod history;
 mod host;
 mod machine;
 #[path = "../../src/testing/network.rs"]
@@ -28,18 +30,16 @@ mod plan;
 mod progress;
 #[path = "../../src/testing/random.rs"]
 mod random;
-mod referee;
 mod rest;
 mod roster;
-mod transport;
-mod world;
+mod simulator;
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use failure::Failure;
 use plan::Plan;
-use world::World;
+use simulator::Simulator;
 
 fn number(name: &str) -> Option<u64> {
     std::env::var(name).ok()?.parse().ok()
@@ -53,14 +53,15 @@ fn selection() -> String {
 /// Runs one seed. Returns the number of events, and a hash of the run or its failure.
 fn run(seed: u64, selection: &str) -> (u64, Result<u64, Failure>) {
     let plan = Plan::new(seed, selection);
-    let mut world = World::new(seed, plan, number("HOST_SIM_TRACE").unwrap_or(0));
+    let mut world = Simulator::new(seed, plan, number("HOST_SIM_TRACE").unwrap_or(0));
     let result = failure::catch(|| {
         world.run();
         world.hash()
     });
     let result = result.map_err(|failure| {
         world.trace_hosts();
-        let text = format!("{} (at {}; {})", failure.text, world::seconds(world.now), world.plan);
+        let text =
+            format!("{} (at {}; {})", failure.text, simulator::seconds(world.now), world.plan);
         Failure { text, ..failure }
     });
     (world.events(), result)

@@ -4,7 +4,7 @@
 use std::fmt;
 
 use crate::random::Random;
-use crate::world::{MILLIS, SECONDS};
+use crate::simulator::{MILLIS, SECONDS};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Feature {

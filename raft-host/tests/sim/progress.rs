@@ -5,7 +5,7 @@ use crate::clients::Access;
 use crate::failure::check;
 use crate::network::address_text;
 use crate::roster::place;
-use crate::world::{Event, GROUPS, HOSTS, MILLIS, World, seconds};
+use crate::simulator::{Event, GROUPS, HOSTS, MILLIS, Simulator, seconds};
 
 #[derive(Debug, Default)]
 pub(crate) struct Progress {
@@ -23,7 +23,7 @@ fn hosts_in(set: usize) -> impl Iterator<Item = usize> + Clone {
     (0..HOSTS).filter(move |host| set >> host & 1 == 1)
 }
 
-impl World {
+impl Simulator {
     pub(crate) const fn sample_interval(&self) -> u64 {
         self.plan.timeout / 2
     }

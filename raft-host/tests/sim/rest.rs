@@ -3,9 +3,9 @@
 
 use crate::failure::check;
 use crate::plan::Feature;
-use crate::world::{Event, GROUPS, HOSTS, World, seconds, trace};
+use crate::simulator::{Event, GROUPS, HOSTS, Simulator, seconds, trace};
 
-impl World {
+impl Simulator {
     /// The time until callers act again. Now and then it is long enough for the groups to rest.
     pub(crate) fn pause_of_callers(&mut self) -> u64 {
         let may_idle = self.plan.has(Feature::Idle) && self.now >= self.quiet_until;
@@ -96,7 +96,7 @@ impl World {
         }
         check!(operations(self) == before, "rest", "a host at rest uses its disk");
         for group in (0..GROUPS).filter(|_| !self.plan.has(Feature::Recover)) {
-            let is_missed = self.clients.referee(0, group).is_timer_open();
+            let is_missed = self.clients.history(0, group).is_timer_open();
             check!(!is_missed, "timer", "the last deadline of group {} has not come", group + 1);
         }
     }

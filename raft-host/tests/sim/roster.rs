@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use raftcore_host::{MemberStatus, Status};
 
 use crate::failure::check;
-use crate::world::HOSTS;
+use crate::simulator::HOSTS;
 
 /// The replicated part of a status: the count of commands, and each member's host, number and
 /// address. Whether a member votes is missing, because hosts learn that at different times.

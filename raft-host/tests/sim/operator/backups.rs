@@ -12,11 +12,11 @@ use raftcore_log::{Folder, SimDisk};
 
 use crate::environment::FIRST_DATE;
 use crate::failure::check;
+use crate::history::History;
 use crate::machine::Machine;
 use crate::network::address_text;
 use crate::plan::Feature;
-use crate::referee::Referee;
-use crate::world::{GROUPS, HOSTS, World, trace};
+use crate::simulator::{GROUPS, HOSTS, Simulator, trace};
 
 /// A backup that is under way. It takes the steps of `Group::backup`.
 #[derive(Clone, Debug)]
@@ -39,15 +39,15 @@ enum Stage {
 pub(super) struct GroupBackup {
     bytes: Vec<u8>,
     info: BackupInfo,
-    referee: Referee,
+    history: History,
     sessions: Vec<u64>,
 }
 
-impl World {
+impl Simulator {
     pub(super) fn begin_backup(&mut self, group: usize, host: usize) {
         if self.hosts[host].engine.is_some() {
             trace!(self, "operator: backs up group {} on {}", group + 1, self.hosts[host]);
-            let floor = self.clients.referee(host, group).floor();
+            let floor = self.clients.history(host, group).floor();
             let sessions = self.clients.sessions_of(group);
             self.take_step(host, BackupCall { group, floor, sessions, stage: Stage::Barrier });
         }
@@ -94,9 +94,9 @@ impl World {
         let info = check_backup(&mut &bytes[..]).expect("a new backup is whole");
         check!((info.group, info.index) == (group as u64 + 1, index), "backup", "{info:?}");
         let Machine { count, hash, .. } = self.state_in(&bytes, &info);
-        let mut referee = self.clients.referee(0, group);
-        referee.on_read(floor, count, hash);
-        let backup = GroupBackup { bytes, info, referee: referee.up_to(count), sessions };
+        let mut history = self.clients.history(0, group);
+        history.on_read(floor, count, hash);
+        let backup = GroupBackup { bytes, info, history: history.up_to(count), sessions };
         self.operator.group_backups[group].push(backup);
     }
 
@@ -106,8 +106,8 @@ impl World {
         let snapshot = storage.snapshot().expect("it was restored");
         let mut reader = storage.open_snapshot(&snapshot).expect("it was restored");
         reader.seek_to(raftcore_log::SnapshotReader::bytes(&reader) - info.state_bytes);
-        let referee = self.clients.share_referee(0, info.group as usize - 1);
-        let mut machine = Machine::new(referee, false, self.plan.has(Feature::BigSnapshots), None);
+        let history = self.clients.share_history(0, info.group as usize - 1);
+        let mut machine = Machine::new(history, false, self.plan.has(Feature::BigSnapshots), None);
         machine.supported = info.machine_version;
         machine.on_version(info.machine_version).expect("it supports that version");
         machine.restore(reader.by_ref()).expect("the state is whole");
@@ -141,10 +141,10 @@ impl World {
         new.clients.follow(&self.clients);
         let program = backups.iter().map(|backup| backup.info.machine_version).max();
         new.hosts.iter_mut().for_each(|host| host.program = program.unwrap_or(1));
-        for (group, GroupBackup { bytes, info, referee, sessions }) in (0..).zip(backups) {
+        for (group, GroupBackup { bytes, info, history, sessions }) in (0..).zip(backups) {
             trace!(self, "operator: restores group {} at command {}", info.group, info.index);
             new.restore_on(&new.hosts[0].disk, &bytes, self.random.next());
-            *new.clients.referee(0, group) = referee;
+            *new.clients.history(0, group) = history;
             new.clients.resume_sessions(group, &sessions);
         }
         *self = new;

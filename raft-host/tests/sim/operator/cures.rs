@@ -6,12 +6,12 @@ use raftcore_log::PowerLoss;
 use super::Step;
 use crate::failure::check;
 use crate::roster::{list, place};
-use crate::world::{CLONE, GROUPS, HOSTS, World, trace};
+use crate::simulator::{CLONE, GROUPS, HOSTS, Simulator, trace};
 
 /// A cure may need another one first, such as a restart after a host has learned of its removal.
 const CURE_ROUNDS: usize = 6;
 
-impl World {
+impl Simulator {
     /// Why a running host has stopped in a group, if it has.
     pub(crate) fn stop_reason(&self, host: usize, group: usize) -> Option<&str> {
         let state = &self.hosts[host];

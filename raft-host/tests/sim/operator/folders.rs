@@ -10,7 +10,7 @@ use crate::failure::check;
 use crate::machine::{Databases, copy_databases};
 use crate::plan::Feature;
 use crate::roster::place;
-use crate::world::{CLONE, Event, GROUPS, HOSTS, SECONDS, World, seconds, trace};
+use crate::simulator::{CLONE, Event, GROUPS, HOSTS, SECONDS, Simulator, seconds, trace};
 
 /// What the operator knows of the folder that a host has now.
 #[derive(Debug, Default)]
@@ -59,7 +59,7 @@ pub(super) struct Backup {
     witnesses: Vec<(usize, u64)>,
 }
 
-impl World {
+impl Simulator {
     /// Notes that the members on this host may have lost their state.
     fn mark_lost(&mut self, host: usize) {
         for (group, roster) in self.rosters.iter_mut().enumerate() {

@@ -15,10 +15,10 @@
 //!    It may stay behind until a majority with right clocks is connected.
 
 use crate::clients::Access;
+use crate::conditions::MAX_LATENESS;
 use crate::network::address_text;
 use crate::roster::{Roster, place};
-use crate::transport::MAX_LATENESS;
-use crate::world::{CLONE, GROUPS, HOSTS, SECONDS, World, trace};
+use crate::simulator::{CLONE, GROUPS, HOSTS, SECONDS, Simulator, trace};
 
 /// A host is a witness when it has worked with the original for so many election timeouts after
 /// the copy was made.
@@ -38,7 +38,7 @@ fn worst_case(roster: &Roster, losing: Option<usize>, leaving: Option<usize>) ->
     (intact, lost)
 }
 
-impl World {
+impl Simulator {
     /// Limit 1.
     pub(crate) fn may_lose_folder(&self, host: usize) -> bool {
         let keeps_majority = |roster: &Roster| {
@@ -149,10 +149,10 @@ impl World {
             return;
         };
         for (group, roster) in self.rosters.iter().enumerate() {
-            self.clients.referee(wrong, group).may_lag |= self.hosts[wrong].clock_error < 0;
+            self.clients.history(wrong, group).may_lag |= self.hosts[wrong].clock_error < 0;
             let (right, _) = worst_case(roster, Some(wrong), None);
             if right < 2 && (roster.has(wrong) || roster.voters().next().is_none()) {
-                self.clients.referee(wrong, group).has_true_time = false;
+                self.clients.history(wrong, group).has_true_time = false;
             }
         }
     }

@@ -8,12 +8,12 @@ use raftcore_log::PowerLoss;
 
 use super::Step;
 use crate::clients::{add_request, remove_request};
+use crate::conditions::MAX_LATENESS;
 use crate::failure::check;
 use crate::network::address_text;
 use crate::plan::Feature;
 use crate::roster::place;
-use crate::transport::MAX_LATENESS;
-use crate::world::{CLONE, Event, HOSTS, World, trace};
+use crate::simulator::{CLONE, Event, HOSTS, Simulator, trace};
 
 /// An address at which no host listens.
 const NOWHERE: u64 = 99;
@@ -54,7 +54,7 @@ enum Then {
     Second(u64),
 }
 
-impl World {
+impl Simulator {
     /// A member on which to make a call: mostly one that has just answered another.
     fn caller(&mut self, group: usize) -> Option<usize> {
         let members = self.rosters[group].members().map(place);

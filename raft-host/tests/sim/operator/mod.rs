@@ -19,10 +19,10 @@ use raftcore_host::engine::{Ask, CommandKind};
 pub(crate) use self::backups::BackupCall;
 pub(crate) use self::folders::FolderState;
 pub(crate) use self::members::Order;
+use crate::conditions::MAX_LATENESS;
 use crate::failure::check;
 use crate::plan::Feature;
-use crate::transport::MAX_LATENESS;
-use crate::world::{CLONE, Event, GROUPS, HOSTS, MILLIS, SECONDS, World, trace};
+use crate::simulator::{CLONE, Event, GROUPS, HOSTS, MILLIS, SECONDS, Simulator, trace};
 
 /// How long the operator acts, in election timeouts.
 const RUN_TIMEOUTS: u64 = 120;
@@ -108,7 +108,7 @@ impl Operator {
     }
 }
 
-impl World {
+impl Simulator {
     /// Runs under faults and mistakes, ends them, and checks that the groups recover.
     pub(crate) fn run(&mut self) {
         trace!(self, "{}", self.plan);
@@ -171,7 +171,7 @@ impl World {
     }
 
     fn last_times(&self) -> [i64; GROUPS] {
-        std::array::from_fn(|group| self.clients.referee(0, group).last_time())
+        std::array::from_fn(|group| self.clients.history(0, group).last_time())
     }
 
     /// Whether each of these hosts has answered a write and a read in each group since then.

@@ -4,12 +4,12 @@ use raftcore_host::engine::{Ask, CommandKind, OperationKind};
 
 use crate::machine::FAILING_COMMAND;
 use crate::plan::Feature;
-use crate::world::{GROUPS, HOSTS, World, trace};
+use crate::simulator::{GROUPS, HOSTS, Simulator, trace};
 
 /// The version of the newest program.
 const NEWEST: u32 = 3;
 
-impl World {
+impl Simulator {
     /// Starts hosts with another program, also with one that is too old, or asks for an upgrade.
     pub(super) fn upgrade(&mut self, group: usize, host: usize) {
         let version = self.random.between(1, u64::from(NEWEST) + 1) as u32;

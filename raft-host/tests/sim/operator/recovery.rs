@@ -11,7 +11,7 @@ use raftcore_log::{Disk, PowerLoss, SimDisk};
 use crate::failure::check;
 use crate::plan::Feature;
 use crate::roster::{Roster, place};
-use crate::world::{GROUPS, HOSTS, World, trace};
+use crate::simulator::{GROUPS, HOSTS, Simulator, trace};
 
 /// Tests run at the same time, and each needs a directory of its own.
 static DIRECTORIES: AtomicU64 = AtomicU64::new(0);
@@ -38,7 +38,7 @@ fn import(path: &Path, disk: &SimDisk) -> io::Result<()> {
     disk.sync()
 }
 
-impl World {
+impl Simulator {
     /// All other hosts lose their folders, and this one goes on alone.
     pub(super) fn lose_quorum_and_recover(&mut self, host: usize) {
         let state = &self.hosts[host];
@@ -61,7 +61,7 @@ impl World {
         self.clients.forget_sessions();
         for group in 0..GROUPS {
             let commands = self.hosts[host].status(group).map_or(0, |status| status.commands);
-            self.clients.referee(host, group).on_recovery(commands);
+            self.clients.history(host, group).on_recovery(commands);
         }
         for other in 0..HOSTS {
             self.crash(other, Some(PowerLoss::WholeSectors));

@@ -7,11 +7,11 @@ use crate::failure::check;
 use crate::network::address_text;
 use crate::plan::Feature;
 use crate::roster::place;
-use crate::world::{Event, GROUPS, HOSTS, SECONDS, STRANGERS, World, trace};
+use crate::simulator::{Event, GROUPS, HOSTS, SECONDS, STRANGERS, Simulator, trace};
 
 const HOUR: i64 = 3600 * SECONDS as i64;
 
-impl World {
+impl Simulator {
     pub(crate) fn restart(&mut self, host: usize) {
         if self.hosts[host].engine.is_some() {
             self.crash(host, None);
@@ -143,7 +143,7 @@ impl World {
     /// The host comes back, and the rest of the second cluster keeps dialing its address.
     pub(super) fn return_address(&mut self, host: usize) {
         for group in 0..GROUPS {
-            let answers = self.clients.referee(STRANGERS.start, group).answers;
+            let answers = self.clients.history(STRANGERS.start, group).answers;
             // Without names, a founder that the first cluster dials may have lost its disk there.
             let is_refused = self.stop_reason(STRANGERS.start, group).is_some();
             check!(

@@ -11,7 +11,7 @@ use raftcore_host::At;
 use crate::environment::FIRST_DATE;
 use crate::failure::check;
 use crate::host::MAX_SKEW;
-use crate::world::SECONDS;
+use crate::simulator::SECONDS;
 
 /// How far the time of a command may be from the span between its call and its first `apply`.
 const TIME_TOLERANCE: u64 = MAX_SKEW + 20 * SECONDS;
@@ -26,8 +26,8 @@ pub(crate) struct Applied {
 
 /// What is known of the calls and the history of one group.
 #[derive(Debug, Default)]
-pub(crate) struct Referee {
-    history: Vec<Applied>,
+pub(crate) struct History {
+    writes: Vec<Applied>,
     /// Each command, the least place that it can have, and when it was proposed.
     begun: BTreeMap<u64, (u64, u64)>,
     applied: BTreeSet<u64>,
@@ -55,7 +55,7 @@ pub(crate) const fn mix(hash: u64, command: u64) -> u64 {
     x ^ (x >> 29)
 }
 
-impl Referee {
+impl History {
     pub(crate) fn new() -> Self {
         Self { has_true_time: true, ..Self::default() }
     }
@@ -74,20 +74,20 @@ impl Referee {
         let command = applied.command;
         let begun = self.begun.get(&command).copied();
         check!(begun.is_some(), "clusters-mixed", "command {command} is of another group");
-        if let Some(&first) = self.history.get(place as usize) {
+        if let Some(&first) = self.writes.get(place as usize) {
             if first == applied {
                 return;
             }
             let may_be_lost = self.may_lose_from.take().is_some_and(|from| first.at.index >= from);
             check!(may_be_lost, "history", "place {place} has {first:?} and {applied:?}");
-            for lost in self.history.drain(place as usize..) {
+            for lost in self.writes.drain(place as usize..) {
                 self.applied.remove(&lost.command);
             }
         }
         check!(self.len() == place, "history", "a member is ahead of the history");
-        let last = self.history.last().map_or_else(At::default, |last| last.at);
+        let last = self.writes.last().map_or_else(At::default, |last| last.at);
         check!(applied.at.time >= last.time, "time", "{:?} follows {last:?}", applied.at);
-        self.history.push(applied);
+        self.writes.push(applied);
         check!(self.applied.insert(command), "applied-twice", "command {command}");
         check!(!self.refused.contains(&command), "applied-refused", "command {command}");
         let (floor, begun) = begun.unwrap_or_default();
@@ -103,14 +103,14 @@ impl Referee {
     /// A state that is restored or read must be one that the group had.
     pub(crate) fn check_state(&self, count: u64, hash: u64) {
         let last = count.checked_sub(1);
-        let expected = last.map_or(Some(0), |last| Some(self.history.get(last as usize)?.hash));
+        let expected = last.map_or(Some(0), |last| Some(self.writes.get(last as usize)?.hash));
         check!(Some(hash) == expected, "history", "the state after {count} commands is wrong");
     }
 
     /// A write was answered with its place.
     pub(crate) fn on_written(&mut self, command: u64, place: u64) {
         self.answers += 1;
-        let found = self.history.get(place as usize).map(|applied| applied.command);
+        let found = self.writes.get(place as usize).map(|applied| applied.command);
         check!(found == Some(command), "answer", "place {place} has {found:?}, not {command}");
         self.floor = self.floor.max(2 * place + 1);
     }
@@ -139,10 +139,10 @@ impl Referee {
 
     /// The referee of a group that is restored with the first writes of this one.
     pub(crate) fn up_to(&self, count: u64) -> Self {
-        let history = self.history[..count as usize].to_vec();
-        let applied = history.iter().map(|applied| applied.command).collect();
+        let writes = self.writes[..count as usize].to_vec();
+        let applied = writes.iter().map(|applied| applied.command).collect();
         let Self { has_true_time, may_lag, .. } = *self;
-        Self { history, applied, floor: 2 * count, has_true_time, may_lag, ..Self::default() }
+        Self { writes, applied, floor: 2 * count, has_true_time, may_lag, ..Self::default() }
     }
 
     pub(crate) const fn is_timer_open(&self) -> bool {
@@ -151,19 +151,19 @@ impl Referee {
 
     /// The index of the last command in the history, and the number of writes up to it.
     pub(crate) fn last_index(&self) -> (u64, u64) {
-        (self.history.last().map_or(0, |last| last.at.index), self.len())
+        (self.writes.last().map_or(0, |last| last.at.index), self.len())
     }
 
     /// The time of the last command, on the scale of the world's clock.
     pub(crate) fn last_time(&self) -> i64 {
-        self.history.last().map_or(0, |last| last.at.time.as_micros() as i64 - FIRST_DATE)
+        self.writes.last().map_or(0, |last| last.at.time.as_micros() as i64 - FIRST_DATE)
     }
 
     pub(crate) fn len(&self) -> u64 {
-        self.history.len() as u64
+        self.writes.len() as u64
     }
 
     pub(crate) fn hash(&self) -> u64 {
-        self.history.last().map_or(0, |last| mix(last.hash, self.answers))
+        self.writes.last().map_or(0, |last| mix(last.hash, self.answers))
     }
 }

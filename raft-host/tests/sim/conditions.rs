@@ -3,12 +3,12 @@
 use crate::environment::Effect;
 use crate::network::End;
 use crate::plan::Feature;
-use crate::world::{Event, MILLIS, SECONDS, World};
+use crate::simulator::{Event, MILLIS, SECONDS, Simulator};
 
 /// Bytes arrive at most so long after their sender has ended.
 pub(crate) const MAX_LATENESS: u64 = 5 * SECONDS;
 
-impl World {
+impl Simulator {
     pub(crate) fn carry_out(&mut self, host: usize, at: u64, effect: Effect) {
         let life = self.hosts[host].life;
         match effect {

@@ -7,8 +7,8 @@ use std::time::Duration;
 use raftcore_log::{Folder, PowerLoss, SimDisk};
 
 use super::driver::{MakeCall, Port, Reply};
+use super::member::Process;
 use super::network::{End, Network, address_text};
-use super::process::Process;
 use super::random::Random;
 use super::referee::Referee;
 use crate::engine::{Engine, Job};
@@ -41,7 +41,7 @@ struct Member {
     process: Option<Process>,
 }
 
-pub(super) struct World {
+pub(super) struct Cluster {
     pub(super) now: u64,
     pub(super) random: Random,
     /// The hosts of the network have the numbers of the members.
@@ -54,7 +54,7 @@ pub(super) struct World {
     added: u64,
 }
 
-impl World {
+impl Cluster {
     pub(super) fn new(seed: u64, size: u64, referee: Arc<Mutex<Referee>>) -> Self {
         let mut random = Random::new(seed);
         let member =
@@ -271,7 +271,7 @@ impl World {
     }
 }
 
-impl Drop for World {
+impl Drop for Cluster {
     fn drop(&mut self) {
         let error = Error::stopped(super::driver::ENDED);
         let processes = self.members.iter_mut().filter_map(|member| member.process.take());

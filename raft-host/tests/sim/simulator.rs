@@ -7,7 +7,7 @@ use raftcore_host::Status;
 
 use crate::clients::Clients;
 use crate::failure::{self, check};
-use crate::host::SimHost;
+use crate::host::HostState;
 use crate::network::{End, Network};
 use crate::operator::{Operator, Step};
 use crate::plan::Plan;
@@ -17,7 +17,7 @@ use crate::roster::Roster;
 
 pub(crate) const MILLIS: u64 = 1000;
 pub(crate) const SECONDS: u64 = 1000 * MILLIS;
-/// The hosts of the cluster under test are the first in [`World::hosts`]. Host `n` has id `n + 1`.
+/// The hosts of the cluster under test are the first in [`Simulator::hosts`]. Host `n` has id `n + 1`.
 pub(crate) const HOSTS: usize = 5;
 /// The place of the process that runs a clone.
 pub(crate) const CLONE: usize = HOSTS;
@@ -30,7 +30,7 @@ pub(crate) const GROUPS: usize = 2;
 macro_rules! trace {
     ($world:expr, $($text:tt)+) => {
         if $world.trace_level > 0 {
-            println!("{:>9} {}", $crate::world::seconds($world.now), format_args!($($text)+));
+            println!("{:>9} {}", $crate::simulator::seconds($world.now), format_args!($($text)+));
         }
     };
 }
@@ -89,7 +89,7 @@ pub(crate) enum Event {
     Sample,
 }
 
-pub(crate) struct World {
+pub(crate) struct Simulator {
     pub(crate) now: u64,
     pub(crate) plan: Plan,
     queue: BinaryHeap<Reverse<(u64, u64, usize)>>,
@@ -100,7 +100,7 @@ pub(crate) struct World {
     events: u64,
     /// The present second and its events.
     pace: (u64, u32),
-    pub(crate) hosts: Vec<SimHost>,
+    pub(crate) hosts: Vec<HostState>,
     pub(crate) network: Network,
     pub(crate) clients: Clients,
     pub(crate) rosters: [Roster; GROUPS],
@@ -113,7 +113,7 @@ pub(crate) struct World {
     pub(crate) trace_level: u64,
 }
 
-impl World {
+impl Simulator {
     pub(crate) fn new(seed: u64, plan: Plan, trace_level: u64) -> Self {
         Self::starting_at(0, seed, plan, trace_level)
     }
@@ -127,7 +127,7 @@ impl World {
     fn starting_at(now: u64, seed: u64, plan: Plan, trace_level: u64) -> Self {
         let mut random = Random::new(seed);
         let hosts: Vec<_> =
-            (0..STRANGERS.end).map(|host| SimHost::new(host, &mut random)).collect();
+            (0..STRANGERS.end).map(|host| HostState::new(host, &mut random)).collect();
         let mut world = Self {
             now,
             queue: BinaryHeap::new(),
@@ -162,7 +162,7 @@ impl World {
     }
 
     pub(crate) fn hash(&self) -> u64 {
-        let groups = (0..GROUPS).map(|group| self.clients.referee(0, group).hash());
+        let groups = (0..GROUPS).map(|group| self.clients.history(0, group).hash());
         groups.fold(self.now, |hash, group| hash.rotate_left(7) ^ group)
     }
 

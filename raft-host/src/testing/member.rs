@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 
+use super::cluster::{Cluster, Event, MILLIS};
 use super::driver::{MakeCall, Reply};
 use super::network::{End, parse_address};
 use super::simulation::GROUP;
-use super::world::{Event, MILLIS, World};
 use crate::calls::{Answer, Call, lock};
 use crate::engine::{Engine, Environment, Job, Operation, OperationKind, Request};
 use crate::error::{Error, ErrorKind};
@@ -100,11 +100,11 @@ impl Process {
         self.io.replies.contains_key(&call)
     }
 
-    pub(super) fn turn(&mut self, world: &mut World, member: u64, life: u64) {
-        self.io.link.port.iter().for_each(|port| port.set_now(world.now - self.io.started));
-        self.engine.turn(&mut Turn { world, member, life, io: &mut self.io });
+    pub(super) fn turn(&mut self, cluster: &mut Cluster, member: u64, life: u64) {
+        self.io.link.port.iter().for_each(|port| port.set_now(cluster.now - self.io.started));
+        self.engine.turn(&mut Turn { cluster, member, life, io: &mut self.io });
         let next = self.io.started.saturating_add(self.engine.next_turn().as_micros() as u64);
-        self.turn_at = next.max(world.now + 1);
+        self.turn_at = next.max(cluster.now + 1);
         // Callers go on after the turn, so they see the status that it has published.
         for (call, answer) in self.io.answers.drain(..) {
             if let Some(mut reply) = self.io.replies.remove(&call) {
@@ -132,7 +132,7 @@ const fn is_watch(operation: &Operation) -> bool {
 
 /// The environment of one turn, which takes no time.
 struct Turn<'a> {
-    world: &'a mut World,
+    cluster: &'a mut Cluster,
     member: u64,
     life: u64,
     io: &'a mut Io,
@@ -145,31 +145,31 @@ impl Turn<'_> {
 
     /// Plans an event at the other end of a connection, after what was sent before.
     fn reach(&mut self, connection: u64, event: fn(End) -> Event) -> Option<End> {
-        let other = self.world.network.other(self.end(connection))?;
-        let (now, latency) = (self.world.now, self.world.latency());
-        let arrival = self.world.network.arrival(other, now, latency);
-        self.world.add(arrival - now, event(other));
+        let other = self.cluster.network.other(self.end(connection))?;
+        let (now, latency) = (self.cluster.now, self.cluster.latency());
+        let arrival = self.cluster.network.arrival(other, now, latency);
+        self.cluster.add(arrival - now, event(other));
         Some(other)
     }
 }
 
 impl Environment for Turn<'_> {
     fn now(&mut self) -> Duration {
-        Duration::from_micros(self.world.now - self.io.started)
+        Duration::from_micros(self.cluster.now - self.io.started)
     }
 
     fn time(&mut self) -> Duration {
-        FIRST_DATE + Duration::from_micros(self.world.now)
+        FIRST_DATE + Duration::from_micros(self.cluster.now)
     }
 
     fn dial(&mut self, connection: u64, _host: u64, address: &str) {
-        let (to, latency) = (parse_address(address).unwrap_or_default(), self.world.latency());
-        self.world.add(latency, Event::Accept(self.end(connection), to));
+        let (to, latency) = (parse_address(address).unwrap_or_default(), self.cluster.latency());
+        self.cluster.add(latency, Event::Accept(self.end(connection), to));
     }
 
     fn send(&mut self, connection: u64, bytes: &mut BytesMut) {
         if let Some(other) = self.reach(connection, Event::Arrive) {
-            self.world.network.send(other, bytes.to_vec());
+            self.cluster.network.send(other, bytes.to_vec());
         }
         bytes.clear();
     }
@@ -191,14 +191,14 @@ impl Environment for Turn<'_> {
     }
 
     fn run(&mut self, job: Job) {
-        let now = self.world.now;
-        self.io.last_job = self.io.last_job.max(now) + self.world.random.between(1, 5 * MILLIS);
-        self.world.add(self.io.last_job - now, Event::Job(self.member, self.life, Box::new(job)));
+        let now = self.cluster.now;
+        self.io.last_job = self.io.last_job.max(now) + self.cluster.random.between(1, 5 * MILLIS);
+        self.cluster.add(self.io.last_job - now, Event::Job(self.member, self.life, Box::new(job)));
     }
 
     fn event(&mut self, event: crate::Event) {
         if let crate::Event::Stopped { reason, .. } = event {
-            lock(&self.world.referee).on_stopped(self.member, &reason);
+            lock(&self.cluster.referee).on_stopped(self.member, &reason);
         }
     }
 
