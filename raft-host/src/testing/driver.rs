@@ -64,8 +64,8 @@ impl Port {
         Duration::from_micros(self.clock.load(Ordering::Relaxed))
     }
 
-    pub(super) fn set_now(&self, micros: u64) {
-        self.clock.store(micros, Ordering::Relaxed);
+    pub(super) fn set_now(&self, now: Duration) {
+        self.clock.store(now.as_micros() as u64, Ordering::Relaxed);
     }
 
     pub(crate) fn call(&self, timeout: Duration, callback: Callback, make: MakeCall) {

@@ -1,6 +1,7 @@
 //! The faults that a seed chooses. A majority stays up and connected, so that calls succeed.
 
-use super::cluster::{Cluster, Event, MILLIS, SECONDS};
+use super::cluster::{Cluster, Crash};
+use super::world::{MILLIS, SECONDS};
 
 /// What a step leaves to the test's thread, which makes the state machines.
 pub(super) struct Step {
@@ -22,11 +23,11 @@ impl Cluster {
         let is_healthy = |member: &u64| self.is_up(*member) && !self.is_cut(*member);
         let mut healthy: Vec<u64> = all.iter().copied().filter(is_healthy).collect();
         let is_spare = healthy.len() > all.len() / 2 + 1;
-        let leader = self.leader().filter(|_| self.random.percent(50));
-        let victim = leader.unwrap_or_else(|| self.random.pick(&all));
+        let leader = self.leader().filter(|_| self.world.random.percent(50));
+        let victim = leader.unwrap_or_else(|| self.world.random.pick(&all));
         let (mut snapshot, mut restarts, mut is_doomed) = (None, Vec::new(), false);
         let is_stuck = healthy.len() <= all.len() / 2;
-        match if is_stuck { 0 } else { self.random.between(0, 100) } {
+        match if is_stuck { 0 } else { self.world.random.between(0, 100) } {
             0..12 => {
                 self.heal();
                 restarts.extend(all.iter().filter(|member| !self.is_up(**member)));
@@ -43,14 +44,14 @@ impl Cluster {
             _ => {}
         }
         healthy.retain(|member| !(self.is_cut(*member) || is_doomed && *member == victim));
-        let longest = if self.random.percent(10) { 5 * SECONDS } else { 100 * MILLIS };
-        let pause = self.random.between(0, longest);
+        let longest = if self.world.random.percent(10) { 5 * SECONDS } else { 100 * MILLIS };
+        let pause = self.world.random.between(0, longest);
         if is_doomed {
             // The crash falls into the calls that follow the pause.
-            let after = pause + self.random.between(1, 2 * MILLIS);
-            self.add(after, Event::Crash(victim));
+            let after = pause + self.world.random.between(1, 2 * MILLIS);
+            self.world.add(after, Crash(victim));
         }
-        let (client, number) = (self.random.pick(&healthy), self.random.next());
+        let (client, number) = (self.world.random.pick(&healthy), self.world.random.next());
         Step { snapshot, restarts, pause, client, number }
     }
 }

@@ -38,20 +38,37 @@
 //! The exceptions are `wait_for_newer` and `watch_leadership`: they let no time pass, and end
 //! during a later call. Use their forms that return at once.
 
-mod driver;
-mod faults;
-// The host's own simulator in tests/sim includes these two files, and uses all that they have.
-mod cluster;
-mod member;
-#[allow(dead_code)]
+// The parts of any simulation of hosts.
+mod environment;
+#[doc(hidden)]
+mod harness;
+#[doc(hidden)]
 mod network;
 mod observed;
-#[allow(dead_code)]
+#[doc(hidden)]
 mod random;
 mod referee;
+#[doc(hidden)]
+mod world;
+
+// The test kit, which is built on them.
+mod cluster;
+mod driver;
+mod faults;
 mod simulation;
 
 pub(crate) use self::driver::Port;
 pub use self::observed::Subject;
 pub use self::referee::Failure;
 pub use self::simulation::{Setup, Simulation, Start};
+
+/// For the host's own simulator in `tests/sim`. These parts are unstable.
+#[doc(hidden)]
+pub mod parts {
+    pub use super::harness::{Conditions, Harness};
+    pub use super::network::{End, Network, address_text};
+    pub use super::observed::Observed;
+    pub use super::random::Random;
+    pub use super::referee::Referee;
+    pub use super::world::{FIRST_DATE, MILLIS, SECONDS, SimHost, World};
+}

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// One end of a connection: a start of a host, and the number that it gave the connection.
-pub(crate) type End = (usize, u64, u64);
+pub type End = (usize, u64, u64);
 
 #[derive(Debug, Default)]
-pub(crate) struct Network {
+pub struct Network {
     /// Each end and the other one.
     ends: BTreeMap<End, End>,
     /// When the last bytes in a direction arrive: the next ones do so later.
@@ -16,38 +16,32 @@ pub(crate) struct Network {
     /// Nothing arrives at these ends before a moment.
     holds: BTreeMap<End, u64>,
     /// No bytes pass from the first host of a pair to the second.
-    pub(crate) cuts: BTreeSet<(usize, usize)>,
+    pub cuts: BTreeSet<(usize, usize)>,
     /// A host that can dial but cannot be dialed.
-    pub(crate) firewalled: Option<usize>,
-    /// How long bytes travel at most, by host, in microseconds.
-    pub(crate) latency: Vec<u64>,
+    pub firewalled: Option<usize>,
 }
 
 /// An address is a number in the simulation, and this text for the engine.
-pub(crate) fn address_text(address: u64) -> String {
+pub fn address_text(address: u64) -> String {
     format!("a{address}:7")
 }
 
-pub(crate) fn parse_address(text: &str) -> Option<u64> {
+pub(super) fn parse_address(text: &str) -> Option<u64> {
     text.strip_prefix('a')?.strip_suffix(":7")?.parse().ok()
 }
 
 impl Network {
-    pub(crate) fn new(hosts: usize) -> Self {
-        Self { latency: vec![500; hosts], ..Self::default() }
-    }
-
-    pub(crate) fn connect(&mut self, one: End, other: End) {
+    pub(super) fn connect(&mut self, one: End, other: End) {
         self.ends.insert(one, other);
         self.ends.insert(other, one);
     }
 
-    pub(crate) fn other(&self, end: End) -> Option<End> {
+    pub(super) fn other(&self, end: End) -> Option<End> {
         self.ends.get(&end).copied()
     }
 
     /// Forgets a connection. Returns the other end, which is to be told.
-    pub(crate) fn disconnect(&mut self, end: End) -> Option<End> {
+    pub fn disconnect(&mut self, end: End) -> Option<End> {
         let other = self.ends.remove(&end)?;
         self.ends.remove(&other);
         for end in [end, other] {
@@ -58,39 +52,44 @@ impl Network {
         Some(other)
     }
 
-    pub(crate) fn send(&mut self, to: End, bytes: Vec<u8>) {
+    pub(super) fn send(&mut self, to: End, bytes: Vec<u8>) {
         self.in_transit.entry(to).or_default().push_back(bytes);
     }
 
-    pub(crate) fn receive(&mut self, at: End) -> Option<Vec<u8>> {
+    pub(super) fn receive(&mut self, at: End) -> Option<Vec<u8>> {
         self.in_transit.get_mut(&at)?.pop_front()
     }
 
     /// The connections of a host.
-    pub(crate) fn of(&self, host: usize) -> Vec<End> {
+    pub fn of(&self, host: usize) -> Vec<End> {
         self.ends.keys().filter(|end| end.0 == host).copied().collect()
     }
 
-    pub(crate) fn is_cut(&self, from: usize, to: usize) -> bool {
+    /// Lets no bytes pass between two hosts.
+    pub fn cut(&mut self, one: usize, other: usize) {
+        self.cuts.extend([(one, other), (other, one)]);
+    }
+
+    pub fn is_cut(&self, from: usize, to: usize) -> bool {
         self.cuts.contains(&(from, to))
     }
 
-    pub(crate) fn can_dial(&self, from: usize, to: usize) -> bool {
+    pub fn can_dial(&self, from: usize, to: usize) -> bool {
         !self.is_cut(from, to) && !self.is_cut(to, from) && self.firewalled != Some(to)
     }
 
     /// Delays what a host sends on its present connections. New connections are not delayed.
-    pub(crate) fn hold(&mut self, host: usize, until: u64) {
+    pub fn hold(&mut self, host: usize, until: u64) {
         let others = self.ends.iter().filter(|(end, _)| end.0 == host);
         self.holds.extend(others.map(|(_, &other)| (other, until)));
     }
 
-    pub(crate) fn held_until(&self, at: End) -> u64 {
+    pub(super) fn held_until(&self, at: End) -> u64 {
         self.holds.get(&at).copied().unwrap_or(0)
     }
 
     /// When bytes arrive at this end that leave now.
-    pub(crate) fn arrival(&mut self, at: End, now: u64, delay: u64) -> u64 {
+    pub(super) fn arrival(&mut self, at: End, now: u64, delay: u64) -> u64 {
         let last = self.arrivals.entry(at).or_default();
         *last = (now + delay).max(*last + 1);
         *last

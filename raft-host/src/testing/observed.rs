@@ -43,19 +43,30 @@ type Outcome = Result<Vec<u8>, ApplyError>;
 
 /// Snapshots and marks start with the index of the last command, so that a restored state can be
 /// compared at once.
-pub(super) struct Observed {
-    pub(super) subject: Box<dyn Subject>,
-    pub(super) member: u64,
-    pub(super) referee: Arc<Mutex<Referee>>,
-    pub(super) compare_results: bool,
+#[doc(hidden)]
+pub struct Observed {
+    subject: Box<dyn Subject>,
+    member: u64,
+    referee: Arc<Mutex<Referee>>,
+    compare_results: bool,
     /// The index of the last command in the state.
-    pub(super) index: u64,
-    pub(super) restored: Option<u64>,
+    index: u64,
+    restored: Option<u64>,
     /// The version of the state machine that is in force.
-    pub(super) version: u32,
+    version: u32,
 }
 
+#[doc(hidden)]
 impl Observed {
+    pub fn new(
+        subject: Box<dyn Subject>,
+        member: u64,
+        referee: Arc<Mutex<Referee>>,
+        compare_results: bool,
+    ) -> Self {
+        Self { subject, member, referee, compare_results, index: 0, restored: None, version: 1 }
+    }
+
     /// The digest of the state, and its next deadline. A failure goes to the referee.
     fn look(&self) -> Option<(Value, Value)> {
         let machine = self.subject.machine();

@@ -89,19 +89,21 @@ pub(super) struct Observation {
     pub(super) deadline: Value,
 }
 
-pub(super) struct Referee {
+#[doc(hidden)]
+pub struct Referee {
     seed: u64,
-    /// The first observation of each command, by its index and the version in force.
-    history: BTreeMap<(u64, u32), Observation>,
-    /// The same for states that `on_version` has converted after that command.
+    /// The first observation of each command, with the version in force, by its index.
+    history: BTreeMap<u64, (u32, Observation)>,
+    /// The first observation of each state that `on_version` has converted, by index and version.
     converted: BTreeMap<(u64, u32), Observation>,
     /// The command that each member has begun and not finished, with its index.
     unfinished: BTreeMap<u64, (u64, Value)>,
     failure: Option<Failure>,
 }
 
+#[doc(hidden)]
 impl Referee {
-    pub(super) const fn new(seed: u64) -> Self {
+    pub const fn new(seed: u64) -> Self {
         Self {
             seed,
             history: BTreeMap::new(),
@@ -115,8 +117,14 @@ impl Referee {
         !self.history.is_empty()
     }
 
-    pub(super) fn verdict(&self) -> Result<(), Failure> {
+    pub fn verdict(&self) -> Result<(), Failure> {
         self.failure.clone().map_or(Ok(()), Err)
+    }
+
+    /// Lets other commands take the indexes after this one, as after the loss of a quorum.
+    pub fn forget_after(&mut self, index: u64) {
+        self.history.retain(|at, _| *at <= index);
+        self.converted.retain(|(at, _), _| *at <= index);
     }
 
     /// Notes a failure. Returns the first one, which may be the cause of this one.
@@ -138,7 +146,7 @@ impl Referee {
 
     pub(super) fn on_applied(&mut self, index: u64, version: u32, seen: Observation) {
         self.unfinished.remove(&seen.member);
-        let first = self.history.entry((index, version)).or_insert_with(|| seen.clone());
+        let (_, first) = self.history.entry(index).or_insert_with(|| (version, seen.clone()));
         let Some(differences) = differences(first, &seen) else { return };
         let mut text = format!("the members differ after command {index}{differences}");
         text += "\n  `apply` must not depend on a clock, random numbers, or the order of a set or \
@@ -158,7 +166,7 @@ impl Referee {
 
     /// A member has restored the snapshot that was made after the command with this index.
     pub(super) fn on_restored(&mut self, index: u64, member: u64, state: Value, deadline: Value) {
-        let Some(first) = self.history.get(&(index, 1)) else { return };
+        let Some((1, first)) = self.history.get(&index) else { return };
         let seen = Observation { member, state, deadline, ..first.clone() };
         let Some(differences) = differences(first, &seen) else { return };
         let text = format!(
@@ -171,9 +179,9 @@ impl Referee {
     /// A member was told a version after the command with this index.
     pub(super) fn on_version(&mut self, index: u64, version: u32, seen: Observation) {
         let command = Value::new(format!("on_version({version})").as_bytes());
-        let first = match self.history.get(&(index, version)) {
-            Some(first) => first,
-            None => self.converted.entry((index, version)).or_insert_with(|| seen.clone()),
+        let first = match self.history.get(&index) {
+            Some((in_force, first)) if *in_force == version => first,
+            _ => self.converted.entry((index, version)).or_insert_with(|| seen.clone()),
         };
         let first = Observation { command, result: Value::default(), ..first.clone() };
         let Some(differences) = differences(&first, &seen) else { return };

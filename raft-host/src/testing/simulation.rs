@@ -6,6 +6,7 @@ use std::{fmt, io};
 
 use super::cluster::Cluster;
 use super::driver::Driver;
+use super::harness::Harness;
 use super::observed::{Observed, Subject};
 use super::referee::{Failure, Referee};
 use crate::calls::lock;
@@ -284,16 +285,8 @@ impl<G> Simulation<G> {
         let (subject, wrap) = (self.make)(member).map_err(|reason| {
             Error::stopped(format!("the state machine of member {member} was not made: {reason}"))
         })?;
-        let (referee, compare_results) = (Arc::clone(&self.referee), self.compare_results);
-        let machine = Observed {
-            subject,
-            member,
-            referee,
-            compare_results,
-            index: 0,
-            restored: None,
-            version: 1,
-        };
+        let referee = Arc::clone(&self.referee);
+        let machine = Observed::new(subject, member, referee, self.compare_results);
         let port = self.driver.port(member);
         let link = self.driver.run(move |cluster| cluster.start(member, port))??;
         let group = Group::new(GROUP, Arc::clone(&link), link.timeout);

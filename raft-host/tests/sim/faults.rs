@@ -3,11 +3,13 @@
 use std::io;
 use std::sync::Arc;
 
+use raftcore_host::testing::parts::{MILLIS, SECONDS};
 use raftcore_log::{Disk, ErrorKind, Folder, PowerLoss};
 
 use crate::failure::check;
+use crate::host::LINK_LATENCY;
 use crate::plan::Feature;
-use crate::simulator::{Event, HOSTS, MILLIS, SECONDS, Simulator, seconds, trace};
+use crate::simulator::{Event, HOSTS, Simulator, seconds, trace};
 
 impl Simulator {
     /// Something goes wrong, or gets better.
@@ -15,60 +17,62 @@ impl Simulator {
         if !self.has_faults {
             return;
         }
-        if self.now >= self.quiet_until {
+        if self.world.now >= self.quiet_until {
             let host = self.random.index(HOSTS);
             self.fault_at(host);
         }
         let after = self.random.between(10 * MILLIS, self.plan.fault_gap);
-        self.add(after, Event::Fault);
+        self.world.add(after, Event::Fault);
     }
 
     fn fault_at(&mut self, host: usize) {
-        let state = &mut self.hosts[host];
-        let soon = state.disk.operations() + self.random.between(1, 30);
-        let is_up = state.engine.is_some();
+        let is_up = self.world.is_up(host);
+        let (state, machine) = (&mut self.hosts[host], &mut self.world.hosts[host]);
+        let soon = machine.disk.operations() + self.random.between(1, 30);
         match self.random.next() % 20 {
             // The process is killed; what it wrote stays.
             0..=2 if is_up => self.crash(host, None),
             // The power fails in the middle of something.
             3..=5 if is_up => {
-                state.disk.fail_power_at(soon);
+                machine.disk.fail_power_at(soon);
                 (state.power_fails_at, state.may_stop) = (Some(soon), true);
             }
             6 if is_up => {
                 trace!(self, "fault: a sync of {state} may fail");
-                state.disk.fail_sync_at(soon, io::ErrorKind::Other);
+                machine.disk.fail_sync_at(soon, io::ErrorKind::Other);
                 // The operator cannot wait for a failure that hits no sync and so never comes.
                 (state.power_fails_at, state.may_stop) = (Some(soon + 20), true);
             }
             7 | 8 => {
                 trace!(self, "fault: the disk of {state} fills up");
-                state.disk.set_capacity(Some(state.disk.used() + 4096 * (soon % 8)));
+                machine.disk.set_capacity(Some(machine.disk.used() + 4096 * (soon % 8)));
                 state.is_disk_limited = true;
             }
             9 => self.free_disks(),
             10 | 11 => {
                 let other = self.random.index(HOSTS);
                 trace!(self, "fault: {state} is cut from host {}", other + 1);
-                self.network.cuts.extend([(host, other), (other, host)]);
+                self.world.network.cut(host, other);
             }
             12 | 13 => self.end_cuts(),
             14 => {
-                let latency = self.random.pick(&[500, 500, 5 * MILLIS, 200 * MILLIS]);
+                let latency =
+                    self.random.pick(&[LINK_LATENCY, LINK_LATENCY, 5 * MILLIS, 200 * MILLIS]);
                 trace!(self, "fault: the links of {state} take up to {}", seconds(latency));
-                self.network.latency[host] = latency;
+                state.link_latency = latency;
             }
             15 => {
                 let time = self.random.between(100 * MILLIS, 3 * SECONDS);
                 self.pause(host, time);
             }
             16 => {
-                state.disk_latency = self.random.pick(&[100, 100, 100, 20 * MILLIS, 300 * MILLIS]);
-                trace!(self, "fault: the disk of {state} takes {}", seconds(state.disk_latency));
+                machine.disk_latency =
+                    self.random.pick(&[100, 100, 100, 20 * MILLIS, 300 * MILLIS]);
+                trace!(self, "fault: the disk of {state} takes {}", seconds(machine.disk_latency));
             }
             17 => {
                 trace!(self, "fault: the connections of {state} are reset");
-                self.network.of(host).into_iter().for_each(|end| self.reset(end));
+                self.world.network.of(host).into_iter().for_each(|end| self.reset(end));
             }
             18 if self.may_damage_disk(host) => {
                 self.crash(host, Some(PowerLoss::WholeSectors));
@@ -87,9 +91,9 @@ impl Simulator {
     pub(crate) fn pause(&mut self, host: usize, time: u64) {
         let state = &mut self.hosts[host];
         trace!(self, "fault: {state} pauses for {}", seconds(time));
-        if state.disturbed_at <= self.now + time {
-            (state.busy_until, state.disturbed_at) = (self.now + time, self.now + time);
-        }
+        let busy_until = &mut self.world.hosts[host].busy_until;
+        *busy_until = (self.world.now + time).max(*busy_until);
+        state.disturbed_at = state.disturbed_at.max(self.world.now + time);
     }
 
     pub(crate) fn fail_power(&mut self, host: usize) {
@@ -102,7 +106,7 @@ impl Simulator {
     }
 
     fn may_damage_disk(&self, host: usize) -> bool {
-        let is_allowed = self.has_faults && self.now >= self.quiet_until;
+        let is_allowed = self.has_faults && self.world.now >= self.quiet_until;
         is_allowed && self.plan.has(Feature::Wipe) && self.may_lose_folder(host)
     }
 
@@ -113,7 +117,7 @@ impl Simulator {
 
     /// Changes one bit in the log of a stopped host.
     fn flip_bit(&mut self, host: usize) {
-        let disk = &self.hosts[host].disk;
+        let disk = &self.world.hosts[host].disk;
         let mut names = disk.list().expect("it has power");
         names.retain(|name| name.starts_with('0') && name.ends_with(".log"));
         let Some(place) = (self.random.next() as usize).checked_rem(names.len()) else { return };
@@ -125,7 +129,7 @@ impl Simulator {
 
     /// An operator replaces a disk whose log reports damage. Any other log must have lost nothing.
     fn replace_disk_if_damaged(&mut self, host: usize) {
-        let copy = Arc::new(self.hosts[host].disk.copy());
+        let copy = Arc::new(self.world.hosts[host].disk.copy());
         if let Err(error) = Folder::open_on(copy, &self.options(host).log) {
             check!(error.kind == ErrorKind::Damaged, "stopped", "{error}");
             self.replace_disk(host);
@@ -133,25 +137,26 @@ impl Simulator {
     }
 
     fn end_cuts(&mut self) {
-        if !self.network.cuts.is_empty() {
+        if !self.world.network.cuts.is_empty() {
             trace!(self, "repair: all cuts end");
         }
-        self.network.cuts.clear();
+        self.world.network.cuts.clear();
     }
 
     fn free_disks(&mut self) {
-        for host in self.hosts.iter_mut().filter(|host| host.is_disk_limited) {
-            trace!(self, "repair: the disk of {host} has space");
-            host.disk.set_capacity(None);
-            host.is_disk_limited = false;
+        for (state, machine) in self.hosts.iter_mut().zip(&self.world.hosts) {
+            if std::mem::take(&mut state.is_disk_limited) {
+                trace!(self, "repair: the disk of {state} has space");
+                machine.disk.set_capacity(None);
+            }
         }
     }
 
     fn repair_disks(&mut self) {
         self.free_disks();
-        for host in &mut self.hosts {
-            if std::mem::replace(&mut host.disk_latency, 100) > MILLIS {
-                trace!(self, "repair: the disk of {host} is fast");
+        for (state, machine) in self.hosts.iter().zip(&mut self.world.hosts) {
+            if std::mem::replace(&mut machine.disk_latency, 100) > MILLIS {
+                trace!(self, "repair: the disk of {state} is fast");
             }
         }
     }
@@ -159,15 +164,16 @@ impl Simulator {
     /// Ends the lasting faults of the network and the disks, and those that wait for their turn.
     pub(crate) fn repair(&mut self) {
         self.end_cuts();
-        self.network.firewalled = None;
-        self.network.latency.fill(500);
+        self.world.network.firewalled = None;
+        self.hosts.iter_mut().for_each(|host| host.link_latency = LINK_LATENCY);
         self.repair_disks();
         for host in 0..HOSTS {
-            if self.hosts[host].hangs_until > self.now || self.hosts[host].is_closed.contains(&true)
+            if self.hosts[host].hangs_until > self.world.now
+                || self.hosts[host].is_closed.contains(&true)
             {
                 self.restart(host);
             }
-            if self.hosts[host].may_stop && self.hosts[host].engine.is_some() {
+            if self.hosts[host].may_stop && self.world.is_up(host) {
                 self.crash(host, Some(PowerLoss::WholeSectors));
             }
         }

@@ -1,17 +1,19 @@
-//! What must hold, whatever happens: checked with every command, every answer and every read.
+//! The calls and the writes of a group, checked with every command, every answer and every read.
+//! The test kit's referee checks that all members have the same results and states.
 //!
 //! The order in which members apply commands is the witness of linearizability. A write stands at
 //! its place in it, and a read that saw `n` writes stands behind the n-th. No call may stand before
 //! one that was answered before it began.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use raftcore_host::At;
+use raftcore_host::testing::parts::{FIRST_DATE, Referee, SECONDS};
 
-use crate::environment::FIRST_DATE;
-use crate::failure::check;
+use crate::failure::{check, report};
 use crate::host::MAX_SKEW;
-use crate::simulator::SECONDS;
+use crate::simulator::{GROUPS, STRANGERS};
 
 /// How far the time of a command may be from the span between its call and its first `apply`.
 const TIME_TOLERANCE: u64 = MAX_SKEW + 20 * SECONDS;
@@ -24,9 +26,31 @@ pub(crate) struct Applied {
     pub(crate) at: At,
 }
 
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// The histories of the groups: by cluster, and then by group. State machines share them.
+pub(crate) struct Histories([[Arc<Mutex<History>>; GROUPS]; 2]);
+
+impl Histories {
+    pub(crate) fn new(seed: u64) -> Self {
+        Self([[(); GROUPS]; 2].map(|all| all.map(|()| Arc::new(Mutex::new(History::new(seed))))))
+    }
+
+    /// The history of a group in the cluster of this host.
+    pub(crate) fn of(&self, host: usize, group: usize) -> MutexGuard<'_, History> {
+        lock(self.share(host, group))
+    }
+
+    pub(crate) fn share(&self, host: usize, group: usize) -> &Arc<Mutex<History>> {
+        &self.0[usize::from(STRANGERS.contains(&host))][group]
+    }
+}
+
 /// What is known of the calls and the history of one group.
-#[derive(Debug, Default)]
 pub(crate) struct History {
+    pub(crate) referee: Arc<Mutex<Referee>>,
     writes: Vec<Applied>,
     /// Each command, the least place that it can have, and when it was proposed.
     begun: BTreeMap<u64, (u64, u64)>,
@@ -49,6 +73,13 @@ pub(crate) struct History {
     pub(crate) may_lag: bool,
 }
 
+/// The beginning of a history, from which a restored group continues.
+pub(crate) struct Start {
+    writes: Vec<Applied>,
+    has_true_time: bool,
+    may_lag: bool,
+}
+
 /// The hash of a state after one more command.
 pub(crate) const fn mix(hash: u64, command: u64) -> u64 {
     let x = (hash.rotate_left(23) ^ command).wrapping_mul(0x9fb2_1c65_1e98_df25);
@@ -56,8 +87,26 @@ pub(crate) const fn mix(hash: u64, command: u64) -> u64 {
 }
 
 impl History {
-    pub(crate) fn new() -> Self {
-        Self { has_true_time: true, ..Self::default() }
+    fn new(seed: u64) -> Self {
+        Self {
+            referee: Arc::new(Mutex::new(Referee::new(seed))),
+            writes: Vec::new(),
+            begun: BTreeMap::new(),
+            applied: BTreeSet::new(),
+            refused: BTreeSet::new(),
+            floor: 0,
+            may_lose_from: None,
+            timer_indexes: (0, 0),
+            answers: 0,
+            now: 0,
+            has_true_time: true,
+            may_lag: false,
+        }
+    }
+
+    pub(crate) fn check_agreement(&self) {
+        let verdict = lock(&self.referee).verdict();
+        verdict.unwrap_or_else(|failure| report("agreement", failure.reason));
     }
 
     /// The least place of a call that begins now.
@@ -75,11 +124,11 @@ impl History {
         let begun = self.begun.get(&command).copied();
         check!(begun.is_some(), "clusters-mixed", "command {command} is of another group");
         if let Some(&first) = self.writes.get(place as usize) {
-            if first == applied {
+            // The referee reports any difference that no recovery explains.
+            let is_lost = |from: &mut u64| first != applied && first.at.index >= *from;
+            if self.may_lose_from.take_if(is_lost).is_none() {
                 return;
             }
-            let may_be_lost = self.may_lose_from.take().is_some_and(|from| first.at.index >= from);
-            check!(may_be_lost, "history", "place {place} has {first:?} and {applied:?}");
             for lost in self.writes.drain(place as usize..) {
                 self.applied.remove(&lost.command);
             }
@@ -132,17 +181,24 @@ impl History {
 
     /// A lost quorum was recovered from a member that had applied so many commands.
     pub(crate) fn on_recovery(&mut self, commands: u64) {
+        lock(&self.referee).forget_after(commands);
         self.may_lose_from = Some(commands + 1);
         self.floor = 0;
         self.begun.values_mut().for_each(|(floor, _)| *floor = 0);
     }
 
-    /// The referee of a group that is restored with the first writes of this one.
-    pub(crate) fn up_to(&self, count: u64) -> Self {
-        let writes = self.writes[..count as usize].to_vec();
-        let applied = writes.iter().map(|applied| applied.command).collect();
+    /// The first writes, which a backup has.
+    pub(crate) fn up_to(&self, count: u64) -> Start {
         let Self { has_true_time, may_lag, .. } = *self;
-        Self { writes, applied, floor: 2 * count, has_true_time, may_lag, ..Self::default() }
+        Start { writes: self.writes[..count as usize].to_vec(), has_true_time, may_lag }
+    }
+
+    /// This new group is restored from a backup.
+    pub(crate) fn restore(&mut self, start: Start) {
+        Start { writes: self.writes, has_true_time: self.has_true_time, may_lag: self.may_lag } =
+            start;
+        self.applied = self.writes.iter().map(|applied| applied.command).collect();
+        self.floor = 2 * self.len();
     }
 
     pub(crate) const fn is_timer_open(&self) -> bool {
@@ -156,7 +212,7 @@ impl History {
 
     /// The time of the last command, on the scale of the world's clock.
     pub(crate) fn last_time(&self) -> i64 {
-        self.writes.last().map_or(0, |last| last.at.time.as_micros() as i64 - FIRST_DATE)
+        self.writes.last().map_or(0, |last| last.at.time.as_micros() as i64 - FIRST_DATE as i64)
     }
 
     pub(crate) fn len(&self) -> u64 {

@@ -1,13 +1,16 @@
-//! The state machine of the simulation: it counts and hashes commands, and tells the referee.
+//! The state machine of the simulation: it counts and hashes commands, and tells the history.
 
 use std::io::{self, Read, Write};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use raftcore_host::testing::Subject;
+use raftcore_host::testing::parts::Observed;
 use raftcore_host::{ApplyError, At, Frozen, StateMachine};
 
 use crate::failure::check;
-use crate::history::{Applied, History, mix};
+use crate::history::{Applied, History, lock, mix};
+use crate::plan::{Feature, Plan};
 use crate::simulator::GROUPS;
 
 /// The length of a big snapshot: three chunks of a transfer.
@@ -33,7 +36,7 @@ pub(crate) fn new_databases() -> Databases {
 }
 
 pub(crate) fn copy_databases(databases: &Databases) -> Databases {
-    let copy = |database: &Arc<Mutex<Database>>| database.lock().expect("no panic before").clone();
+    let copy = |database: &Arc<Mutex<Database>>| lock(database).clone();
     databases.each_ref().map(|database| Arc::new(Mutex::new(copy(database))))
 }
 
@@ -50,15 +53,15 @@ fn snapshot(state: [u8; 16], is_big: bool) -> Vec<u8> {
 pub(crate) struct Machine {
     /// `None` if its state is in memory only.
     pub(crate) database: Option<Arc<Mutex<Database>>>,
-    pub(crate) history: Arc<Mutex<History>>,
+    history: Arc<Mutex<History>>,
     /// Whether it takes pictures for its snapshots.
     pub(crate) can_freeze: bool,
-    pub(crate) is_big: bool,
-    pub(crate) count: u64,
-    pub(crate) hash: u64,
-    pub(crate) last: At,
+    is_big: bool,
+    count: u64,
+    hash: u64,
+    last: At,
     /// Whether some commands set a deadline, and the next one in microseconds, or zero.
-    pub(crate) has_timers: bool,
+    has_timers: bool,
     deadline: u64,
     /// The latest version of its program, and the one in force. The hash depends on the latter.
     pub(crate) supported: u32,
@@ -66,25 +69,26 @@ pub(crate) struct Machine {
 }
 
 impl Machine {
-    pub(crate) fn new(
-        history: Arc<Mutex<History>>,
-        can_freeze: bool,
-        is_big: bool,
-        database: Option<Arc<Mutex<Database>>>,
-    ) -> Self {
+    pub(crate) fn new(history: &Arc<Mutex<History>>, plan: &Plan) -> Self {
         Self {
-            database,
-            history,
-            can_freeze,
-            is_big,
+            database: None,
+            history: Arc::clone(history),
+            can_freeze: false,
+            is_big: plan.has(Feature::BigSnapshots),
             count: 0,
             hash: 0,
             last: At::default(),
-            has_timers: false,
+            has_timers: plan.has(Feature::Service),
             deadline: 0,
             supported: 1,
             version: 1,
         }
+    }
+
+    /// Lets the test kit's referee compare it with the other members.
+    pub(crate) fn observed(self, member: u64) -> Observed {
+        let referee = Arc::clone(&lock(&self.history).referee);
+        Observed::new(Box::new(self), member, referee, true)
     }
 
     fn state(&self) -> [u8; 16] {
@@ -102,6 +106,21 @@ pub(crate) fn read_state(state: &[u8]) -> (u64, u64) {
     (number(count), number(hash))
 }
 
+impl Subject for Machine {
+    fn machine(&self) -> &dyn StateMachine {
+        self
+    }
+
+    fn machine_mut(&mut self) -> &mut dyn StateMachine {
+        self
+    }
+
+    /// A big state is not saved after each command.
+    fn digest(&self) -> Option<io::Result<Vec<u8>>> {
+        self.is_big.then(|| Ok(self.state().to_vec()))
+    }
+}
+
 impl StateMachine for Machine {
     fn apply(&mut self, command: &[u8], at: At) -> Result<Vec<u8>, ApplyError> {
         check!(at.index > self.last.index, "history", "{at:?} follows {:?}", self.last);
@@ -117,8 +136,9 @@ impl StateMachine for Machine {
         }
         let place = self.count;
         self.count += 1;
-        self.hash = mix(self.hash, command ^ u64::from(self.version) << 48);
-        let mut history = self.history.lock().expect("no panic before");
+        let parts = [command, self.version.into(), at.index, at.time.as_micros() as u64];
+        self.hash = parts.into_iter().fold(self.hash, mix);
+        let mut history = lock(&self.history);
         history.on_apply(place, Applied { command, hash: self.hash, at });
         if self.has_timers && command % 8 == 1 {
             self.deadline = at.time.as_micros() as u64 + command % 1000 * 1000;
@@ -136,7 +156,7 @@ impl StateMachine for Machine {
         let is_due = self.next_deadline().is_some_and(|deadline| deadline <= at.time);
         check!(is_due, "timer", "{at:?} is before the deadline {}", self.deadline);
         (self.last, self.deadline) = (at, 0);
-        let mut history = self.history.lock().expect("no panic before");
+        let mut history = lock(&self.history);
         history.timer_indexes.1 = history.timer_indexes.1.max(at.index);
         Ok(())
     }
@@ -165,7 +185,7 @@ impl StateMachine for Machine {
         }
         (self.count, self.hash) = read_state(&state);
         self.last = At::default();
-        self.history.lock().expect("no panic before").check_state(self.count, self.hash);
+        lock(&self.history).check_state(self.count, self.hash);
         Ok(())
     }
 
@@ -194,16 +214,16 @@ impl StateMachine for Machine {
     fn persist(&mut self, mark: &[u8]) -> io::Result<bool> {
         let Some(database) = &self.database else { return Ok(false) };
         let state = (self.count, self.hash, self.last, self.deadline, mark.to_vec());
-        database.lock().expect("no panic before").0 = Some(state);
+        lock(database).0 = Some(state);
         Ok(true)
     }
 
     fn persisted(&mut self) -> io::Result<Option<Vec<u8>>> {
         let Some(database) = &self.database else { return Ok(None) };
-        let database = database.lock().expect("no panic before");
+        let database = lock(database);
         let Some((count, hash, last, deadline, mark)) = &database.0 else { return Ok(None) };
         (self.count, self.hash, self.last, self.deadline) = (*count, *hash, *last, *deadline);
-        self.history.lock().expect("no panic before").check_state(*count, *hash);
+        lock(&self.history).check_state(*count, *hash);
         Ok(Some(mark.clone()))
     }
 }

@@ -17,19 +17,14 @@
 
 mod clients;
 mod conditions;
-mod environment;
 mod failure;
 mod faults;
 mod history;
 mod host;
 mod machine;
-#[path = "../../src/testing/network.rs"]
-mod network;
 mod operator;
 mod plan;
 mod progress;
-#[path = "../../src/testing/random.rs"]
-mod random;
 mod rest;
 mod roster;
 mod simulator;
@@ -53,18 +48,22 @@ fn selection() -> String {
 /// Runs one seed. Returns the number of events, and a hash of the run or its failure.
 fn run(seed: u64, selection: &str) -> (u64, Result<u64, Failure>) {
     let plan = Plan::new(seed, selection);
-    let mut world = Simulator::new(seed, plan, number("HOST_SIM_TRACE").unwrap_or(0));
+    let mut simulator = Simulator::new(0, seed, plan, number("HOST_SIM_TRACE").unwrap_or(0));
     let result = failure::catch(|| {
-        world.run();
-        world.hash()
+        simulator.run();
+        simulator.hash()
     });
     let result = result.map_err(|failure| {
-        world.trace_hosts();
-        let text =
-            format!("{} (at {}; {})", failure.text, simulator::seconds(world.now), world.plan);
+        simulator.trace_hosts();
+        let text = format!(
+            "{} (at {}; {})",
+            failure.text,
+            simulator::seconds(simulator.world.now),
+            simulator.plan
+        );
         Failure { text, ..failure }
     });
-    (world.events(), result)
+    (simulator.events, result)
 }
 
 fn describe(seed: u64, failure: &Failure) -> String {

@@ -3,8 +3,7 @@
 
 use std::fmt;
 
-use crate::random::Random;
-use crate::simulator::{MILLIS, SECONDS};
+use raftcore_host::testing::parts::{MILLIS, Random, SECONDS};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Feature {

@@ -1,11 +1,12 @@
 //! Progress during the run: while a majority of the reported voters is healthy and connected,
 //! writes and reads succeed within [`Plan::progress_bound`](crate::plan::Plan::progress_bound).
 
+use raftcore_host::testing::parts::{MILLIS, address_text};
+
 use crate::clients::Access;
 use crate::failure::check;
-use crate::network::address_text;
 use crate::roster::place;
-use crate::simulator::{Event, GROUPS, HOSTS, MILLIS, Simulator, seconds};
+use crate::simulator::{Event, GROUPS, HOSTS, Simulator, seconds};
 
 #[derive(Debug, Default)]
 pub(crate) struct Progress {
@@ -31,15 +32,15 @@ impl Simulator {
     pub(crate) fn sample(&mut self) {
         (0..GROUPS).for_each(|group| self.check_progress(group));
         self.watch_copies();
-        self.add(self.sample_interval(), Event::Sample);
+        self.world.add(self.sample_interval(), Event::Sample);
     }
 
     /// Whether a process has run without a fault since the last sample.
     pub(crate) fn is_healthy(&self, host: usize) -> bool {
         let state = &self.hosts[host];
-        state.engine.is_some()
-            && state.disturbed_at + self.sample_interval() <= self.now
-            && state.hangs_until + self.sample_interval() <= self.now
+        self.world.is_up(host)
+            && state.disturbed_at + self.sample_interval() <= self.world.now
+            && state.hangs_until + self.sample_interval() <= self.world.now
             && !state.may_stop
             && !self.is_degraded(host)
     }
@@ -48,18 +49,18 @@ impl Simulator {
     fn is_degraded(&self, host: usize) -> bool {
         let state = &self.hosts[host];
         state.is_disk_limited
-            || state.disk_latency > MILLIS
-            || self.network.latency[host] > self.plan.timeout / 20
+            || self.world.hosts[host].disk_latency > MILLIS
+            || state.link_latency > self.plan.timeout / 20
     }
 
     /// Whether bytes pass both ways, and one of two hosts can dial the other.
     pub(crate) fn are_connected(&self, one: usize, other: usize) -> bool {
         let knows = |from: usize, to: usize| {
-            let address = address_text(self.hosts[to].address);
+            let address = address_text(self.world.hosts[to].address);
             let mut members = self.hosts[from].statuses.iter().flat_map(|status| &status.members);
             members.any(|member| place(member) == to && member.address == address)
         };
-        let dials = |from, to| self.network.can_dial(from, to) && knows(from, to);
+        let dials = |from, to| self.world.network.can_dial(from, to) && knows(from, to);
         one == other || dials(one, other) || dials(other, one)
     }
 
@@ -78,12 +79,12 @@ impl Simulator {
 
     fn check_progress(&mut self, group: usize) {
         let roster = &self.rosters[group];
-        let running = roster.members().map(place).filter(|&host| self.hosts[host].engine.is_some());
+        let running = roster.members().map(place).filter(|&host| self.world.is_up(host));
         let running = running.fold(0, |set, host| set | 1 << host);
         // A degraded leader keeps its office as long as it sends heartbeats.
         let is_leader_degraded = roster
             .leader
-            .is_some_and(|leader| self.hosts[leader].engine.is_some() && self.is_degraded(leader));
+            .is_some_and(|leader| self.world.is_up(leader) && self.is_degraded(leader));
         let healthy = if is_leader_degraded { 0 } else { self.healthy_voters(group) };
         let quorum = roster.voters().count() / 2 + 1;
         let mut links = [0; HOSTS];
@@ -92,7 +93,7 @@ impl Simulator {
             links[one] = others.fold(0, |set, other| set | 1 << other);
         }
         let is_connected = |set: usize| hosts_in(set).all(|host| set & !links[host] == 0);
-        let (now, progress) = (self.now, &mut self.progress[group]);
+        let (now, progress) = (self.world.now, &mut self.progress[group]);
         let update = |since: &mut Option<u64>, holds: bool| {
             *since = holds.then(|| since.unwrap_or(now));
         };
@@ -119,12 +120,13 @@ impl Simulator {
     /// A healthy majority has a leader, also while nobody calls.
     fn check_leader(&mut self, host: usize, group: usize) {
         if self.is_led(host, group) {
-            self.progress[group].last_led[host] = self.now;
+            self.progress[group].last_led[host] = self.world.now;
         }
         let progress = &self.progress[group];
-        let since = progress.served_since[host].unwrap_or(self.now).max(progress.last_led[host]);
+        let since =
+            progress.served_since[host].unwrap_or(self.world.now).max(progress.last_led[host]);
         check!(
-            self.now <= since + self.plan.progress_bound(),
+            self.world.now <= since + self.plan.progress_bound(),
             "leader",
             "group {}: host {} has no working leader since {}",
             group + 1,
@@ -146,10 +148,10 @@ impl Simulator {
                 (of, kind) == (group, access as usize)
                     && hosts_in(callers & healthy).any(|caller| caller == host)
                     && time > last + bound / 2
-                    && time + self.plan.call_timeout() <= self.now
+                    && time + self.plan.call_timeout() <= self.world.now
             };
             check!(
-                self.now <= last + bound || !self.clients.begun.iter().any(was_tried),
+                self.world.now <= last + bound || !self.clients.begun.iter().any(was_tried),
                 "progress",
                 "group {}: no {access:?} at hosts {:?} since {} though {:?} are healthy; {}",
                 group + 1,

@@ -1,6 +1,10 @@
 //! Groups without calls: they rest, and still find a new leader. Also what only the state machine
 //! or one group of a host suffers, while its process keeps sending pings.
 
+use raftcore_host::engine::OperationKind;
+use raftcore_host::testing::parts::Harness;
+
+use crate::clients::Call;
 use crate::failure::check;
 use crate::plan::Feature;
 use crate::simulator::{Event, GROUPS, HOSTS, Simulator, seconds, trace};
@@ -8,14 +12,14 @@ use crate::simulator::{Event, GROUPS, HOSTS, Simulator, seconds, trace};
 impl Simulator {
     /// The time until callers act again. Now and then it is long enough for the groups to rest.
     pub(crate) fn pause_of_callers(&mut self) -> u64 {
-        let may_idle = self.plan.has(Feature::Idle) && self.now >= self.quiet_until;
+        let may_idle = self.plan.has(Feature::Idle) && self.world.now >= self.quiet_until;
         // The check of a second cluster counts its answers.
         let is_counting = self.operator.has_displaced_host();
         if may_idle && !is_counting && self.has_faults && self.random.percent(2) {
             let longest = self.random.pick(&[self.plan.timeout, 2 * self.plan.progress_bound()]);
             let pause = self.random.between(0, longest);
             trace!(self, "callers pause for {}", seconds(pause));
-            self.clients.pause_ends = self.now + pause;
+            self.clients.pause_ends = self.world.now + pause;
             return pause;
         }
         self.random.between(100, self.clients.gap)
@@ -26,18 +30,17 @@ impl Simulator {
         let time = self.random.between(self.plan.timeout, 2 * self.plan.progress_bound());
         let state = &mut self.hosts[host];
         trace!(self, "fault: the state machines of {state} hang for {}", seconds(time));
-        state.hangs_until = state.hangs_until.max(self.now + time);
+        state.hangs_until = state.hangs_until.max(self.world.now + time);
     }
 
     /// The program closes a group, and opens it again later.
     pub(crate) fn close_group(&mut self, host: usize, group: usize) {
         let state = &self.hosts[host];
         let is_open = state.status(group).is_some_and(|status| status.stopped.is_none());
-        if is_open && state.engine.is_some() && !state.is_closed[group] {
+        if is_open && self.world.is_up(host) && !state.is_closed[group] {
             trace!(self, "operator: {state} closes group {}", group + 1);
             self.hosts[host].is_closed[group] = true;
-            self.clients.close_group(host, group);
-            self.plan_turn(host, self.now + 1);
+            self.begin(host, group, Call::CloseGroup, OperationKind::Close { deletes: false });
         }
     }
 
@@ -45,26 +48,27 @@ impl Simulator {
         while let Some(group) = self.clients.closed.pop() {
             let longest = self.random.pick(&[1, self.plan.timeout, 2 * self.plan.progress_bound()]);
             let after = self.random.between(0, longest);
-            self.add(after, Event::Reopen { host, life: self.hosts[host].life, group });
+            self.world.add(after, Event::Reopen { host, life: self.world.hosts[host].life, group });
         }
     }
 
-    pub(crate) fn reopen(&mut self, host: usize, group: usize) {
-        if std::mem::take(&mut self.hosts[host].is_closed[group]) {
+    pub(crate) fn reopen(&mut self, host: usize, life: u64, group: usize) {
+        if self.world.hosts[host].life == life
+            && std::mem::take(&mut self.hosts[host].is_closed[group])
+        {
             trace!(self, "operator: {} opens group {}", self.hosts[host], group + 1);
-            self.hosts[host].disturbed_at = self.hosts[host].disturbed_at.max(self.now);
+            self.hosts[host].disturbed_at = self.hosts[host].disturbed_at.max(self.world.now);
             self.open_group(host, group);
-            self.plan_turn(host, self.now + 1);
         }
     }
 
     /// Whether a host follows a leader that runs, and whose state machine is not stuck.
     pub(crate) fn is_led(&self, host: usize, group: usize) -> bool {
         let leader = self.hosts[host].status(group).and_then(|status| status.leader);
-        let mut running = self.hosts.iter().filter(|other| other.engine.is_some());
-        running.any(|other| {
+        let mut running = self.hosts.iter().zip(0..).filter(|(_, other)| self.world.is_up(*other));
+        running.any(|(other, _)| {
             other.status(group).is_some_and(|status| {
-                let is_stuck = other.hangs_until > self.now && status.commit > status.applied;
+                let is_stuck = other.hangs_until > self.world.now && status.commit > status.applied;
                 leader == Some(other.id) && status.leader == leader && !is_stuck
             })
         })
@@ -76,14 +80,14 @@ impl Simulator {
         let is_member = |(host, group): &(usize, usize)| {
             let mut members = self.rosters[*group].members();
             let status = self.hosts[*host].status(*group).filter(|it| it.stopped.is_none());
-            self.hosts[*host].engine.is_some()
+            self.world.is_up(*host)
                 && status.is_some_and(|status| members.any(|it| it.member == status.member))
         };
         let all = (0..HOSTS).flat_map(|host| (0..GROUPS).map(move |group| (host, group)));
         let members: Vec<_> = all.filter(is_member).collect();
         self.run_for(self.plan.progress_bound());
-        let operations = |world: &Self| -> Vec<u64> {
-            members.iter().map(|(host, _)| world.hosts[*host].disk.operations()).collect()
+        let operations = |this: &Self| -> Vec<u64> {
+            members.iter().map(|(host, _)| this.world.hosts[*host].disk.operations()).collect()
         };
         let before = operations(self);
         for _ in 0..10 {
@@ -96,7 +100,7 @@ impl Simulator {
         }
         check!(operations(self) == before, "rest", "a host at rest uses its disk");
         for group in (0..GROUPS).filter(|_| !self.plan.has(Feature::Recover)) {
-            let is_missed = self.clients.history(0, group).is_timer_open();
+            let is_missed = self.histories.of(0, group).is_timer_open();
             check!(!is_missed, "timer", "the last deadline of group {} has not come", group + 1);
         }
     }

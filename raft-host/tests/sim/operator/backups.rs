@@ -3,18 +3,17 @@
 
 use std::io::Read;
 use std::sync::Arc;
-use std::time::Duration;
 
 use raftcore::Storage;
 use raftcore_host::engine::{BackupSlot, OperationKind, Reader};
+use raftcore_host::testing::parts::{FIRST_DATE, Harness, address_text};
 use raftcore_host::{BackupInfo, StateMachine, check_backup, restore_backup_on};
 use raftcore_log::{Folder, SimDisk};
 
-use crate::environment::FIRST_DATE;
+use crate::clients::Call;
 use crate::failure::check;
-use crate::history::History;
-use crate::machine::Machine;
-use crate::network::address_text;
+use crate::history::Start;
+use crate::machine::{Machine, read_state};
 use crate::plan::Feature;
 use crate::simulator::{GROUPS, HOSTS, Simulator, trace};
 
@@ -22,7 +21,7 @@ use crate::simulator::{GROUPS, HOSTS, Simulator, trace};
 #[derive(Clone, Debug)]
 pub(crate) struct BackupCall {
     pub(crate) group: usize,
-    /// What was acknowledged before it began: the referee's floor, and the open sessions.
+    /// What was acknowledged before it began: the history's floor, and the open sessions.
     floor: u64,
     sessions: Vec<u64>,
     stage: Stage,
@@ -39,31 +38,27 @@ enum Stage {
 pub(super) struct GroupBackup {
     bytes: Vec<u8>,
     info: BackupInfo,
-    history: History,
+    history: Start,
     sessions: Vec<u64>,
 }
 
 impl Simulator {
     pub(super) fn begin_backup(&mut self, group: usize, host: usize) {
-        if self.hosts[host].engine.is_some() {
+        if self.world.is_up(host) {
             trace!(self, "operator: backs up group {} on {}", group + 1, self.hosts[host]);
-            let floor = self.clients.history(host, group).floor();
+            let floor = self.histories.of(host, group).floor();
             let sessions = self.clients.sessions_of(group);
             self.take_step(host, BackupCall { group, floor, sessions, stage: Stage::Barrier });
         }
     }
 
     fn take_step(&mut self, host: usize, call: BackupCall) {
-        let soon = self.host_time(host) + Duration::from_micros(self.plan.call_timeout());
-        let (kind, deadline) = match &call.stage {
-            Stage::Barrier => {
-                (OperationKind::Read { reader: Reader::Index, min_index: None }, soon)
-            }
-            Stage::Snapshot => (OperationKind::Snapshot, Duration::MAX),
-            Stage::Open(slot) => (OperationKind::OpenSnapshot(slot.clone()), Duration::MAX),
+        let kind = match &call.stage {
+            Stage::Barrier => OperationKind::Read { reader: Reader::Index, min_index: None },
+            Stage::Snapshot => OperationKind::Snapshot,
+            Stage::Open(slot) => OperationKind::OpenSnapshot(slot.clone()),
         };
-        self.clients.back_up(host, call, kind, deadline);
-        self.plan_turn(host, self.now + 1);
+        self.begin(host, call.group, Call::Backup(call), kind);
     }
 
     /// Continues the backups whose step has succeeded in the last turn of this host.
@@ -93,25 +88,27 @@ impl Simulator {
         trace!(self, "operator: has a backup of group {} at command {index}", group + 1);
         let info = check_backup(&mut &bytes[..]).expect("a new backup is whole");
         check!((info.group, info.index) == (group as u64 + 1, index), "backup", "{info:?}");
-        let Machine { count, hash, .. } = self.state_in(&bytes, &info);
-        let mut history = self.clients.history(0, group);
+        let (count, hash) = self.state_in(&bytes, &info);
+        let mut history = self.histories.of(0, group);
         history.on_read(floor, count, hash);
         let backup = GroupBackup { bytes, info, history: history.up_to(count), sessions };
         self.operator.group_backups[group].push(backup);
     }
 
-    fn state_in(&self, backup: &[u8], info: &BackupInfo) -> Machine {
+    /// The number of writes in a backup, and their hash.
+    fn state_in(&self, backup: &[u8], info: &BackupInfo) -> (u64, u64) {
         let folder = self.restore_on(&SimDisk::new(1), backup, 1);
         let storage = folder.group(info.group).expect("it was restored");
         let snapshot = storage.snapshot().expect("it was restored");
         let mut reader = storage.open_snapshot(&snapshot).expect("it was restored");
         reader.seek_to(raftcore_log::SnapshotReader::bytes(&reader) - info.state_bytes);
-        let history = self.clients.share_history(0, info.group as usize - 1);
-        let mut machine = Machine::new(history, false, self.plan.has(Feature::BigSnapshots), None);
+        let history = self.histories.share(0, info.group as usize - 1);
+        let mut machine = Machine::new(history, &self.plan);
         machine.supported = info.machine_version;
+        let mut machine = machine.observed(0);
         machine.on_version(info.machine_version).expect("it supports that version");
         machine.restore(reader.by_ref()).expect("the state is whole");
-        machine
+        read_state(&machine.read(&[]))
     }
 
     /// Restores a backup for the first founder.
@@ -120,7 +117,7 @@ impl Simulator {
         let folder = folder.expect("the disk has no fault");
         let founders = self.list_of(0..self.plan.founders).into_iter();
         let members: Vec<_> = founders.map(|(id, address)| (id, address_text(address))).collect();
-        let time = FIRST_DATE as u64 + self.now;
+        let time = FIRST_DATE + self.world.now;
         let restored = restore_backup_on(&mut backup, &folder, (1, &members), (random, time));
         check!(restored.is_ok(), "restore", "{restored:?}");
         folder
@@ -135,7 +132,9 @@ impl Simulator {
             // A recovery takes its term from the real clock.
             old_term = backups.iter().map(|backup| backup.info.term).min().unwrap_or(0);
         }
-        let mut new = self.successor();
+        let mut new =
+            Self::new(self.world.now, self.random.next(), self.plan.clone(), self.trace_level);
+        new.events = self.events;
         new.plan.features.retain(|feature| *feature != Feature::FounderList);
         new.operator.restored_from_term = Some(old_term);
         new.clients.follow(&self.clients);
@@ -143,8 +142,8 @@ impl Simulator {
         new.hosts.iter_mut().for_each(|host| host.program = program.unwrap_or(1));
         for (group, GroupBackup { bytes, info, history, sessions }) in (0..).zip(backups) {
             trace!(self, "operator: restores group {} at command {}", info.group, info.index);
-            new.restore_on(&new.hosts[0].disk, &bytes, self.random.next());
-            *new.clients.history(0, group) = history;
+            new.restore_on(&new.world.hosts[0].disk, &bytes, self.random.next());
+            new.histories.of(0, group).restore(history);
             new.clients.resume_sessions(group, &sessions);
         }
         *self = new;
@@ -167,9 +166,9 @@ impl Simulator {
         let Some(old_term) = self.operator.restored_from_term else { return };
         let listed = (1 << self.plan.founders) - 1;
         let all_vote =
-            |world: &Self| world.rosters.iter().all(|it| it.voting_hosts() & listed == listed);
-        let deadline = self.now + 2 * self.plan.progress_bound();
-        while !all_vote(self) && self.now < deadline {
+            |this: &Self| this.rosters.iter().all(|it| it.voting_hosts() & listed == listed);
+        let deadline = self.world.now + 2 * self.plan.progress_bound();
+        while !all_vote(self) && self.world.now < deadline {
             self.run_for(self.plan.timeout);
         }
         check!(all_vote(self), "restore", "{:?}", self.rosters.each_ref().map(|it| it.describe()));

@@ -1,6 +1,7 @@
 //! What the operator sees of the hosts, the documented cures, and the convergence that they must
 //! bring at the end of a run.
 
+use raftcore_host::testing::parts::Harness;
 use raftcore_log::PowerLoss;
 
 use super::Step;
@@ -15,8 +16,8 @@ impl Simulator {
     /// Why a running host has stopped in a group, if it has.
     pub(crate) fn stop_reason(&self, host: usize, group: usize) -> Option<&str> {
         let state = &self.hosts[host];
-        let of_host = state.engine.as_ref()?.stopped();
-        let of_open = self.clients.open_errors[host][group].as_deref();
+        let of_host = self.world.hosts[host].engine()?.stopped();
+        let of_open = state.open_errors[group].as_deref();
         of_host
             .or(of_open)
             .or_else(|| state.status(group)?.stopped.as_deref().filter(|_| !state.is_closed[group]))
@@ -31,7 +32,7 @@ impl Simulator {
         while let Some((group, access)) = self.clients.successes.pop() {
             self.on_success(host, group);
             if host < HOSTS {
-                self.progress[group].last_success[host][access as usize] = self.now;
+                self.progress[group].last_success[host][access as usize] = self.world.now;
             }
         }
         self.plan_reopening(host);
@@ -64,11 +65,9 @@ impl Simulator {
 
     /// A refused folder stays refused, and a removed member never takes its number again.
     fn check_own_history(&mut self, host: usize, group: usize) {
+        let is_refused = self.engine_stop(host).is_some_and(|reason| reason.contains("older copy"));
         let state = &mut self.hosts[host];
-        let stopped = state.engine.as_ref().and_then(|engine| engine.stopped());
-        state.folder.was_refused |= stopped.is_some_and(|reason| reason.contains("older copy"))
-            && !state.may_stop
-            && !state.is_disk_limited;
+        state.folder.was_refused |= is_refused && !state.may_stop && !state.is_disk_limited;
         let Some(status) = state.status(group) else { return };
         let (member, (left, is_outside)) = (status.member, state.folder.left[group]);
         match &status.stopped {
@@ -105,7 +104,7 @@ impl Simulator {
         if self.is_stopped_by_program(host, reason) {
             return;
         }
-        let is_whole_host = state.engine.as_ref().is_some_and(|engine| engine.stopped().is_some());
+        let is_whole_host = self.engine_stop(host).is_some();
         let may_refuse = &state.folder.may_refuse;
         let is_mistake = may_refuse[group] || is_whole_host && may_refuse.contains(&true);
         // The database of a member that was removed does not fit the member that follows it.
@@ -189,8 +188,8 @@ impl Simulator {
             for (group, host) in (0..GROUPS).flat_map(|g| (0..HOSTS).map(move |host| (g, host))) {
                 self.add_member(group, host);
             }
-            let since = self.now;
-            while self.now < since + self.plan.progress_bound() {
+            let since = self.world.now;
+            while self.world.now < since + self.plan.progress_bound() {
                 self.run_for(self.plan.timeout);
                 let agree = self.disagreement().is_none();
                 self.clients.only_reads &= !agree;

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use raftcore_host::testing::parts::SECONDS;
 use raftcore_log::{Folder, PowerLoss, SimDisk};
 
 use super::Step;
@@ -10,7 +11,7 @@ use crate::failure::check;
 use crate::machine::{Databases, copy_databases};
 use crate::plan::Feature;
 use crate::roster::place;
-use crate::simulator::{CLONE, Event, GROUPS, HOSTS, SECONDS, Simulator, seconds, trace};
+use crate::simulator::{CLONE, Event, GROUPS, HOSTS, Simulator, seconds, trace};
 
 /// What the operator knows of the folder that a host has now.
 #[derive(Debug, Default)]
@@ -65,7 +66,7 @@ impl Simulator {
         for (group, roster) in self.rosters.iter_mut().enumerate() {
             let own = self.hosts[host].folder.numbers[group];
             for number in roster.numbers_of(host).into_iter().chain((own != 0).then_some(own)) {
-                roster.lost.insert(number, self.now);
+                roster.lost.insert(number, self.world.now);
             }
             roster.has_left[host] = true;
         }
@@ -79,7 +80,7 @@ impl Simulator {
         let generation = state.folder.generation + 1;
         let may_refuse = [true; GROUPS];
         state.folder = FolderState { generation, may_refuse, copy, ..FolderState::default() };
-        state.disk = disk;
+        self.world.hosts[host].disk = disk;
         state.statuses.clear();
         (state.is_disk_limited, state.may_stop, state.power_fails_at) = (false, false, None);
     }
@@ -125,9 +126,9 @@ impl Simulator {
         self.operator.backups.push(Backup {
             host,
             generation: state.folder.generation,
-            made: self.now,
+            made: self.world.now,
             versions: self.rosters.each_ref().map(|roster| roster.version),
-            disk: state.disk.copy(),
+            disk: self.world.hosts[host].disk.copy(),
             databases: state.databases.as_ref().map(copy_databases),
             heard_for: [0; HOSTS],
             witnesses: Vec::new(),
@@ -160,7 +161,8 @@ impl Simulator {
         if host == CLONE || self.random.percent(70) {
             state.databases = backup.databases.as_ref().map(copy_databases);
         }
-        let copy = OldCopy { witnesses, is_confined: true, since: self.now, unrefused_for: 0 };
+        let copy =
+            OldCopy { witnesses, is_confined: true, since: self.world.now, unrefused_for: 0 };
         self.mount(host, disk, Some(copy));
     }
 
@@ -213,19 +215,19 @@ impl Simulator {
         self.mark_lost(host);
         self.hosts[CLONE].id = self.hosts[host].id;
         self.hosts[CLONE].databases = self.hosts[host].databases.as_ref().map(copy_databases);
-        self.mount(CLONE, self.hosts[host].disk.copy(), None);
+        self.mount(CLONE, self.world.hosts[host].disk.copy(), None);
         self.switch_on(CLONE);
         self.operator.racing = Some(host);
-        self.quiet_until = self.now + self.plan.progress_bound();
+        self.quiet_until = self.world.now + self.plan.progress_bound();
         self.operator.end = self.operator.end.max(self.quiet_until + SECONDS);
-        self.add_at(self.quiet_until, Event::Operator(Step::EndClone));
+        self.world.add(self.plan.progress_bound(), Event::Operator(Step::EndClone));
     }
 
     /// Switches the clone off. An original that lost the race is an old copy, and is wiped.
     pub(super) fn end_clone(&mut self) {
         if let Some(host) = self.operator.racing.take() {
             let has_stopped = |host: usize| {
-                self.hosts[host].engine.is_none()
+                !self.world.is_up(host)
                     || (0..GROUPS).all(|group| self.stop_reason(host, group).is_some())
             };
             let has_lost = has_stopped(host);
@@ -250,9 +252,11 @@ impl Simulator {
                 continue;
             }
             // Opening a log may write, whoever opens it.
-            let (disk, reference) = (self.hosts[owner].disk.copy(), self.hosts[owner].disk.copy());
-            drop(Folder::open_on(Arc::new(reference.clone()), &self.options(host).log));
-            let is_refused = self.open_engine(host, disk.clone()).is_err();
+            let (disk, reference) =
+                (self.world.hosts[owner].disk.copy(), self.world.hosts[owner].disk.copy());
+            let options = self.options(host);
+            drop(Folder::open_on(Arc::new(reference.clone()), &options.log));
+            let is_refused = self.world.open(host, disk.clone(), &options).is_err();
             let (host, owner) = (host + 1, owner + 1);
             check!(is_refused, "wrong-id", "host {host} accepts the folder of host {owner}");
             let is_untouched = disk.operations() <= reference.operations();
@@ -286,7 +290,7 @@ impl Simulator {
     fn hears(&self, host: usize, other: usize) -> bool {
         let is_heard = |group: usize| {
             let serves = |host: usize| {
-                self.progress[group].last_success[host][0] + 3 * self.plan.timeout > self.now
+                self.progress[group].last_success[host][0] + 3 * self.plan.timeout > self.world.now
             };
             let mut members = self.hosts[host].status(group).into_iter().flat_map(|s| &s.members);
             let contact = members.find(|m| place(m) == other).and_then(|m| m.last_contact);
@@ -303,7 +307,7 @@ impl Simulator {
     fn watch_copy(&mut self, host: usize) {
         let state = &self.hosts[host];
         let Some(copy) = state.folder.copy.as_ref().filter(|copy| copy.is_confined) else { return };
-        let is_refused = state.engine.as_ref().is_some_and(|engine| engine.stopped().is_some());
+        let is_refused = self.engine_stop(host).is_some();
         let is_free = if copy.witnesses.is_empty() {
             self.have_others_moved_on(host, copy.since)
         } else {

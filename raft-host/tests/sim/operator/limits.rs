@@ -14,11 +14,12 @@
 //! 3. **Wrong clocks are a minority of the voters.** Otherwise `at.time` only never decreases.
 //!    It may stay behind until a majority with right clocks is connected.
 
+use raftcore_host::testing::parts::{SECONDS, address_text};
+
 use crate::clients::Access;
 use crate::conditions::MAX_LATENESS;
-use crate::network::address_text;
 use crate::roster::{Roster, place};
-use crate::simulator::{CLONE, GROUPS, HOSTS, SECONDS, Simulator, trace};
+use crate::simulator::{CLONE, GROUPS, HOSTS, Simulator, trace};
 
 /// A host is a witness when it has worked with the original for so many election timeouts after
 /// the copy was made.
@@ -58,7 +59,9 @@ impl Simulator {
         intact > lost
             || losses.all(|(member, since)| {
                 let folder = &self.hosts[place(member)].folder;
-                since + notice < self.now && folder.copy.is_none() && folder.numbers[group] == 0
+                since + notice < self.world.now
+                    && folder.copy.is_none()
+                    && folder.numbers[group] == 0
             })
     }
 
@@ -71,7 +74,7 @@ impl Simulator {
             let is_outside = host >= self.plan.founders && status.member == 0;
             is_outside || voters > 1 && worst_case(&self.rosters[group], None, None).0 > 1
         };
-        state.engine.is_some() && state.folder.copy.is_none() && (0..GROUPS).all(needs_others)
+        self.world.is_up(host) && state.folder.copy.is_none() && (0..GROUPS).all(needs_others)
     }
 
     /// Limit 2: whether the network lets two processes connect.
@@ -100,8 +103,8 @@ impl Simulator {
     /// Limit 2: whether all members are healthy and connected.
     pub(super) fn is_calm(&self) -> bool {
         let members = || self.rosters.iter().flat_map(Roster::members).map(place);
-        self.network.firewalled.is_none()
-            && self.network.cuts.is_empty()
+        self.world.network.firewalled.is_none()
+            && self.world.network.cuts.is_empty()
             && members().all(|host| self.is_healthy(host))
     }
 
@@ -119,7 +122,7 @@ impl Simulator {
         if host >= founders || joins || !(0..founders).all(is_blank) {
             return true;
         }
-        let address = address_text(self.hosts[host].address);
+        let address = address_text(self.world.hosts[host].address);
         let dials = |other: usize, group: usize| {
             let members = self.hosts[other].status(group).map(|status| &status.members[..]);
             other != host
@@ -132,7 +135,8 @@ impl Simulator {
         let is_dialed = (0..GROUPS).all(|group| (0..HOSTS).any(|other| dials(other, group)));
         if founders == 1 && self.rosters.iter().all(stays) && is_dialed {
             self.repair();
-            self.quiet_until = self.quiet_until.max(self.now + 5 * SECONDS + 6 * self.plan.timeout);
+            self.quiet_until =
+                self.quiet_until.max(self.world.now + 5 * SECONDS + 6 * self.plan.timeout);
             return true;
         }
         if self.random.percent(80) {
@@ -149,10 +153,10 @@ impl Simulator {
             return;
         };
         for (group, roster) in self.rosters.iter().enumerate() {
-            self.clients.history(wrong, group).may_lag |= self.hosts[wrong].clock_error < 0;
+            self.histories.of(wrong, group).may_lag |= self.hosts[wrong].clock_error < 0;
             let (right, _) = worst_case(roster, Some(wrong), None);
             if right < 2 && (roster.has(wrong) || roster.voters().next().is_none()) {
-                self.clients.history(wrong, group).has_true_time = false;
+                self.histories.of(wrong, group).has_true_time = false;
             }
         }
     }

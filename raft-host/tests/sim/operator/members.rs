@@ -1,16 +1,14 @@
 //! The operator's calls: changes of members, transfers of leadership, and closing a host.
 
-use std::time::Duration;
-
 use raftcore_host::engine::Ask;
+use raftcore_host::testing::parts::address_text;
 use raftcore_host::{Answer, ErrorKind};
 use raftcore_log::PowerLoss;
 
 use super::Step;
-use crate::clients::{add_request, remove_request};
+use crate::clients::{Call, add_request, remove_request};
 use crate::conditions::MAX_LATENESS;
 use crate::failure::check;
-use crate::network::address_text;
 use crate::plan::Feature;
 use crate::roster::place;
 use crate::simulator::{CLONE, Event, HOSTS, Simulator, trace};
@@ -58,9 +56,9 @@ impl Simulator {
     /// A member on which to make a call: mostly one that has just answered another.
     fn caller(&mut self, group: usize) -> Option<usize> {
         let members = self.rosters[group].members().map(place);
-        let mut hosts: Vec<usize> = members.filter(|&h| self.hosts[h].engine.is_some()).collect();
+        let mut hosts: Vec<usize> = members.filter(|&h| self.world.is_up(h)).collect();
         let is_recent = |&host: &usize| {
-            self.progress[group].last_success[host][0] + 2 * self.plan.timeout > self.now
+            self.progress[group].last_success[host][0] + 2 * self.plan.timeout > self.world.now
         };
         if hosts.iter().any(is_recent) && (!self.has_faults || self.random.percent(80)) {
             hosts.retain(is_recent);
@@ -79,14 +77,12 @@ impl Simulator {
             What::Transfer => (Ask::Transfer(*host as u64 + 1), 2 * usual),
             What::Close => (Ask::Close, 2 * self.plan.timeout),
         };
-        let deadline = self.host_time(at) + Duration::from_micros(timeout);
-        self.clients.order(at, order, ask, deadline);
-        self.plan_turn(at, self.now + 1);
+        self.ask_within(timeout, at, order.group, Call::Order(order), ask);
     }
 
     fn add_at_address(&mut self, at: Option<usize>, group: usize, host: usize, address: u64) {
-        if address != self.hosts[host].address {
-            self.operator.last_wrong_address = self.now;
+        if address != self.world.hosts[host].address {
+            self.operator.last_wrong_address = self.world.now;
         }
         if let Some(at) = at.or_else(|| self.caller(group)) {
             self.call(at, Order { group, host, what: What::Add { address } });
@@ -94,12 +90,13 @@ impl Simulator {
     }
 
     pub(super) fn add_member(&mut self, group: usize, host: usize) {
-        self.add_at_address(None, group, host, self.hosts[host].address);
+        self.add_at_address(None, group, host, self.world.hosts[host].address);
     }
 
     pub(super) fn add_with_wrong_address(&mut self, group: usize, host: usize) {
         if !self.rosters[group].voters().any(|member| place(member) == host) {
-            let address = self.random.pick(&[NOWHERE, self.hosts[(host + 1) % HOSTS].address]);
+            let address =
+                self.random.pick(&[NOWHERE, self.world.hosts[(host + 1) % HOSTS].address]);
             self.add_at_address(None, group, host, address);
             // A host that runs may dial the leader, and correct its address itself.
             if self.random.percent(50) {
@@ -132,10 +129,10 @@ impl Simulator {
             |host: usize| roster.voting_hosts() >> host & 1 == 1 && roster.leaving[host] == 0;
         let are_three = at != first && at != second && first != second;
         if are_three && stays(first) && stays(second) && self.may_remove(group, first) {
-            self.operator.first_removals.insert(self.now);
-            self.remove_at(at, group, first, Then::First(self.now));
+            self.operator.first_removals.insert(self.world.now);
+            self.remove_at(at, group, first, Then::First(self.world.now));
             if self.may_remove(group, second) {
-                self.remove_at(at, group, second, Then::Second(self.now));
+                self.remove_at(at, group, second, Then::Second(self.world.now));
             }
         }
     }
@@ -151,8 +148,7 @@ impl Simulator {
         if self.may_remove(group, host) && self.once(Feature::StaleLeader) {
             self.repair();
             self.pause(leader, 12 * self.plan.timeout);
-            let cuts = others.clone().flat_map(|other| [(leader, other), (other, leader)]);
-            self.network.cuts.extend(cuts);
+            others.clone().for_each(|other| self.world.network.cut(leader, other));
             self.leave_alone(16 * self.plan.timeout);
             let at = others.next().expect("there are five hosts");
             self.remove_at(at, group, host, Then::Restart);
@@ -173,9 +169,10 @@ impl Simulator {
         let after = roster.voting_hosts();
         let is_kept = has_majority(after) || !has_majority(before);
         check!(is_kept, "membership", "a change has cost the quorum: {}", roster.describe());
-        let is_free = self.operator.is_active && self.has_faults && self.now >= self.quiet_until;
+        let is_free =
+            self.operator.is_active && self.has_faults && self.world.now >= self.quiet_until;
         if before != after && is_free && self.plan.has(Feature::Outage) && self.random.percent(25) {
-            self.add(0, Event::Operator(Step::Outage { group, before }));
+            self.world.add(0, Event::Operator(Step::Outage { group, before }));
         }
     }
 
@@ -210,7 +207,7 @@ impl Simulator {
         if self.random.percent(60) {
             self.remove(group, host, Then::AddAgain);
         } else if let Some(at) = self.remove(group, host, Then::Nothing) {
-            self.add_at_address(Some(at), group, host, self.hosts[host].address);
+            self.add_at_address(Some(at), group, host, self.world.hosts[host].address);
         }
     }
 
@@ -240,7 +237,7 @@ impl Simulator {
     fn shrink(&mut self, group: usize) {
         let members: Vec<usize> = self.rosters[group].members().map(place).collect();
         if members.len() > 1 {
-            let down = members.iter().copied().find(|&host| self.hosts[host].engine.is_none());
+            let down = members.iter().copied().find(|&host| !self.world.is_up(host));
             let host = down.unwrap_or_else(|| self.random.pick(&members));
             self.remove(group, host, Then::RemoveNext);
         }
@@ -253,10 +250,10 @@ impl Simulator {
     }
 
     pub(super) fn close(&mut self, host: usize) {
-        if self.hosts[host].engine.is_some() {
+        if self.world.is_up(host) {
             // A host that closes may refuse calls, so it does not count as healthy.
             let state = &mut self.hosts[host];
-            state.disturbed_at = state.disturbed_at.max(self.now + 2 * self.plan.timeout);
+            state.disturbed_at = state.disturbed_at.max(self.world.now + 2 * self.plan.timeout);
             self.call(host, Order { group: 0, host, what: What::Close });
         }
     }
@@ -289,10 +286,11 @@ impl Simulator {
 
     /// After `add_member` the caller's status shows the address, unless another call has crossed.
     fn check_address(&self, at: usize, group: usize, host: usize, address: u64) {
-        let is_alone = self.operator.last_wrong_address + 3 * self.plan.call_timeout() < self.now
-            && address == self.hosts[host].address
+        let is_alone = self.operator.last_wrong_address + 3 * self.plan.call_timeout()
+            < self.world.now
+            && address == self.world.hosts[host].address
             && !self.plan.has(Feature::Move)
-            && self.hosts[CLONE].life == 0
+            && self.world.hosts[CLONE].life == 0
             && !self.rosters[group].may_have_left(host);
         let members = self.hosts[at].status(group).into_iter().flat_map(|status| &status.members);
         if let Some(member) = members.filter(|_| is_alone).rfind(|member| place(member) == host) {
@@ -310,7 +308,7 @@ impl Simulator {
             }
             Then::Restart => {
                 // By then the host has heard of its removal.
-                self.add(self.plan.timeout, Event::Restart { host });
+                self.world.add(self.plan.timeout, Event::Restart { host });
             }
             Then::SwitchOff => self.switch_off_for_long(host),
             Then::AddAgain => self.add_member(group, host),

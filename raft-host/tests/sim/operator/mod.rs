@@ -15,14 +15,16 @@ mod setup;
 use std::collections::BTreeSet;
 
 use raftcore_host::engine::{Ask, CommandKind};
+use raftcore_host::testing::parts::{Harness, MILLIS, SECONDS};
 
 pub(crate) use self::backups::BackupCall;
 pub(crate) use self::folders::FolderState;
 pub(crate) use self::members::Order;
+use crate::clients::Call;
 use crate::conditions::MAX_LATENESS;
 use crate::failure::check;
 use crate::plan::Feature;
-use crate::simulator::{CLONE, Event, GROUPS, HOSTS, MILLIS, SECONDS, Simulator, trace};
+use crate::simulator::{CLONE, Event, GROUPS, HOSTS, Simulator, trace};
 
 /// How long the operator acts, in election timeouts.
 const RUN_TIMEOUTS: u64 = 120;
@@ -112,16 +114,16 @@ impl Simulator {
     /// Runs under faults and mistakes, ends them, and checks that the groups recover.
     pub(crate) fn run(&mut self) {
         trace!(self, "{}", self.plan);
-        self.add(0, Event::Sample);
+        self.world.add(0, Event::Sample);
         self.found();
         self.operator.is_active = true;
-        self.operator.end = self.now + RUN_TIMEOUTS * self.plan.timeout;
+        self.operator.end = self.world.now + RUN_TIMEOUTS * self.plan.timeout;
         self.later(0, Step::Act);
         self.later(4, Step::Inspect);
         let usual_gap = self.clients.gap;
-        while self.now < self.operator.end {
+        while self.world.now < self.operator.end {
             // Callers are slow during a pause of minutes, which keeps the run short.
-            let is_long = self.operator.end - self.now > RUN_TIMEOUTS * self.plan.timeout;
+            let is_long = self.operator.end - self.world.now > RUN_TIMEOUTS * self.plan.timeout;
             self.clients.gap = if is_long { 4 * usual_gap } else { usual_gap };
             self.run_for(self.plan.timeout);
         }
@@ -145,9 +147,9 @@ impl Simulator {
         self.run_for(12 * self.plan.timeout);
         self.quiet_until = u64::MAX;
         self.repair();
-        let (since, founders) = (self.now, 0..self.plan.founders);
+        let (since, founders) = (self.world.now, 0..self.plan.founders);
         let deadline = since + 2 * self.plan.progress_bound();
-        while !self.all_serve(founders.clone(), since) && self.now < deadline {
+        while !self.all_serve(founders.clone(), since) && self.world.now < deadline {
             self.run_for(self.plan.timeout);
         }
         check!(self.all_serve(founders, since), "founding", "the founders do not serve");
@@ -164,14 +166,14 @@ impl Simulator {
         let (before, span) = (self.last_times(), self.plan.progress_bound());
         self.run_for(span);
         for (before, after) in before.into_iter().zip(self.last_times()) {
-            let (advance, behind) = (after - before, self.now as i64 - after);
+            let (advance, behind) = (after - before, self.world.now as i64 - after);
             check!(advance > span as i64 / 2, "time", "at.time advances by {advance} us only");
             check!(behind < span as i64, "time", "at.time stays {behind} us behind");
         }
     }
 
     fn last_times(&self) -> [i64; GROUPS] {
-        std::array::from_fn(|group| self.clients.history(0, group).last_time())
+        std::array::from_fn(|group| self.histories.of(0, group).last_time())
     }
 
     /// Whether each of these hosts has answered a write and a read in each group since then.
@@ -183,15 +185,15 @@ impl Simulator {
     /// Plans a step within so many election timeouts.
     fn later(&mut self, timeouts: u64, step: Step) {
         let after = self.random.between(0, timeouts * self.plan.timeout + 1);
-        self.add(after, Event::Operator(step));
+        self.world.add(after, Event::Operator(step));
     }
 
-    pub(crate) fn step(&mut self, step: Step) {
+    pub(crate) fn operate(&mut self, step: Step) {
         if !self.has_faults {
             return;
         }
-        if self.now < self.quiet_until {
-            self.add_at(self.quiet_until, Event::Operator(step));
+        if self.world.now < self.quiet_until {
+            self.world.add(self.quiet_until - self.world.now, Event::Operator(step));
             return;
         }
         match step {
@@ -284,7 +286,7 @@ impl Simulator {
 
     /// Begins no fault and no action for so long.
     fn leave_alone(&mut self, time: u64) {
-        self.quiet_until = self.quiet_until.max(self.now + time);
+        self.quiet_until = self.quiet_until.max(self.world.now + time);
         self.operator.end = self.operator.end.max(self.quiet_until);
     }
 
@@ -302,44 +304,42 @@ impl Simulator {
         for other in (0..HOSTS).filter(|&other| other != host && (only == other || only >= HOSTS)) {
             let (from, to) = if is_inbound { (other, host) } else { (host, other) };
             trace!(self, "fault: no bytes pass from host {} to host {}", from + 1, to + 1);
-            self.network.cuts.insert((from, to));
+            self.world.network.cuts.insert((from, to));
         }
     }
 
     fn toggle_firewall(&mut self, host: usize) {
         // The host falls so far behind that it needs a snapshot.
-        if self.random.percent(30)
-            && self.hosts[host].engine.is_some()
-            && self.once(Feature::Firewall)
-        {
+        if self.random.percent(30) && self.world.is_up(host) && self.once(Feature::Firewall) {
             self.repair();
             self.pause(host, 30 * self.plan.timeout);
             self.leave_alone(self.plan.progress_bound() + 40 * self.plan.timeout);
-            self.network.firewalled = Some(host);
+            self.world.network.firewalled = Some(host);
         } else {
-            self.network.firewalled = self.random.percent(80).then_some(host);
+            self.world.network.firewalled = self.random.percent(80).then_some(host);
         }
-        let id = self.network.firewalled.map(|host| host + 1);
+        let id = self.world.network.firewalled.map(|host| host + 1);
         trace!(self, "fault: the host that cannot be dialed is {id:?}");
     }
 
     fn pause_for_minutes(&mut self, host: usize) {
-        if self.hosts[host].engine.is_some() && self.once(Feature::LongPause) {
+        if self.world.is_up(host) && self.once(Feature::LongPause) {
             let time = self.random.between(60 * SECONDS, 180 * SECONDS);
             self.pause(host, time);
-            self.operator.end = self.operator.end.max(self.now + time + 30 * self.plan.timeout);
+            self.operator.end =
+                self.operator.end.max(self.world.now + time + 30 * self.plan.timeout);
         }
     }
 
     /// A host restarts at once, and what it sent before arrives after its new calls.
     fn delay_bytes_past_restart(&mut self, group: usize, host: usize) {
-        if self.hosts[host].engine.is_none() {
+        if !self.world.is_up(host) {
             return;
         }
         let time = self.random.between(100 * MILLIS, MAX_LATENESS / 2);
         trace!(self, "fault: what host {} sends is delayed by {} ms", host + 1, time / MILLIS);
-        self.network.hold(host, self.now + time);
-        self.add(time / 3, Event::Operator(Step::Restart { host }));
+        self.world.network.hold(host, self.world.now + time);
+        self.world.add(time / 3, Event::Operator(Step::Restart { host }));
         // A leader refuses forwarded commands during a transfer.
         if self.plan.has(Feature::Transfer) {
             let other = self.random.index(HOSTS);
@@ -352,10 +352,9 @@ impl Simulator {
         if self.is_healthy(host) && self.once(Feature::ExpireSessions) {
             trace!(self, "callers open {TOO_MANY_SESSIONS} sessions in group {}", group + 1);
             self.clients.may_sessions_expire = true;
-            let now = self.host_time(host);
             for _ in 0..TOO_MANY_SESSIONS {
                 let ask = Ask::Propose(CommandKind::OpenSession, Vec::new());
-                self.clients.ask(host, group, ask, now);
+                self.ask(host, group, Call::Other, ask);
             }
         }
     }

@@ -2,6 +2,7 @@
 
 use raftcore_host::engine::{Ask, CommandKind, OperationKind};
 
+use crate::clients::Call;
 use crate::machine::FAILING_COMMAND;
 use crate::plan::Feature;
 use crate::simulator::{GROUPS, HOSTS, Simulator, trace};
@@ -32,29 +33,28 @@ impl Simulator {
 
     pub(super) fn ask_for_upgrade(&mut self, group: usize, host: usize) {
         trace!(self, "operator: asks {} to upgrade group {}", self.hosts[host], group + 1);
-        self.inquire(host, group, OperationKind::Upgrade);
+        self.inquire(host, group, Call::Other, OperationKind::Upgrade);
     }
 
     pub(super) fn verify(&mut self, group: usize, host: usize) {
-        self.inquire(host, group, OperationKind::Verify);
+        self.inquire(host, group, Call::Verify, OperationKind::Verify);
     }
 
-    fn inquire(&mut self, host: usize, group: usize, kind: OperationKind) {
-        if self.hosts[host].engine.is_some() {
-            self.clients.inquire(host, group, kind, self.host_time(host));
-            self.plan_turn(host, self.now + 1);
+    fn inquire(&mut self, host: usize, group: usize, call: Call, kind: OperationKind) {
+        if self.world.is_up(host) {
+            self.begin(host, group, call, kind);
         }
     }
 
     /// After a recovery, a command that was never committed may have the number of a skipped one.
     pub(super) fn propose_failing_command(&mut self, group: usize, host: usize) {
-        if self.hosts[host].engine.is_some()
+        if self.world.is_up(host)
             && !self.plan.has(Feature::Recover)
             && self.once(Feature::FailingCommand)
         {
             trace!(self, "a caller of {} proposes a command that fails", self.hosts[host]);
             let ask = Ask::Propose(CommandKind::Plain, FAILING_COMMAND.to_le_bytes().to_vec());
-            self.clients.ask(host, group, ask, self.host_time(host));
+            self.ask(host, group, Call::Other, ask);
         }
     }
 
@@ -77,9 +77,9 @@ impl Simulator {
             let status = self.hosts[host].status(group);
             let failed = status
                 .and_then(|it| it.failed_command.filter(|n| !it.skipped_commands.contains(n)));
-            if let Some(command) = failed.filter(|_| self.hosts[host].engine.is_some()) {
+            if let Some(command) = failed.filter(|_| self.world.is_up(host)) {
                 trace!(self, "operator: skips command {command} on {}", self.hosts[host]);
-                self.inquire(host, group, OperationKind::SkipCommand(command));
+                self.inquire(host, group, Call::Skip, OperationKind::SkipCommand(command));
                 is_skipping = true;
             }
         }

@@ -61,7 +61,7 @@ impl Simulator {
         self.clients.forget_sessions();
         for group in 0..GROUPS {
             let commands = self.hosts[host].status(group).map_or(0, |status| status.commands);
-            self.clients.history(host, group).on_recovery(commands);
+            self.histories.of(host, group).on_recovery(commands);
         }
         for other in 0..HOSTS {
             self.crash(other, Some(PowerLoss::WholeSectors));
@@ -82,14 +82,14 @@ impl Simulator {
         let number = DIRECTORIES.fetch_add(1, Ordering::Relaxed);
         let name = format!("host-sim-{}-{number}", std::process::id());
         let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
-        export(&self.hosts[host].disk, &path)?;
+        export(&self.world.hosts[host].disk, &path)?;
         let recovered = recover_lost_quorum(&[&path]);
         let disk = SimDisk::new(self.random.next());
         import(&path, &disk)?;
         fs::remove_dir_all(&path)?;
         let is_whole = recovered.as_ref().is_ok_and(|groups| groups.len() == GROUPS);
         check!(is_whole, "recovery", "host {}: {recovered:?}", host + 1);
-        (self.hosts[host].disk, self.hosts[host].is_disk_limited) = (disk, false);
+        (self.world.hosts[host].disk, self.hosts[host].is_disk_limited) = (disk, false);
         Ok(())
     }
 }

@@ -1,28 +1,28 @@
 //! What the operator does to processes and their settings: power, addresses, `members` and clocks.
 
+use raftcore_host::testing::parts::{Harness, SECONDS, address_text};
 use raftcore_log::SimDisk;
 
 use super::Step;
 use crate::failure::check;
-use crate::network::address_text;
 use crate::plan::Feature;
 use crate::roster::place;
-use crate::simulator::{Event, GROUPS, HOSTS, SECONDS, STRANGERS, Simulator, trace};
+use crate::simulator::{Event, GROUPS, HOSTS, STRANGERS, Simulator, trace};
 
 const HOUR: i64 = 3600 * SECONDS as i64;
 
 impl Simulator {
     pub(crate) fn restart(&mut self, host: usize) {
-        if self.hosts[host].engine.is_some() {
+        if self.world.is_up(host) {
             self.crash(host, None);
-            self.add(1, Event::Start { host });
+            self.world.add(1, Event::Start { host });
         }
     }
 
     pub(super) fn switch_off(&mut self, host: usize) {
         if !std::mem::replace(&mut self.hosts[host].is_off, true) {
             trace!(self, "operator: switches {} off", self.hosts[host]);
-            self.hosts[host].off_since = self.now;
+            self.hosts[host].off_since = self.world.now;
             self.crash(host, None);
         }
     }
@@ -30,7 +30,7 @@ impl Simulator {
     pub(super) fn switch_on(&mut self, host: usize) {
         if self.operator.displaced != Some(host) {
             self.hosts[host].is_off = false;
-            self.add(1, Event::Start { host });
+            self.world.add(1, Event::Start { host });
         }
     }
 
@@ -45,10 +45,10 @@ impl Simulator {
     pub(super) fn move_host(&mut self, host: usize) {
         let statuses = self.hosts[..HOSTS].iter().flat_map(|host| &host.statuses);
         let mut members = statuses.flat_map(|status| &status.members);
-        if members.all(|m| m.address == address_text(self.hosts[place(m)].address)) {
+        if members.all(|m| m.address == address_text(self.world.hosts[place(m)].address)) {
             self.crash(host, None);
-            self.hosts[host].address += 100;
-            trace!(self, "operator: host {} moves to {}", host + 1, self.hosts[host].address);
+            self.world.hosts[host].address += 100;
+            trace!(self, "operator: host {} moves to {}", host + 1, self.world.hosts[host].address);
         }
     }
 
@@ -104,7 +104,9 @@ impl Simulator {
     }
 
     pub(super) fn set_clock(&mut self, host: usize, error: i64) {
-        if std::mem::replace(&mut self.hosts[host].clock_error, error) != error {
+        let change = error - std::mem::replace(&mut self.hosts[host].clock_error, error);
+        self.world.hosts[host].date_error += change;
+        if change != 0 {
             trace!(self, "operator: the clock of host {} is off by {} h", host + 1, error / HOUR);
         }
         self.note_wrong_clocks();
@@ -112,21 +114,21 @@ impl Simulator {
 
     /// A host is stopped, and a founder of a new cluster gets its id and its address.
     pub(super) fn run_second_cluster(&mut self, host: usize) {
-        let has_callers = self.clients.pause_ends <= self.now;
+        let has_callers = self.clients.pause_ends <= self.world.now;
         if !has_callers || !self.random.percent(40) || !self.once(Feature::SecondCluster) {
             return;
         }
         trace!(self, "operator: a second cluster takes the address of host {}", host + 1);
         self.switch_off(host);
         self.operator.displaced = Some(host);
-        self.hosts[STRANGERS.start].address = self.hosts[host].address;
+        self.world.hosts[STRANGERS.start].address = self.world.hosts[host].address;
         let others = (0..HOSTS).filter(|&other| other != host);
         for (stranger, namesake) in STRANGERS.zip([host].into_iter().chain(others)) {
             self.hosts[stranger].id = self.hosts[namesake].id;
         }
         for stranger in STRANGERS {
             self.hosts[stranger].list = Some(self.list_of(STRANGERS));
-            self.hosts[stranger].disk = SimDisk::new(self.random.next());
+            self.world.hosts[stranger].disk = SimDisk::new(self.random.next());
             self.hosts[stranger]
                 .folder
                 .may_refuse
@@ -137,13 +139,13 @@ impl Simulator {
         if self.plan.has(Feature::Add) {
             self.later(2, Step::Add { group: 0, host });
         }
-        self.add(self.plan.progress_bound(), Event::Operator(Step::ReturnAddress { host }));
+        self.world.add(self.plan.progress_bound(), Event::Operator(Step::ReturnAddress { host }));
     }
 
     /// The host comes back, and the rest of the second cluster keeps dialing its address.
     pub(super) fn return_address(&mut self, host: usize) {
         for group in 0..GROUPS {
-            let answers = self.clients.history(STRANGERS.start, group).answers;
+            let answers = self.histories.of(STRANGERS.start, group).answers;
             // Without names, a founder that the first cluster dials may have lost its disk there.
             let is_refused = self.stop_reason(STRANGERS.start, group).is_some();
             check!(

@@ -1,0 +1,132 @@
+//! A turn of a simulated host, and what its engine sees of the world meanwhile.
+
+use std::time::Duration;
+
+use bytes::BytesMut;
+
+use super::harness::Harness;
+use super::network::{End, parse_address};
+use super::world::{Event, FIRST_DATE, SimHost};
+use crate::calls::Answer;
+use crate::engine::{Done, Environment, Job, Operation, Request};
+use crate::metrics::Metrics;
+
+/// Lets the engine of a running host do its work, and plans its next turn.
+pub(super) fn run_turn(harness: &mut impl Harness, host: usize) {
+    let state = &mut harness.world().hosts[host];
+    let Some(mut engine) = state.engine.take() else { return };
+    let mut turn = Turn { host, operations: state.disk.operations(), harness };
+    engine.turn(&mut turn);
+    let end = turn.moment();
+    let world = harness.world();
+    let wait = engine.next_turn().saturating_sub(world.clock(host)).as_micros();
+    let state = &mut world.hosts[host];
+    let has_calls = !state.requests.is_empty() || !state.operations.is_empty();
+    let wait = if has_calls { 0 } else { wait.try_into().unwrap_or(u64::MAX) };
+    (state.turn_at, state.busy_until) = (world.now.saturating_add(wait.max(1)), end);
+    state.engine = Some(engine);
+}
+
+/// Only the operations of the disk take time in a turn. The world's clock stands at its beginning.
+struct Turn<'a, H> {
+    harness: &'a mut H,
+    host: usize,
+    /// The count of the disk's operations before the turn.
+    operations: u64,
+}
+
+impl<H: Harness> Turn<'_, H> {
+    fn state(&mut self) -> &mut SimHost {
+        &mut self.harness.world().hosts[self.host]
+    }
+
+    /// How long the turn has taken.
+    fn elapsed(&mut self) -> u64 {
+        (self.state().disk.operations() - self.operations) * self.state().disk_latency
+    }
+
+    /// The time of the world that the turn has reached.
+    fn moment(&mut self) -> u64 {
+        self.harness.world().now + self.elapsed()
+    }
+
+    fn end(&mut self, connection: u64) -> End {
+        (self.host, self.state().life, connection)
+    }
+
+    /// Plans an event at the other end of a connection, after what was sent before.
+    fn reach(&mut self, connection: u64, event: fn(End) -> Event<H::Event>) -> Option<End> {
+        let end = self.end(connection);
+        let other = self.harness.world().network.other(end)?;
+        let (now, latency) = (self.moment(), self.harness.latency(self.host, other.0));
+        let world = self.harness.world();
+        let arrival = world.network.arrival(other, now, latency);
+        world.add_at(arrival, event(other));
+        Some(other)
+    }
+}
+
+impl<H: Harness> Environment for Turn<'_, H> {
+    fn now(&mut self) -> Duration {
+        self.harness.world().clock(self.host) + Duration::from_micros(self.elapsed())
+    }
+
+    fn time(&mut self) -> Duration {
+        let date = FIRST_DATE + self.harness.world().now;
+        Duration::from_micros(date.saturating_add_signed(self.state().date_error))
+    }
+
+    fn dial(&mut self, connection: u64, _host: u64, address: &str) {
+        // Who has the address is known only on arrival, so the trip is that of the dialer's link.
+        let at = self.moment() + self.harness.latency(self.host, self.host);
+        let event = Event::Accept(self.end(connection), parse_address(address));
+        self.harness.world().add_at(at, event);
+    }
+
+    fn send(&mut self, connection: u64, bytes: &mut BytesMut) {
+        let sent = bytes.split_to(self.harness.sendable(bytes.len()));
+        if let Some(other) = self.reach(connection, Event::Arrive) {
+            self.harness.world().network.send(other, sent.to_vec());
+        }
+    }
+
+    fn close(&mut self, connection: u64) {
+        self.reach(connection, Event::Closed);
+    }
+
+    fn take_requests(&mut self, requests: &mut Vec<Request>) {
+        requests.append(&mut self.state().requests);
+    }
+
+    fn take_operations(&mut self, operations: &mut Vec<Operation>) {
+        operations.append(&mut self.state().operations);
+    }
+
+    fn answer(&mut self, answers: &mut Vec<(u64, Answer)>) {
+        for (call, answer) in answers.drain(..) {
+            self.harness.on_answer(self.host, call, answer);
+        }
+    }
+
+    fn run(&mut self, job: Job) {
+        let now = self.moment();
+        let due = self.harness.job_due(self.host, &job, now);
+        self.harness.world().add_at(due, Event::Job(self.host, Box::new(job)));
+    }
+
+    fn run_now(&mut self, job: Job) -> Option<Done> {
+        if self.harness.is_call_slow(self.host) {
+            self.run(job);
+            return None;
+        }
+        Some(job.run())
+    }
+
+    fn event(&mut self, event: crate::Event) {
+        self.harness.on_event(self.host, event);
+    }
+
+    fn publish(&mut self, metrics: &Metrics) {
+        self.harness.on_publish(self.host, metrics);
+    }
+}

@@ -1,0 +1,170 @@
+//! What a simulation adds to the [`World`], and the loop that runs both. The test kit is one
+//! harness, and the host's own simulator is another.
+
+use super::environment::run_turn;
+use super::network::End;
+use super::world::{Event, MILLIS, World};
+use crate::calls::Answer;
+use crate::engine::{Engine, Job};
+use crate::metrics::Metrics;
+
+/// After this time the network tries again to deliver bytes across a cut.
+const RETRANSMISSION: u64 = 100 * MILLIS;
+/// After this time a host learns that it has dialed in vain.
+const REFUSAL: u64 = 10 * MILLIS;
+
+/// How long things take in a world, and what goes wrong on the way. The defaults have no faults.
+pub trait Conditions {
+    /// The time of one trip across the network.
+    fn latency(&mut self, from: usize, to: usize) -> u64;
+
+    /// When a job is done that a host hands over at the moment `at`.
+    fn job_due(&mut self, host: usize, job: &Job, at: u64) -> u64;
+
+    /// The time between an input and the turn that takes it.
+    fn reaction_time(&mut self) -> u64 {
+        0
+    }
+
+    /// Whether a call of a state machine that is usually quick takes as long as a job.
+    fn is_call_slow(&mut self, _host: usize) -> bool {
+        false
+    }
+
+    /// How many of these bytes a connection takes now.
+    fn sendable(&mut self, len: usize) -> usize {
+        len
+    }
+
+    /// May change bytes before they arrive.
+    fn damage(&mut self, _bytes: &mut [u8]) {}
+
+    /// Whether two hosts may connect, if the network lets them.
+    fn may_connect(&self, _from: usize, _to: usize) -> bool {
+        true
+    }
+}
+
+/// The owner of a world: it makes the calls and the faults, and gets what the hosts report.
+///
+/// `on_answer`, `on_event` and `on_publish` come during a turn. They may queue calls, but must not
+/// stop a host.
+pub trait Harness: Conditions + Sized {
+    /// What it plans with [`World::add`].
+    type Event;
+
+    fn world(&mut self) -> &mut World<Self::Event>;
+
+    fn on_due(&mut self, event: Self::Event);
+
+    fn before_turn(&mut self, host: usize);
+
+    fn on_answer(&mut self, host: usize, call: u64, answer: Answer);
+
+    fn on_event(&mut self, host: usize, event: crate::Event);
+
+    fn on_publish(&mut self, _host: usize, _metrics: &Metrics) {}
+
+    fn after_turn(&mut self, host: usize);
+
+    fn after_job(&mut self, _host: usize) {}
+
+    fn after_step(&mut self) {}
+
+    fn run_for(&mut self, time: u64) {
+        let end = self.world().now.saturating_add(time);
+        while self.step(end) {}
+        self.world().now = end;
+    }
+
+    /// Handles the next event or turn, unless it comes after `end`. Returns whether there was one.
+    fn step(&mut self, end: u64) -> bool {
+        let world = self.world();
+        let turn = world.next_turn().filter(|(at, _)| *at <= end);
+        let limit = turn.map_or(end, |(at, _)| at);
+        if let Some(next) = world.queue.first_entry().filter(|next| next.key().0 <= limit) {
+            world.now = next.key().0;
+            let event = next.remove();
+            handle(self, event);
+        } else if let Some((at, host)) = turn {
+            world.now = at;
+            self.before_turn(host);
+            run_turn(self, host);
+            self.after_turn(host);
+        } else {
+            return false;
+        }
+        self.after_step();
+        true
+    }
+}
+
+fn handle<H: Harness>(harness: &mut H, event: Event<H::Event>) {
+    let world = harness.world();
+    let receiver = match event {
+        Event::Connected(at) | Event::Arrive(at) | Event::Closed(at) => {
+            world.is_alive(at).then_some(at.0)
+        }
+        Event::Job(host, _) => Some(host),
+        Event::Accept(..) | Event::Harness(_) => None,
+    };
+    let busy_until = receiver.map_or(0, |host| world.hosts[host].busy_until);
+    match event {
+        _ if busy_until > world.now => world.add_at(busy_until, event),
+        Event::Accept(from, address) => accept(harness, from, address),
+        Event::Connected(at) => tell_end(harness, at, &mut |engine| engine.on_connected(at.2)),
+        Event::Arrive(at) => arrive(harness, at),
+        Event::Closed(at) => {
+            world.network.disconnect(at);
+            tell_end(harness, at, &mut |engine| engine.on_closed(at.2, "closed"));
+        }
+        Event::Job(host, job) => {
+            let done = job.run();
+            engine_for_input(harness, host).on_done(done);
+            harness.after_job(host);
+        }
+        Event::Harness(event) => harness.on_due(event),
+    }
+}
+
+/// The engine of a running host, which then has a turn soon.
+fn engine_for_input<H: Harness>(harness: &mut H, host: usize) -> &mut Engine {
+    let after = harness.reaction_time();
+    let world = harness.world();
+    world.wake(host, after);
+    world.hosts[host].engine.as_mut().expect("inputs come between the turns of a running host")
+}
+
+/// Gives the engine at this end an input, unless its process has ended.
+fn tell_end(harness: &mut impl Harness, at: End, tell: &mut dyn FnMut(&mut Engine)) {
+    if harness.world().is_alive(at) {
+        tell(engine_for_input(harness, at.0));
+    }
+}
+
+fn accept(harness: &mut impl Harness, from: End, address: Option<u64>) {
+    let world = harness.world();
+    let listens = |&host: &usize| world.is_up(host) && Some(world.hosts[host].address) == address;
+    let to = (0..world.hosts.len()).find(listens);
+    let to = to.filter(|&to| world.is_alive(from) && world.network.can_dial(from.0, to));
+    let Some(to) = to.filter(|&to| harness.may_connect(from.0, to)) else {
+        return harness.world().report_closed(from, REFUSAL);
+    };
+    let connection = engine_for_input(harness, to).on_accepted();
+    let latency = harness.latency(to, from.0);
+    let world = harness.world();
+    world.network.connect(from, (to, world.hosts[to].life, connection));
+    world.add_at(world.now + latency, Event::Connected(from));
+}
+
+fn arrive(harness: &mut impl Harness, at: End) {
+    let world = harness.world();
+    let Some(other) = world.network.other(at) else { return };
+    let held_until = world.network.held_until(at);
+    if held_until > world.now || world.network.is_cut(other.0, at.0) {
+        world.add_at(held_until.max(world.now + RETRANSMISSION), Event::Arrive(at));
+    } else if let Some(mut bytes) = world.network.receive(at) {
+        harness.damage(&mut bytes);
+        tell_end(harness, at, &mut |engine| engine.on_received(at.2, &bytes));
+    }
+}

@@ -1,0 +1,193 @@
+//! The simulated world: hosts with their disks and clocks, a network, and a queue of events in
+//! virtual time. Times are in microseconds. A [`Harness`](super::harness::Harness) runs it.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftcore_log::{Folder, PowerLoss, SimDisk};
+
+use super::network::{End, Network, address_text};
+use super::random::Random;
+use crate::engine::{Engine, Job, Operation, Request};
+use crate::error::Error;
+use crate::options::Options;
+
+pub const MILLIS: u64 = 1000;
+pub const SECONDS: u64 = 1000 * MILLIS;
+/// The date at which every simulation begins: 2030-01-01, since 1970.
+pub const FIRST_DATE: u64 = 1_893_456_000 * SECONDS;
+
+pub(super) enum Event<E> {
+    /// A connection from this end reaches an address.
+    Accept(End, Option<u64>),
+    Connected(End),
+    Arrive(End),
+    Closed(End),
+    Job(usize, Box<Job>),
+    Harness(E),
+}
+
+/// A machine, and the process that runs on it between a start and a stop.
+pub struct SimHost {
+    pub address: u64,
+    pub disk: SimDisk,
+    /// How long each operation of the disk takes during a turn.
+    pub disk_latency: u64,
+    /// How much faster its clock runs than that of the world, in parts per million.
+    pub drift: u64,
+    /// How far its date is off.
+    pub date_error: i64,
+    /// It has no turn and takes no input before this moment.
+    pub busy_until: u64,
+    /// Counts its stops, so that nothing reaches the next process that was meant for this one.
+    pub life: u64,
+    /// When the process was started. `None` while the host is down.
+    started: Option<u64>,
+    /// `None` also while it has its turn.
+    pub(super) engine: Option<Engine>,
+    pub(super) turn_at: u64,
+    /// The calls that the engine has not taken yet.
+    pub(super) requests: Vec<Request>,
+    pub(super) operations: Vec<Operation>,
+}
+
+impl SimHost {
+    fn new(address: u64, disk: SimDisk) -> Self {
+        Self {
+            address,
+            disk,
+            disk_latency: 0,
+            drift: 0,
+            date_error: 0,
+            busy_until: 0,
+            life: 0,
+            started: None,
+            engine: None,
+            turn_at: 0,
+            requests: Vec::new(),
+            operations: Vec::new(),
+        }
+    }
+
+    pub const fn engine(&self) -> Option<&Engine> {
+        self.engine.as_ref()
+    }
+}
+
+/// `E` are the events of its harness. Hosts are named by their place in `hosts`.
+pub struct World<E> {
+    pub now: u64,
+    pub random: Random,
+    pub network: Network,
+    pub hosts: Vec<SimHost>,
+    /// The events by their time, and then by the order in which they were added.
+    pub(super) queue: BTreeMap<(u64, u64), Event<E>>,
+    added: u64,
+}
+
+impl<E> World<E> {
+    /// The hosts are down, and have empty disks. Host `n` has the address `n + 1`.
+    pub fn new(seed: u64, hosts: usize) -> Self {
+        let mut random = Random::new(seed);
+        let host = |address| SimHost::new(address, SimDisk::new(random.next()));
+        let hosts = (1..=hosts as u64).map(host).collect();
+        let (network, queue) = (Network::default(), BTreeMap::new());
+        Self { now: 0, random, network, hosts, queue, added: 0 }
+    }
+
+    pub fn is_up(&self, host: usize) -> bool {
+        self.hosts[host].started.is_some()
+    }
+
+    /// The time since the start of a host by its own clock. Deadlines of calls count from there.
+    pub fn clock(&self, host: usize) -> Duration {
+        let SimHost { started, drift, .. } = self.hosts[host];
+        let age = started.map_or(0, |started| self.now - started);
+        Duration::from_micros(age + age * drift / 1_000_000)
+    }
+
+    /// Plans an event of the harness.
+    pub fn add(&mut self, after: u64, event: E) {
+        self.add_at(self.now + after, Event::Harness(event));
+    }
+
+    /// Takes the next event of the harness out of the queue.
+    pub(super) fn take_planned(&mut self) -> Option<E> {
+        let planned = self.queue.iter().find(|(_, event)| matches!(event, Event::Harness(_)));
+        let key = *planned?.0;
+        let Event::Harness(event) = self.queue.remove(&key)? else { return None };
+        Some(event)
+    }
+
+    pub(super) fn add_at(&mut self, at: u64, event: Event<E>) {
+        self.added += 1;
+        self.queue.insert((at, self.added), event);
+    }
+
+    /// Makes an engine for the address of a host, on any disk.
+    pub fn open(&mut self, host: usize, disk: SimDisk, options: &Options) -> Result<Engine, Error> {
+        let seed = self.random.next();
+        let folder = Folder::open_on(Arc::new(disk), &options.log)?;
+        Engine::new(options, folder, &address_text(self.hosts[host].address), seed)
+    }
+
+    /// Starts a host that is down.
+    pub fn start(&mut self, host: usize, options: &Options) -> Result<&Engine, Error> {
+        let engine = self.open(host, self.hosts[host].disk.clone(), options)?;
+        let host = &mut self.hosts[host];
+        (host.started, host.turn_at, host.busy_until) = (Some(self.now), self.now, self.now);
+        Ok(host.engine.insert(engine))
+    }
+
+    /// Ends the process of a host, and returns its engine. Without power its disk loses what was
+    /// not synced. Its connections stay until the harness drops them.
+    pub fn stop(&mut self, host: usize, loss: Option<PowerLoss>) -> Option<Engine> {
+        let state = &mut self.hosts[host];
+        if let Some(loss) = loss {
+            state.disk = state.disk.restart(loss);
+        }
+        // A job may own the state machine, which must be gone before the next one is made.
+        self.queue.retain(|_, event| !matches!(event, Event::Job(owner, _) if *owner == host));
+        state.requests.clear();
+        state.operations.clear();
+        state.life += 1;
+        state.started = None;
+        state.engine.take()
+    }
+
+    /// Queues a call. A host that is down takes it after its start.
+    pub fn request(&mut self, host: usize, request: Request) {
+        self.hosts[host].requests.push(request);
+        self.wake(host, 0);
+    }
+
+    /// The same for an operation.
+    pub fn operate(&mut self, host: usize, operation: Operation) {
+        let SimHost { requests, operations, .. } = &mut self.hosts[host];
+        operations.push(Operation { requests_before: requests.len(), ..operation });
+        self.wake(host, 0);
+    }
+
+    /// Gives a host a turn after this time at the latest.
+    pub(super) fn wake(&mut self, host: usize, after: u64) {
+        let host = &mut self.hosts[host];
+        host.turn_at = host.turn_at.min(self.now + after);
+    }
+
+    /// The next turn: its time and its host.
+    pub(super) fn next_turn(&self) -> Option<(u64, usize)> {
+        let running = self.hosts.iter().zip(0..).filter(|(host, _)| host.started.is_some());
+        running.map(|(host, place)| (host.turn_at.max(host.busy_until).max(self.now), place)).min()
+    }
+
+    /// Whether the process that had this end of a connection still runs.
+    pub(super) fn is_alive(&self, (host, life, _): End) -> bool {
+        self.is_up(host) && self.hosts[host].life == life
+    }
+
+    /// Tells an end of a connection after this time that it is closed.
+    pub fn report_closed(&mut self, at: End, after: u64) {
+        self.add_at(self.now + after, Event::Closed(at));
+    }
+}
