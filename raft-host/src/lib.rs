@@ -148,7 +148,9 @@ pub use crate::recover::{
     recover_survivor,
 };
 #[doc(hidden)]
-pub use crate::recover::{inspect_survivor_on, plan_recovery_on, reporting_hosts};
+pub use crate::recover::{
+    inspect_survivor_on, plan_recovery_on, recover_lost_quorum_on, reporting_hosts,
+};
 pub use crate::restore::{Restored, restore_backup};
 #[doc(hidden)]
 pub use crate::restore::{check_restored_members, restore_backup_on};

@@ -6,10 +6,8 @@ use raftcore::{Config, HardState, Node, Position, Storage, Term};
 use raftcore_log::{Folder, GroupStorage};
 
 use super::decision::{Survey, Survivor};
-use super::unix_micros;
 use crate::engine::{GroupIdentity, GroupRecords, HOST_GROUP, HostRecords, Seat, raised_term};
 use crate::error::Error;
-use crate::runtime::random;
 
 fn failed(error: impl std::fmt::Display) -> Error {
     Error::stopped(error.to_string())
@@ -52,14 +50,19 @@ fn node(storage: &GroupStorage, seat: Seat) -> Result<Node<GroupStorage>, Error>
 
 /// Makes this the only member, in a term far above `known`. It is one write, which the next sync
 /// stores: all of it happens, or nothing.
-pub(super) fn go_on_alone(storage: &GroupStorage, seat: Seat, known: Term) -> Result<(), Error> {
+pub(super) fn go_on_alone(
+    storage: &GroupStorage,
+    seat: Seat,
+    known: Term,
+    (random, unix_micros): (u64, u64),
+) -> Result<(), Error> {
     let mut node = node(storage, seat)?;
     node.recover_lost_quorum().map_err(failed)?;
     let mut ready = node.ready().map_err(failed)?.unwrap_or_default();
-    let (term, commit) = (raised_term(known, unix_micros()), node.hard_state().commit);
+    let (term, commit) = (raised_term(known, unix_micros), node.hard_state().commit);
     ready.hard_state = Some(HardState { term, commit, ..HardState::default() });
     // Another survivor, or a copy of this one, may have the same log and be recovered as well.
-    let seat = Seat { identity: GroupIdentity(random().max(1)), ..seat };
+    let seat = Seat { identity: GroupIdentity(random.max(1)), ..seat };
     Ok(seat.write_with(storage, &ready)?)
 }
 

@@ -17,6 +17,7 @@ pub use self::survivor::{
 use crate::engine::{GroupId, GroupRecords};
 use crate::error::Error;
 use crate::paths;
+use crate::runtime::random;
 use decision::{Decision, Survey, TwoHistories, decide};
 
 /// A group that was recovered with one member.
@@ -37,9 +38,10 @@ impl Recovered {
         decision: &Decision,
         survey: &Survey,
         (opened, path): (&Folder, &Path),
+        random_and_time: (u64, u64),
     ) -> Result<Self, Error> {
         let (group, survivor) = (decision.group, &survey.groups[&decision.group]);
-        folder::go_on_alone(&opened.group(group)?, survivor.seat, decision.term)?;
+        folder::go_on_alone(&opened.group(group)?, survivor.seat, decision.term, random_and_time)?;
         Ok(Self { group, folder: path.to_owned(), last: survivor.last.index.0 })
     }
 }
@@ -63,6 +65,20 @@ impl Recovered {
 /// what was recovered before stays so, and the call can be repeated.
 pub fn recover_lost_quorum(folders: &[&Path]) -> Result<Vec<Recovered>, Error> {
     let opened = folders.iter().copied().map(open_existing).collect::<Result<Vec<Folder>, _>>()?;
+    recover_lost_quorum_on(&opened, folders, &mut random_and_time)
+}
+
+/// For the simulator: [`recover_lost_quorum`] on open folders, which have these paths. Each
+/// recovered group takes a random number and the time from `random_and_time`.
+///
+/// # Errors
+/// As [`recover_lost_quorum`].
+#[doc(hidden)]
+pub fn recover_lost_quorum_on(
+    opened: &[Folder],
+    folders: &[&Path],
+    random_and_time: &mut dyn FnMut() -> (u64, u64),
+) -> Result<Vec<Recovered>, Error> {
     let surveys = opened.iter().map(folder::survey).collect::<Result<Vec<Survey>, _>>()?;
     let decisions = decide(&surveys).map_err(|TwoHistories { group, folders: places }| {
         let [one, other] = places.map(|place| folders[place].display());
@@ -82,7 +98,7 @@ pub fn recover_lost_quorum(folders: &[&Path]) -> Result<Vec<Recovered>, Error> {
         if !decision.has_quorum {
             let place = decision.newest;
             let newest = (&opened[place], folders[place]);
-            recovered.push(Recovered::go_on(decision, &surveys[place], newest)?);
+            recovered.push(Recovered::go_on(decision, &surveys[place], newest, random_and_time())?);
             opened[place].sync()?;
         }
     }
@@ -113,6 +129,10 @@ pub(crate) fn needs_stopped_host(error: raftcore_log::Error) -> Error {
         ErrorKind::Locked => Error::stopped(format!("{error}: stop its host first")),
         _ => error.into(),
     }
+}
+
+fn random_and_time() -> (u64, u64) {
+    (random(), unix_micros())
 }
 
 /// The wall clock, in microseconds since 1970.

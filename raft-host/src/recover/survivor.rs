@@ -5,7 +5,7 @@ use std::path::Path;
 use raftcore_log::Folder;
 
 use super::decision::{Decision, Survey, TwoHistories, decide};
-use super::{Recovered, folder, open_existing, report};
+use super::{Recovered, folder, open_existing, random_and_time, report};
 use crate::engine::{GroupId, GroupRecords};
 use crate::error::Error;
 
@@ -86,7 +86,8 @@ pub fn recover_survivor(folder: &Path, reports: &[&str]) -> Result<Vec<Recovered
             RecoveryAction::Keep => {}
             RecoveryAction::Leave => GroupRecords::leave(&opened, GroupId(decision.group))?,
             RecoveryAction::Continue => {
-                recovered.push(Recovered::go_on(decision, &surveys[own], (&opened, folder))?);
+                let (survey, place) = (&surveys[own], (&opened, folder));
+                recovered.push(Recovered::go_on(decision, survey, place, random_and_time())?);
             }
         }
     }

@@ -1,13 +1,24 @@
 //! Whole hosts in virtual time, under faults and under the mistakes of an operator.
 //!
-//! `cargo test --release -p raftcore-host --test sim` runs some seeds. A failure prints its seed
-//! and the command that replays it.
+//! `cargo test --release -p raftcore-host --test sim` runs the seeds 1 to 30. A failure prints its
+//! seed and the command that replays it. Only `HOST_SIM_SECONDS` makes a run depend on a clock.
+//!
+//! The event queue, the network, the disks, the hosts' environment and the comparison of the members
+//! are those of the test kit, in `raftcore_host::testing::parts`. The files here add to them:
+//!
+//! | file | what it has |
+//! |---|---|
+//! | `simulator`, `host`, `machine` | the harness, and the program on each host |
+//! | `plan` | the features that a seed enables |
+//! | `conditions`, `faults` | delays, and faults of processes, disks and the network |
+//! | `clients`, `operator` | the calls, and what a person does; `operator/mod.rs` has the run |
+//! | `history`, `roster`, `progress`, `rest` | the rules for answers, members, progress and rest |
 //!
 //! | variable | meaning |
 //! |---|---|
 //! | `HOST_SIM_SEED=N` | Runs this seed only. |
-//! | `HOST_SIM_FIRST=N` | Begins with this seed. |
-//! | `HOST_SIM_SECONDS=S`, `HOST_SIM_EVENTS=N` | Runs new seeds for so long, or so many events. |
+//! | `HOST_SIM_FIRST=N` | Begins with this seed, and not with 1. |
+//! | `HOST_SIM_SECONDS=S`, `HOST_SIM_EVENTS=N` | Runs more seeds: for so long, or so many events. |
 //! | `HOST_SIM_OPERATOR=all` | The default: each seed enables some of the features in `plan`. |
 //! | `HOST_SIM_OPERATOR=all,-clock` | The same subsets, without this feature. |
 //! | `HOST_SIM_OPERATOR=wipe,remove` | Each seed enables exactly these; `none` enables none. |
@@ -37,7 +48,8 @@ use plan::Plan;
 use simulator::Simulator;
 
 fn number(name: &str) -> Option<u64> {
-    std::env::var(name).ok()?.parse().ok()
+    let text = std::env::var(name).ok().filter(|text| !text.is_empty())?;
+    Some(text.parse().unwrap_or_else(|_| panic!("{name}: {text:?} is not a number")))
 }
 
 /// The features that the operator may use.
@@ -109,7 +121,7 @@ fn hosts_keep_their_word_under_faults() {
         events += count;
         seed += 1;
     }
-    println!("{} seeds, {events} events, {:?}", seed - first, start.elapsed());
+    println!("{} seeds from {first}, {events} events, {:?}", seed - first, start.elapsed());
     for (kind, failed) in &failures {
         let seeds: Vec<u64> = failed.iter().map(|(seed, _)| *seed).take(12).collect();
         println!("\n{} x {kind}, seeds {seeds:?}", failed.len());
@@ -120,5 +132,7 @@ fn hosts_keep_their_word_under_faults() {
 
 #[test]
 fn a_seed_gives_the_same_run_again() {
-    assert_eq!(run(5, "all"), run(5, "all"));
+    for selection in ["all", "recover"] {
+        assert_eq!(run(5, selection), run(5, selection));
+    }
 }

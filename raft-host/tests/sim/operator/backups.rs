@@ -127,11 +127,7 @@ impl Simulator {
     pub(super) fn restore_new_cluster(&mut self) {
         let backups: [GroupBackup; GROUPS] = std::array::from_fn(|group| self.pick_backup(group));
         let statuses = self.hosts[..HOSTS].iter().flat_map(|host| &host.statuses);
-        let mut old_term = statuses.map(|status| status.term).max().unwrap_or(0);
-        if self.plan.has(Feature::Recover) {
-            // A recovery takes its term from the real clock.
-            old_term = backups.iter().map(|backup| backup.info.term).min().unwrap_or(0);
-        }
+        let old_term = statuses.map(|status| status.term).max().unwrap_or(0);
         let mut new =
             Self::new(self.world.now, self.random.next(), self.plan.clone(), self.trace_level);
         new.events = self.events;

@@ -1,42 +1,16 @@
-//! The recovery of a lost quorum. `recover_lost_quorum` takes paths, so the simulated folder goes
-//! to a temporary directory and back.
+//! The recovery of a lost quorum.
 
 use std::path::Path;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::{fs, io};
+use std::sync::Arc;
 
-use raftcore_host::recover_lost_quorum;
-use raftcore_log::{Disk, PowerLoss, SimDisk};
+use raftcore_host::recover_lost_quorum_on;
+use raftcore_host::testing::parts::FIRST_DATE;
+use raftcore_log::{Folder, PowerLoss};
 
 use crate::failure::check;
 use crate::plan::Feature;
 use crate::roster::{Roster, place};
 use crate::simulator::{GROUPS, HOSTS, Simulator, trace};
-
-/// Tests run at the same time, and each needs a directory of its own.
-static DIRECTORIES: AtomicU64 = AtomicU64::new(0);
-
-fn export(disk: &SimDisk, path: &Path) -> io::Result<()> {
-    fs::create_dir_all(path)?;
-    for name in disk.list()? {
-        let file = disk.open(&name)?;
-        let mut bytes = vec![0; file.bytes()? as usize];
-        file.read(0, &mut bytes)?;
-        fs::write(path.join(name), bytes)?;
-    }
-    Ok(())
-}
-
-fn import(path: &Path, disk: &SimDisk) -> io::Result<()> {
-    let mut entries = fs::read_dir(path)?.collect::<io::Result<Vec<_>>>()?;
-    entries.sort_by_key(fs::DirEntry::file_name);
-    for entry in entries {
-        let file = disk.create(&entry.file_name().to_string_lossy())?;
-        file.write(0, &fs::read(entry.path())?)?;
-        file.sync()?;
-    }
-    disk.sync()
-}
 
 impl Simulator {
     /// All other hosts lose their folders, and this one goes on alone.
@@ -75,21 +49,19 @@ impl Simulator {
             roster.has_left = std::array::from_fn(|other| other != host);
         }
         self.note_wrong_clocks();
-        self.recover(host).expect("the temporary directory works");
+        self.recover(host);
     }
 
-    fn recover(&mut self, host: usize) -> io::Result<()> {
-        let number = DIRECTORIES.fetch_add(1, Ordering::Relaxed);
-        let name = format!("host-sim-{}-{number}", std::process::id());
-        let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
-        export(&self.world.hosts[host].disk, &path)?;
-        let recovered = recover_lost_quorum(&[&path]);
-        let disk = SimDisk::new(self.random.next());
-        import(&path, &disk)?;
-        fs::remove_dir_all(&path)?;
+    fn recover(&mut self, host: usize) {
+        let disk = self.world.hosts[host].disk.clone();
+        disk.set_capacity(None);
+        self.hosts[host].is_disk_limited = false;
+        let folder = Folder::open_on(Arc::new(disk), &self.options(host).log);
+        let mut random_and_time = || (self.random.next(), FIRST_DATE + self.world.now);
+        let recovered = folder.map_err(Into::into).and_then(|folder| {
+            recover_lost_quorum_on(&[folder], &[Path::new("survivor")], &mut random_and_time)
+        });
         let is_whole = recovered.as_ref().is_ok_and(|groups| groups.len() == GROUPS);
         check!(is_whole, "recovery", "host {}: {recovered:?}", host + 1);
-        (self.world.hosts[host].disk, self.hosts[host].is_disk_limited) = (disk, false);
-        Ok(())
     }
 }
