@@ -5,134 +5,99 @@ use std::fmt;
 
 use raftcore_host::testing::parts::{MILLIS, Random, SECONDS};
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Feature {
-    /// Empties a folder, or replaces a disk whose log is damaged.
-    Wipe,
-    /// Puts back a copy of a folder whose later state another host knows.
-    OldCopy,
-    /// Puts back a copy that is too recent for other hosts to tell it from the folder.
-    YoungCopy,
-    /// Runs an old copy beside the original.
-    Clone,
-    /// Copies a running host and starts the copy at once. Either of them may win.
-    LiveClone,
-    /// Starts two hosts with each other's folders.
-    Swap,
-    EmptyDatabase,
-    Add,
-    /// Removes a member, and may switch it off as soon as the call has returned.
-    Remove,
-    /// Removes a member and adds it again.
-    Readd,
-    /// Adds a host and removes another.
-    Replace,
-    /// Grows a group to five members or shrinks it to one. It may have 1, 2, 3 or 5 founders.
-    Resize,
-    Transfer,
-    /// Adds a host with a wrong address, and corrects it later.
-    WrongAddress,
-    /// Restarts a host at a new address.
-    Move,
-    /// Restarts a host with other `members`. A joiner names itself.
-    WrongList,
-    /// One founder has other `members` at its first start.
-    FounderList,
-    /// Runs another cluster with the same ids, one of them at the same address.
-    SecondCluster,
-    Clock,
-    Close,
-    /// Keeps a host down for long.
-    SwitchOff,
-    /// Destroys all folders but one, and recovers the lost quorum.
-    Recover,
-    /// Bytes pass in one direction only.
-    OneWay,
-    /// A host can dial but cannot be dialed.
-    Firewall,
-    /// A round trip takes a third of the election timeout, up to a second.
-    SlowLinks,
-    /// A host stands still for minutes.
-    LongPause,
-    /// Bytes arrive after their sender has restarted.
-    LateBytes,
-    /// Snapshots have several chunks.
-    BigSnapshots,
-    /// A snapshot is made after a few entries, so members often need one.
-    ShortLog,
-    /// Callers open so many sessions that the older ones expire.
-    ExpireSessions,
-    /// All hosts lose power right after a change of the voters, and the leader stays off.
-    Outage,
-    /// A leader sleeps through the removal of a member, and then meets only that host.
-    StaleLeader,
-    /// Each cluster has a name.
-    ClusterNames,
-    /// Callers pause, so that the groups rest.
-    Idle,
-    /// Calls of state machines are slow, and hang on single hosts.
-    SlowMachines,
-    /// Closes a group on a host that keeps running, and opens it again.
-    CloseGroup,
-    /// Hosts balance their leaders, and durable state machines persist at intervals.
-    Balance,
-    /// Some commands set a deadline, some have request ids, and some reads are local.
-    Service,
-    /// Restarts hosts with newer and older programs, and raises the state machine's version.
-    Upgrade,
-    /// Compares the members' digests.
-    Verify,
-    /// A command fails on every member, and is skipped.
-    FailingCommand,
-    /// Takes backups, and after the run restores them into a new cluster.
-    Backup,
+/// Declares each feature with its name, and the percentage of seeds that enable it.
+macro_rules! features {
+    ($($(#[$doc:meta])* $feature:ident = ($name:literal, $percent:literal),)+) => {
+        #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+        pub(crate) enum Feature {
+            $($(#[$doc])* $feature,)+
+        }
+
+        const FEATURES: &[(Feature, &str, u64)] = &[$((Feature::$feature, $name, $percent),)+];
+    };
 }
 
-/// Each feature, its name, and the percentage of seeds that enable it.
-const FEATURES: [(Feature, &str, u64); 42] = [
-    (Feature::Wipe, "wipe", 35),
-    (Feature::OldCopy, "old-copy", 25),
-    (Feature::YoungCopy, "young-copy", 12),
-    (Feature::Clone, "clone", 15),
-    (Feature::LiveClone, "live-clone", 10),
-    (Feature::Swap, "swap", 10),
-    (Feature::EmptyDatabase, "empty-database", 20),
-    (Feature::Add, "add", 50),
-    (Feature::Remove, "remove", 35),
-    (Feature::Readd, "readd", 25),
-    (Feature::Replace, "replace", 25),
-    (Feature::Resize, "resize", 35),
-    (Feature::Transfer, "transfer", 35),
-    (Feature::WrongAddress, "wrong-address", 15),
-    (Feature::Move, "move", 15),
-    (Feature::WrongList, "wrong-list", 15),
-    (Feature::FounderList, "founder-list", 6),
-    (Feature::SecondCluster, "second-cluster", 12),
-    (Feature::Clock, "clock", 15),
-    (Feature::Close, "close", 25),
-    (Feature::SwitchOff, "switch-off", 30),
-    (Feature::Recover, "recover", 4),
-    (Feature::OneWay, "one-way", 30),
-    (Feature::Firewall, "firewall", 15),
-    (Feature::SlowLinks, "slow-links", 15),
-    (Feature::LongPause, "long-pause", 10),
-    (Feature::LateBytes, "late-bytes", 30),
-    (Feature::BigSnapshots, "big-snapshots", 6),
-    (Feature::ShortLog, "short-log", 15),
-    (Feature::ExpireSessions, "expire-sessions", 1),
-    (Feature::Outage, "outage", 25),
-    (Feature::StaleLeader, "stale-leader", 10),
-    (Feature::ClusterNames, "cluster-names", 50),
-    (Feature::Idle, "idle", 50),
-    (Feature::SlowMachines, "slow-machines", 40),
-    (Feature::CloseGroup, "close-group", 30),
-    (Feature::Balance, "balance", 25),
-    (Feature::Service, "service", 50),
-    (Feature::Upgrade, "upgrade", 30),
-    (Feature::Verify, "verify", 30),
-    (Feature::FailingCommand, "failing-command", 15),
-    (Feature::Backup, "backup", 30),
-];
+features! {
+    /// Empties a folder, or replaces a disk whose log is damaged.
+    Wipe = ("wipe", 35),
+    /// Puts back a copy of a folder whose later state another host knows.
+    OldCopy = ("old-copy", 25),
+    /// Puts back a copy that is too recent for other hosts to tell it from the folder.
+    YoungCopy = ("young-copy", 12),
+    /// Runs an old copy beside the original.
+    Clone = ("clone", 15),
+    /// Copies a running host and starts the copy at once. Either of them may win.
+    LiveClone = ("live-clone", 10),
+    /// Starts two hosts with each other's folders.
+    Swap = ("swap", 10),
+    EmptyDatabase = ("empty-database", 20),
+    Add = ("add", 50),
+    /// Removes a member, and may switch it off as soon as the call has returned.
+    Remove = ("remove", 35),
+    /// Removes a member and adds it again.
+    Readd = ("readd", 25),
+    /// Adds a host and removes another.
+    Replace = ("replace", 25),
+    /// Grows a group to five members or shrinks it to one. It may have 1, 2, 3 or 5 founders.
+    Resize = ("resize", 35),
+    Transfer = ("transfer", 35),
+    /// Adds a host with a wrong address, and corrects it later.
+    WrongAddress = ("wrong-address", 15),
+    /// Restarts a host at a new address.
+    Move = ("move", 15),
+    /// Restarts a host with other `members`. A joiner names itself.
+    WrongList = ("wrong-list", 15),
+    /// One founder has other `members` at its first start.
+    FounderList = ("founder-list", 6),
+    /// Runs another cluster with the same ids, one of them at the same address.
+    SecondCluster = ("second-cluster", 12),
+    Clock = ("clock", 15),
+    Close = ("close", 25),
+    /// Keeps a host down for long.
+    SwitchOff = ("switch-off", 30),
+    /// Destroys all folders but one, and recovers the lost quorum.
+    Recover = ("recover", 4),
+    /// Bytes pass in one direction only.
+    OneWay = ("one-way", 30),
+    /// A host can dial but cannot be dialed.
+    Firewall = ("firewall", 15),
+    /// A round trip takes a third of the election timeout, up to a second.
+    SlowLinks = ("slow-links", 15),
+    /// A host stands still for minutes.
+    LongPause = ("long-pause", 10),
+    /// Bytes arrive after their sender has restarted.
+    LateBytes = ("late-bytes", 30),
+    /// Snapshots have several chunks.
+    BigSnapshots = ("big-snapshots", 6),
+    /// A snapshot is made after a few entries, so members often need one.
+    ShortLog = ("short-log", 15),
+    /// Callers open so many sessions that the older ones expire.
+    ExpireSessions = ("expire-sessions", 1),
+    /// All hosts lose power right after a change of the voters, and the leader stays off.
+    Outage = ("outage", 25),
+    /// A leader sleeps through the removal of a member, and then meets only that host.
+    StaleLeader = ("stale-leader", 10),
+    /// Each cluster has a name.
+    ClusterNames = ("cluster-names", 50),
+    /// Callers pause, so that the groups rest.
+    Idle = ("idle", 50),
+    /// Calls of state machines are slow, and hang on single hosts.
+    SlowMachines = ("slow-machines", 40),
+    /// Closes a group on a host that keeps running, and opens it again.
+    CloseGroup = ("close-group", 30),
+    /// Hosts balance their leaders, and durable state machines persist at intervals.
+    Balance = ("balance", 25),
+    /// Some commands set a deadline, some have request ids, and some reads are local.
+    Service = ("service", 50),
+    /// Restarts hosts with newer and older programs, and raises the state machine's version.
+    Upgrade = ("upgrade", 30),
+    /// Compares the members' digests.
+    Verify = ("verify", 30),
+    /// A command fails on every member, and is skipped.
+    FailingCommand = ("failing-command", 15),
+    /// Takes backups, and after the run restores them into a new cluster.
+    Backup = ("backup", 30),
+}
 
 /// The settings of one run. Times are in microseconds.
 #[derive(Clone, Debug)]
@@ -152,7 +117,7 @@ impl Plan {
     /// `selection` is the value of `HOST_SIM_OPERATOR`. It changes no other choice of the seed.
     pub(crate) fn new(seed: u64, selection: &str) -> Self {
         let names: Vec<&str> = selection.split(',').collect();
-        let known = FEATURES.map(|(_, name, _)| name);
+        let known: Vec<&str> = FEATURES.iter().map(|(_, name, _)| *name).collect();
         for name in names.iter().map(|name| name.trim_start_matches('-')) {
             let is_known = ["all", "none"].contains(&name) || known.contains(&name);
             assert!(is_known, "HOST_SIM_OPERATOR: {name:?} is none of {known:?}");
@@ -166,7 +131,7 @@ impl Plan {
             base_latency: 0,
             fault_gap: 0,
         };
-        for (feature, name, percent) in FEATURES {
+        for &(feature, name, percent) in FEATURES {
             let is_drawn = random.between(0, 100 * thinning) < percent && names.contains(&"all");
             let is_excluded = names.iter().any(|other| other.strip_prefix('-') == Some(name));
             if (is_drawn || names.contains(&name)) && !is_excluded {

@@ -4,7 +4,6 @@
 use raftcore_host::testing::parts::Harness;
 use raftcore_log::PowerLoss;
 
-use super::Step;
 use crate::failure::check;
 use crate::roster::{list, place};
 use crate::simulator::{CLONE, GROUPS, HOSTS, Simulator, trace};
@@ -134,7 +133,7 @@ impl Simulator {
                 }
             }
         }
-        self.later(10, Step::Inspect);
+        self.later(10, Self::inspect);
     }
 
     /// Wipes a folder that cannot be used, and restarts a host that has stopped.

@@ -5,13 +5,12 @@ use std::sync::Arc;
 use raftcore_host::testing::parts::SECONDS;
 use raftcore_log::{Folder, PowerLoss, SimDisk};
 
-use super::Step;
 use super::limits::WITNESS_TIMEOUTS;
 use crate::failure::check;
 use crate::machine::{Databases, copy_databases};
 use crate::plan::Feature;
 use crate::roster::place;
-use crate::simulator::{CLONE, Event, GROUPS, HOSTS, Simulator, seconds, trace};
+use crate::simulator::{CLONE, GROUPS, HOSTS, Simulator, seconds, trace};
 
 /// What the operator knows of the folder that a host has now.
 #[derive(Debug, Default)]
@@ -103,7 +102,7 @@ impl Simulator {
             self.hosts[host].empty_databases();
         }
         if self.random.percent(30) {
-            self.later(10, Step::PutBack { host });
+            self.later(10, move |this| this.put_back(host));
         }
     }
 
@@ -173,10 +172,10 @@ impl Simulator {
         }
         self.back_up(host);
         if self.random.percent(40) {
-            self.later(2, Step::Restart { host });
+            self.later(2, move |this| this.restart(host));
         }
         let timeouts = self.random.pick(&[2, 20, 60]);
-        self.later(timeouts, Step::PutBack { host });
+        self.later(timeouts, move |this| this.put_back(host));
     }
 
     pub(super) fn put_back(&mut self, host: usize) {
@@ -195,7 +194,7 @@ impl Simulator {
                 self.hosts[CLONE].id = self.hosts[host].id;
                 self.mount_backup(CLONE, backup);
                 self.switch_on(CLONE);
-                self.later(40, Step::EndClone);
+                self.later(40, Self::end_clone);
             }
             _ => self.back_up(host),
         }
@@ -220,7 +219,7 @@ impl Simulator {
         self.operator.racing = Some(host);
         self.quiet_until = self.world.now + self.plan.progress_bound();
         self.operator.end = self.operator.end.max(self.quiet_until + SECONDS);
-        self.world.add(self.plan.progress_bound(), Event::Operator(Step::EndClone));
+        self.after(self.plan.progress_bound(), Self::end_clone);
     }
 
     /// Switches the clone off. An original that lost the race is an old copy, and is wiped.

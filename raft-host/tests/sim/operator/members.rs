@@ -5,7 +5,6 @@ use raftcore_host::testing::parts::address_text;
 use raftcore_host::{Answer, ErrorKind};
 use raftcore_log::PowerLoss;
 
-use super::Step;
 use crate::clients::{Call, add_request, remove_request};
 use crate::conditions::MAX_LATENESS;
 use crate::failure::check;
@@ -102,7 +101,7 @@ impl Simulator {
             if self.random.percent(50) {
                 self.switch_off_for_long(host);
             }
-            self.later(40, Step::Add { group, host });
+            self.later(40, move |this| this.add_member(group, host));
         }
     }
 
@@ -172,7 +171,7 @@ impl Simulator {
         let is_free =
             self.operator.is_active && self.has_faults && self.world.now >= self.quiet_until;
         if before != after && is_free && self.plan.has(Feature::Outage) && self.random.percent(25) {
-            self.world.add(0, Event::Operator(Step::Outage { group, before }));
+            self.after(0, move |this| this.outage(group, before));
         }
     }
 
@@ -188,7 +187,7 @@ impl Simulator {
             self.crash(host, Some(PowerLoss::WholeSectors));
             if leader == Some(host) || (before & !voters) >> host & 1 == 1 {
                 self.switch_off(host);
-                self.later(0, Step::SwitchOn { host });
+                self.later(0, move |this| this.switch_on(host));
             }
         }
         self.leave_alone(self.plan.progress_bound() + 20 * self.plan.timeout);

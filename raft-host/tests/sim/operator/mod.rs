@@ -32,47 +32,7 @@ const RUN_TIMEOUTS: u64 = 120;
 const TOO_MANY_SESSIONS: usize = 10_010;
 
 /// What the operator does at a moment.
-#[derive(Debug)]
-pub(crate) enum Step {
-    /// A random action.
-    Act,
-    /// A look at all hosts, with some cures.
-    Inspect,
-    Add {
-        group: usize,
-        host: usize,
-    },
-    Restart {
-        host: usize,
-    },
-    SwitchOn {
-        host: usize,
-    },
-    PutBack {
-        host: usize,
-    },
-    CorrectList {
-        host: usize,
-    },
-    CorrectClock {
-        host: usize,
-    },
-    /// `before` has a bit for each host that voted before the last change.
-    Outage {
-        group: usize,
-        before: usize,
-    },
-    Upgrade {
-        group: usize,
-        host: usize,
-    },
-    EndClone,
-    /// The second cluster gives back the address of this host.
-    ReturnAddress {
-        host: usize,
-    },
-    EndSecondCluster,
-}
+pub(crate) type Step = Box<dyn FnOnce(&mut Simulator)>;
 
 #[derive(Default)]
 pub(crate) struct Operator {
@@ -118,8 +78,8 @@ impl Simulator {
         self.found();
         self.operator.is_active = true;
         self.operator.end = self.world.now + RUN_TIMEOUTS * self.plan.timeout;
-        self.later(0, Step::Act);
-        self.later(4, Step::Inspect);
+        self.later(0, Self::act);
+        self.later(4, Self::inspect);
         let usual_gap = self.clients.gap;
         while self.world.now < self.operator.end {
             // Callers are slow during a pause of minutes, which keeps the run short.
@@ -183,33 +143,21 @@ impl Simulator {
     }
 
     /// Plans a step within so many election timeouts.
-    fn later(&mut self, timeouts: u64, step: Step) {
-        let after = self.random.between(0, timeouts * self.plan.timeout + 1);
-        self.world.add(after, Event::Operator(step));
+    fn later(&mut self, timeouts: u64, step: impl FnOnce(&mut Self) + 'static) {
+        let time = self.random.between(0, timeouts * self.plan.timeout + 1);
+        self.after(time, step);
     }
 
+    fn after(&mut self, time: u64, step: impl FnOnce(&mut Self) + 'static) {
+        self.world.add(time, Event::Operator(Box::new(step)));
+    }
+
+    /// Takes a step, unless the faults have ended. During a quiet time it waits.
     pub(crate) fn operate(&mut self, step: Step) {
-        if !self.has_faults {
-            return;
-        }
-        if self.world.now < self.quiet_until {
-            self.world.add(self.quiet_until - self.world.now, Event::Operator(step));
-            return;
-        }
-        match step {
-            Step::Act => self.act(),
-            Step::Inspect => self.inspect(),
-            Step::Add { group, host } => self.add_member(group, host),
-            Step::Restart { host } => self.restart(host),
-            Step::SwitchOn { host } => self.switch_on(host),
-            Step::PutBack { host } => self.put_back(host),
-            Step::CorrectList { host } => self.correct_list(host),
-            Step::CorrectClock { host } => self.set_clock(host, 0),
-            Step::Outage { group, before } => self.outage(group, before),
-            Step::Upgrade { group, host } => self.ask_for_upgrade(group, host),
-            Step::EndClone => self.end_clone(),
-            Step::ReturnAddress { host } => self.return_address(host),
-            Step::EndSecondCluster => self.end_second_cluster(),
+        match self.quiet_until.saturating_sub(self.world.now) {
+            _ if !self.has_faults => {}
+            0 => step(self),
+            wait => self.world.add(wait, Event::Operator(step)),
         }
     }
 
@@ -229,11 +177,11 @@ impl Simulator {
             0 | 1 => {
                 trace!(self, "operator: waits");
                 self.leave_alone(self.plan.progress_bound() + 6 * self.plan.timeout);
-                self.later(0, Step::Act);
+                self.later(0, Self::act);
             }
-            2..=8 => self.later(0, Step::Act),
-            9..=20 => self.later(1, Step::Act),
-            _ => self.later(8, Step::Act),
+            2..=8 => self.later(0, Self::act),
+            9..=20 => self.later(1, Self::act),
+            _ => self.later(8, Self::act),
         }
     }
 
@@ -339,7 +287,7 @@ impl Simulator {
         let time = self.random.between(100 * MILLIS, MAX_LATENESS / 2);
         trace!(self, "fault: what host {} sends is delayed by {} ms", host + 1, time / MILLIS);
         self.world.network.hold(host, self.world.now + time);
-        self.world.add(time / 3, Event::Operator(Step::Restart { host }));
+        self.after(time / 3, move |this| this.restart(host));
         // A leader refuses forwarded commands during a transfer.
         if self.plan.has(Feature::Transfer) {
             let other = self.random.index(HOSTS);

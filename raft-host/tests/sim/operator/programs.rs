@@ -19,7 +19,7 @@ impl Simulator {
             1 | 2 => {
                 let newer = (self.hosts[host].program + 1).min(NEWEST);
                 (0..HOSTS).for_each(|host| self.start_program(host, newer));
-                self.later(8, super::Step::Upgrade { group, host });
+                self.later(8, move |this| this.ask_for_upgrade(group, host));
             }
             _ => self.ask_for_upgrade(group, host),
         }

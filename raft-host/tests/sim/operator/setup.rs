@@ -3,7 +3,6 @@
 use raftcore_host::testing::parts::{Harness, SECONDS, address_text};
 use raftcore_log::SimDisk;
 
-use super::Step;
 use crate::failure::check;
 use crate::plan::Feature;
 use crate::roster::place;
@@ -37,7 +36,7 @@ impl Simulator {
     pub(super) fn switch_off_for_long(&mut self, host: usize) {
         if self.hosts[..HOSTS].iter().filter(|host| host.is_off).count() < 2 {
             self.switch_off(host);
-            self.later(70, Step::SwitchOn { host });
+            self.later(70, move |this| this.switch_on(host));
         }
     }
 
@@ -65,7 +64,7 @@ impl Simulator {
             let (founders, extra) = (self.plan.founders, self.random.index(HOSTS));
             self.set_list(host, (0..HOSTS).filter(|&h| h < founders || h == host || h == extra));
             self.restart(host);
-            self.later(20, Step::CorrectList { host });
+            self.later(20, move |this| this.correct_list(host));
         }
     }
 
@@ -99,7 +98,7 @@ impl Simulator {
         if self.hosts.iter().all(|host| host.clock_error == 0) {
             let error = self.random.pick(&[HOUR, -HOUR, 9000 * HOUR, -9000 * HOUR]);
             self.set_clock(host, error);
-            self.later(80, Step::CorrectClock { host });
+            self.later(80, move |this| this.set_clock(host, 0));
         }
     }
 
@@ -137,9 +136,9 @@ impl Simulator {
         }
         // The first cluster may invite the stranger while that is still a founder.
         if self.plan.has(Feature::Add) {
-            self.later(2, Step::Add { group: 0, host });
+            self.later(2, move |this| this.add_member(0, host));
         }
-        self.world.add(self.plan.progress_bound(), Event::Operator(Step::ReturnAddress { host }));
+        self.after(self.plan.progress_bound(), move |this| this.return_address(host));
     }
 
     /// The host comes back, and the rest of the second cluster keeps dialing its address.
@@ -158,7 +157,7 @@ impl Simulator {
         self.switch_off(STRANGERS.start);
         self.operator.displaced = None;
         self.switch_on(host);
-        self.later(80, Step::EndSecondCluster);
+        self.later(80, Self::end_second_cluster);
     }
 
     pub(super) fn end_second_cluster(&mut self) {
