@@ -38,7 +38,7 @@
 //! The exceptions are `wait_for_newer` and `watch_leadership`: they let no time pass, and end
 //! during a later call. Use their forms that return at once.
 
-// The parts of any simulation of hosts.
+// The parts of any simulation of hosts. What they export through `parts` is hidden.
 mod environment;
 #[doc(hidden)]
 mod harness;

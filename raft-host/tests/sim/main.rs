@@ -3,8 +3,8 @@
 //! `cargo test --release -p raftcore-host --test sim` runs the seeds 1 to 30. A failure prints its
 //! seed and the command that replays it. Only `HOST_SIM_SECONDS` makes a run depend on a clock.
 //!
-//! The event queue, the network, the disks, the hosts' environment and the comparison of the members
-//! are those of the test kit, in `raftcore_host::testing::parts`. The files here add to them:
+//! The event queue, the network, the disks, the hosts' environment and the referee that compares
+//! the members are those of the test kit, in `raftcore_host::testing::parts`. The files here add:
 //!
 //! | file | what it has |
 //! |---|---|

@@ -13,7 +13,7 @@ use crate::plan::Plan;
 use crate::progress::Progress;
 use crate::roster::Roster;
 
-/// The hosts of the cluster under test are the first in [`Simulator::hosts`]. Host `n` has id `n + 1`.
+/// The hosts of the cluster under test are the first in the world. Host `n` has id `n + 1`.
 pub(crate) const HOSTS: usize = 5;
 /// The place of the process that runs a clone.
 pub(crate) const CLONE: usize = HOSTS;
