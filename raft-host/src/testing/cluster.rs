@@ -168,6 +168,11 @@ impl Cluster {
         }
     }
 
+    /// Not generic, so that a caller's crate gets no second copy of the world's loop.
+    pub(super) fn advance(&mut self, time: Duration) {
+        self.run_for(time.as_micros() as u64);
+    }
+
     /// Ends the calls that are left between two tasks. Only watches are.
     pub(super) fn refuse_watches(&mut self) {
         let error = Error::misuse(

@@ -6,7 +6,6 @@ use std::{fmt, io};
 
 use super::cluster::Cluster;
 use super::driver::Driver;
-use super::harness::Harness;
 use super::observed::{Observed, Subject};
 use super::referee::{Failure, Referee};
 use crate::calls::lock;
@@ -156,7 +155,7 @@ impl<G> Simulation<G> {
         if time > MAX_ADVANCE {
             return Err(Error::misuse(format!("{time:?} is too long: advance by a week at most")));
         }
-        self.driver.run(move |cluster| cluster.run_for(time.as_micros() as u64))
+        self.driver.run(move |cluster| cluster.advance(time))
     }
 
     /// Cuts a member off from all others, until [`heal`](Self::heal).
