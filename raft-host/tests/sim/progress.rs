@@ -77,14 +77,23 @@ impl Simulator {
         voters.filter(takes_part).fold(0, |set, host| set | 1 << host)
     }
 
+    /// The running host that leads in the highest term, or else that led last. The roster alone
+    /// does not know of a leader that has committed nothing.
+    fn leader(&self, group: usize) -> Option<usize> {
+        let term_led = |host: usize| {
+            let status = self.hosts[host].status(group).filter(|_| self.world.is_up(host))?;
+            (status.leader == Some(status.host)).then_some((status.term, host))
+        };
+        let last = self.rosters[group].leader.filter(|&host| self.world.is_up(host));
+        (0..HOSTS).filter_map(term_led).max().map(|(_, host)| host).or(last)
+    }
+
     fn check_progress(&mut self, group: usize) {
         let roster = &self.rosters[group];
         let running = roster.members().map(place).filter(|&host| self.world.is_up(host));
         let running = running.fold(0, |set, host| set | 1 << host);
         // A degraded leader keeps its office as long as it sends heartbeats.
-        let is_leader_degraded = roster
-            .leader
-            .is_some_and(|leader| self.world.is_up(leader) && self.is_degraded(leader));
+        let is_leader_degraded = self.leader(group).is_some_and(|leader| self.is_degraded(leader));
         let healthy = if is_leader_degraded { 0 } else { self.healthy_voters(group) };
         let quorum = roster.voters().count() / 2 + 1;
         let mut links = [0; HOSTS];
