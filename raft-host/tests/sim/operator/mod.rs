@@ -108,7 +108,8 @@ impl Simulator {
         self.quiet_until = u64::MAX;
         self.repair();
         let (since, founders) = (self.world.now, 0..self.plan.founders);
-        let deadline = since + 2 * self.plan.progress_bound();
+        // Nobody can be served while the callers pause.
+        let deadline = since.max(self.clients.pause_ends) + 2 * self.plan.progress_bound();
         while !self.all_serve(founders.clone(), since) && self.world.now < deadline {
             self.run_for(self.plan.timeout);
         }
