@@ -72,6 +72,12 @@ impl std::fmt::Debug for Disk {
 }
 
 impl Disk {
+    /// Everything that is stored, as text. `Debug` leaves it out.
+    pub(crate) fn content(&self) -> String {
+        let Self { view, durable, unsynced, saved, conf_state, tail, .. } = self;
+        format!("{view:?} {durable:?} {unsynced:?} {saved:?} {conf_state:?} {tail:?}")
+    }
+
     /// The disk of a member of a group that begins with this snapshot.
     pub(crate) fn with_snapshot(snapshot: &Snapshot) -> Self {
         let mut disk = Self::default();

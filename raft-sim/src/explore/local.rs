@@ -388,7 +388,8 @@ impl<'a> Live<'a> {
     /// candidate's votes, the applied index.
     fn print(&self) -> String {
         let Self { node, status, votes, applied, state, .. } = self;
-        format!("{node:?} {status:?} {votes:?} {applied} {state:x}")
+        let disk = node.storage().content();
+        format!("{node:?} {disk} {status:?} {votes:?} {applied} {state:x}")
     }
 }
 
