@@ -161,8 +161,12 @@ fn arrive(harness: &mut impl Harness, at: End) {
     let world = harness.world();
     let Some(other) = world.network.other(at) else { return };
     let held_until = world.network.held_until(at);
-    if held_until > world.now || world.network.is_cut(other.0, at.0) {
-        world.add_at(held_until.max(world.now + RETRANSMISSION), Event::Arrive(at));
+    if held_until > world.now {
+        // As a new arrival, so that a later close of the connection does not overtake the bytes.
+        let arrival = world.network.arrival(at, held_until, 0);
+        world.add_at(arrival, Event::Arrive(at));
+    } else if world.network.is_cut(other.0, at.0) {
+        world.add_at(world.now + RETRANSMISSION, Event::Arrive(at));
     } else if let Some(mut bytes) = world.network.receive(at) {
         harness.damage(&mut bytes);
         tell_end(harness, at, &mut |engine| engine.on_received(at.2, &bytes));

@@ -124,11 +124,11 @@ impl History {
         let begun = self.begun.get(&command).copied();
         check!(begun.is_some(), "clusters-mixed", "command {command} is of another group");
         if let Some(&first) = self.writes.get(place as usize) {
-            // The referee reports any difference that no recovery explains.
-            let is_lost = |from: &mut u64| first != applied && first.at.index >= *from;
-            if self.may_lose_from.take_if(is_lost).is_none() {
+            if first == applied {
                 return;
             }
+            let may_be_lost = self.may_lose_from.take().is_some_and(|from| first.at.index >= from);
+            check!(may_be_lost, "history", "place {place} has {first:?} and {applied:?}");
             for lost in self.writes.drain(place as usize..) {
                 self.applied.remove(&lost.command);
             }
