@@ -11,7 +11,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
-from conftest import Jobs
+from conftest import Jobs, free_addresses
 
 import raftcore as raft
 from raftcore import aio
@@ -219,16 +219,22 @@ class Tolerant(Stock):
 def folder_with(tmp_path, command):
     """Return a folder in which this is command 3 of 5, in one batch with those beside it."""
 
-    async def propose_together(folder):
-        async with aio.Host(folder, **ALONE) as host:
+    options = {"members": free_addresses(2), "timeout": 60}
+
+    async def propose_together():
+        async with aio.Host(tmp_path / "1", id=1, **options) as host:
             group = await host.group(machine := Tolerant())
-            await asyncio.gather(*map(group.propose, ["a", "b", command, "d", "e"]))
+            # They wait for a leader, which the group has only when its second founder starts.
+            calls = asyncio.gather(*map(group.propose, ["a", "b", command, "d", "e"]))
+            await asyncio.sleep(0)
+            async with aio.Host(tmp_path / "2", id=2, **options) as other:
+                await other.group(Tolerant())
+                await calls
+                await group.remove_member(2)
             return machine.ends
 
-    for attempt in range(100):
-        if asyncio.run(propose_together(folder := tmp_path / str(attempt))).isdisjoint({2, 3}):
-            return folder
-    raise AssertionError("commands that are proposed together never share a batch")
+    assert asyncio.run(propose_together()).isdisjoint({2, 3})
+    return tmp_path / "1"
 
 
 def test_a_command_that_fails_inside_a_batch_is_named_and_skipped(tmp_path):

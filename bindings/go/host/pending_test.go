@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
+	"net"
 	"runtime"
 	"strings"
 	"sync"
@@ -146,34 +148,51 @@ func (b *batches) ApplyMany(commands []Command, results []Result) error {
 	return nil
 }
 
-// inOneBatch returns the calls of two commands that a batcher got together. On a busy machine the
-// first one may be committed alone, which spoils the attempt.
-func inOneBatch(t *testing.T, one, other string) (first, second *Pending[[]byte]) {
+// twoFreeAddresses avoids the ports from 32768 on, which the system gives to outgoing connections.
+func twoFreeAddresses(t *testing.T) map[uint64]string {
 	t.Helper()
-	for end := time.Now().Add(time.Minute); time.Now().Before(end); {
-		machine := &batches{}
-		group, release := held(t, machine, &machine.list)
-		first = group.ProposeAsync(t.Context(), []byte(one))
-		second = group.ProposeAsync(t.Context(), []byte(other))
-		release()
-		if <-second.Done(); machine.largest == 2 {
-			return first, second
+	addresses := map[uint64]string{}
+	for _, offset := range rand.Perm(2000) {
+		if listener, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", 8000+offset)); err == nil {
+			defer listener.Close()
+			if addresses[uint64(len(addresses)+1)] = listener.Addr().String(); len(addresses) == 2 {
+				return addresses
+			}
 		}
 	}
-	t.Fatal("no batch had both commands")
-	return nil, nil
+	t.Fatal("no port is free")
+	return nil
+}
+
+// inOneBatch returns the calls of two commands that a batcher got together. They wait for a
+// leader, which the group has only when its second founder starts.
+func inOneBatch(t *testing.T, one, other string) (first, second *Pending[[]byte]) {
+	t.Helper()
+	options, machine := alone(), &batches{}
+	options.Members, options.ElectionTimeout = twoFreeAddresses(t), time.Second
+	_, group := open(t, t.TempDir(), options, machine)
+	first = group.ProposeAsync(t.Context(), []byte(one))
+	second = group.ProposeAsync(t.Context(), []byte(other))
+	options.ID = 2
+	open(t, t.TempDir(), options, &list{})
+	if <-second.Done(); machine.largest != 2 {
+		t.Fatalf("the largest batch had %d commands", machine.largest)
+	}
+	return first, second
 }
 
 func TestABatcherGetsCommandsTogether(t *testing.T) {
+	t.Parallel()
 	rejected, accepted := inOneBatch(t, "reject", "a")
 	_, rejection := rejected.Wait(t.Context())
 	answer, err := accepted.Wait(t.Context())
-	if _, ok := errors.AsType[Rejection](rejection); !ok || err != nil || string(answer) != "1" {
+	if _, ok := errors.AsType[Rejection](rejection); !ok || err != nil || string(answer) != "0" {
 		t.Errorf("%v; %q, %v", rejection, answer, err)
 	}
 }
 
 func TestNoResultOfAFailedBatchCounts(t *testing.T) {
+	t.Parallel()
 	first, _ := inOneBatch(t, "a", "rollback")
 	_, err := first.Wait(t.Context())
 	if !errors.Is(err, ErrOutcomeUnknown) || !strings.Contains(err.Error(), "transaction failed") {
