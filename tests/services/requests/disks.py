@@ -9,6 +9,7 @@ import shutil
 import struct
 import subprocess
 import tempfile
+from pathlib import Path
 
 from support import COMMAND, PATIENCE_SECONDS, NoAnswer, ServiceTest, free_port, wait_until
 
@@ -20,6 +21,8 @@ def obey_permissions():
 
     The node could be an interpreter that only root can read, so it cannot run as somebody else.
     """
+    if os.geteuid() != 0:
+        return
     pr_capbset_drop, cap_dac_override = 24, 1
     if ctypes.CDLL(None).prctl(pr_capbset_drop, cap_dac_override, 0, 0, 0) != 0:
         raise OSError("root cannot give up CAP_DAC_OVERRIDE here")
@@ -152,8 +155,6 @@ class Disks(ServiceTest):
         self.assertTrue(leader.running or leader is one)
 
     def test_a_directory_that_cannot_be_written(self):
-        if os.geteuid() != 0:
-            self.skipTest("needs root, to give up a part of its rights")
         with tempfile.TemporaryDirectory() as directory:
             os.chmod(directory, 0o555)
             for data in (directory, os.path.join(directory, "below")):
@@ -272,8 +273,9 @@ class Disks(ServiceTest):
         self.assertEqual(leader.ask("PUT", "/long", b"x" * 5000).status, 503)
         leader.kill()
         mark_of(leader, mark)
-        path, _ = max(written(leader.data), key=lambda found: os.stat(found[0]).st_mtime_ns)
-        with open(path, "r+b") as file:
+        # Not simply the newest file: the system may touch SQLite's shared memory later.
+        paths = [path for path, _ in written(leader.data) if b"x" * 600 in Path(path).read_bytes()]
+        with open(max(paths, key=os.path.getmtime), "r+b") as file:
             size = os.fstat(file.fileno()).st_size
             # Some sectors of the long value are on the disk; the rest of the file is zeros.
             file.truncate((file.read().index(b"x" * 600) + 600) // 512 * 512)

@@ -48,8 +48,9 @@ func TestCleanupDoesNotFreeAStorageOnItsOwnThread(t *testing.T) {
 	collected.cleanup.Stop()
 	defer count(-1)
 
-	closing := threadTime(func() { _ = closed.Close() })
+	// In this order: after Close, the next allocation may have to merge all that was freed.
 	cleanup := threadTime(func() { freeStorage(collected.pointer) })
+	closing := threadTime(func() { _ = closed.Close() })
 
 	if cleanup*5 > closing {
 		t.Errorf("the cleanup took %v of CPU time, and Close %v", cleanup, closing)
