@@ -33,6 +33,7 @@ LOGS = ROOT / "target" / "test-logs"
 TAIL_LINES = 60
 LIMIT_SECONDS = 40 * 60
 """A part that runs for longer than this hangs, and is stopped."""
+GRACE_SECONDS = 5
 NAME_WIDTH = max(len(part.name) for part in PARTS)
 QUICK_BUILDS = {"CARGO_INCREMENTAL": "0", "CARGO_PROFILE_DEV_DEBUG": "none"}
 """A third less to compile: each crate is compiled once, and a panic names its line by itself."""
@@ -70,15 +71,31 @@ class Running:
     def is_late(self) -> bool:
         return time.monotonic() - self.started > self.job.limit_seconds
 
-    def kill(self) -> None:
-        os.killpg(self.process.pid, signal.SIGKILL)
+    def send(self, number: int) -> bool:
+        """Sends a signal to the job's processes. Returns whether there were any."""
+        try:
+            os.killpg(self.process.pid, number)
+        except ProcessLookupError:
+            return False
+        return True
+
+    def stop(self) -> None:
+        """Ends the job's processes. SIGINT comes first, so that tests stop their own servers."""
+        end = time.monotonic() + GRACE_SECONDS
+        self.send(signal.SIGINT)
+        while self.send(0) and time.monotonic() < end:
+            self.process.poll()
+            time.sleep(0.1)
+        self.send(signal.SIGKILL)
+        self.process.wait()
 
 
 def start(job: Job) -> Running:
     environment = dict(os.environ, CARGO_TERM_COLOR="never", NO_COLOR="1",
                        PYTHONDONTWRITEBYTECODE="1", MAKEFLAGS="--no-print-directory",
                        **QUICK_BUILDS)
-    environment.pop("KEEP", None)
+    for name in ("KEEP", "SEED"):  # They would change what a test does.
+        environment.pop(name, None)
     script = "\n".join(f"cat <<'EOT'\n$ {command}\nEOT\n{command}" for command in job.commands)
     # Not in a session of its own: Linux may share the processor equally among sessions.
     nice = [] if job.part.waits else ["nice", "-n", "5"]
@@ -96,9 +113,11 @@ def wait_for_one(running: list[Running]) -> tuple[Running, int, float]:
             pid, status, usage = os.wait4(one.process.pid, os.WNOHANG)
             if pid:
                 code = one.process.returncode = os.waitstatus_to_exitcode(status)
+                one.stop()
                 return one, code, usage.ru_utime + usage.ru_stime
             if one.is_late():
-                one.kill()
+                one.stop()
+                return one, 1, 0
         time.sleep(0.1)
 
 
@@ -149,8 +168,7 @@ def run(jobs: list[Job], cores: int) -> Iterator[tuple[Job, bool]]:
                 yield one.job, code == 0
     finally:
         for one in running:
-            one.kill()
-            one.process.wait()
+            one.stop()
 
 
 def summarize(results: list[tuple[Job, bool]]) -> None:
@@ -168,7 +186,8 @@ def summarize(results: list[tuple[Job, bool]]) -> None:
 
 def parts_in(folder: str) -> list[Part]:
     """The parts in a folder or below it."""
-    prefixes = tuple(f"{parent}{Path(folder)}/" for parent in ("", "tests/"))
+    relative = os.path.relpath(ROOT / folder, ROOT)
+    prefixes = (f"{relative}/", f"tests/{relative}/")
     return [part for part in PARTS if f"{part.name}/".startswith(prefixes)]
 
 
@@ -212,7 +231,10 @@ def parse_arguments() -> argparse.Namespace:
     which.add_argument("--soak", type=float, metavar="MINUTES")
     parser.add_argument("--setup", action="store_true")
     parser.add_argument("--jobs", type=int, default=2)
-    return parser.parse_args()
+    options = parser.parse_args()
+    if options.soak is not None and not options.soak > 0:
+        parser.error("a soak needs more than 0 minutes")
+    return options
 
 
 def levels_of(options: argparse.Namespace) -> set[Level]:
@@ -229,7 +251,10 @@ def main() -> int:
     for folder in options.folders:
         if not parts_in(folder) or not select([folder], levels):
             names = sorted(job.part.name for job in select([], levels))
-            print(f"no part in {folder}; choose from:", *names, sep="\n  ", file=sys.stderr)
+            problem = "has no such tests" if parts_in(folder) else "is not a part"
+            print(f"{folder} {problem}; choose from:", *names, sep="\n  ", file=sys.stderr)
+            print("The tests of all crates are the part rust. tests/README.md has the map.",
+                  file=sys.stderr)
             return 2
     jobs = select(options.folders, levels)
     if options.soak is not None:
@@ -246,4 +271,8 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    try:
+        sys.exit(main())
+    except KeyboardInterrupt:
+        sys.exit("interrupted")

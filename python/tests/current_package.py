@@ -17,13 +17,15 @@ RESTARTED = "RAFTCORE_PYTEST_RESTARTED"
 
 
 def python_files(package: Path) -> dict[Path, bytes]:
-    return {path.relative_to(package): path.read_bytes() for path in package.rglob("*.py")}
+    paths = [*package.rglob("*.py"), *package.rglob("*.pyi")]
+    return {path.relative_to(package): path.read_bytes() for path in paths}
 
 
 def has_rust_changed() -> bool:
     """Whether a source of the native module is newer than the last run of tools/python-env."""
     stamp = ROOT / "target/wheels/contents"
     sources = [*PROJECT.glob("src/**/*.rs"), *ROOT.glob("raft-*/src/**/*.rs")]
+    sources += [*ROOT.glob("Cargo.*"), *ROOT.glob("*/Cargo.toml")]
     return not stamp.exists() or any(
         source.stat().st_mtime > stamp.stat().st_mtime for source in sources
     )

@@ -17,6 +17,10 @@ fn main() -> ExitCode {
     let own = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/scenarios");
     let paths = match named.map(PathBuf::from) {
         Some(file) if file.is_file() => vec![file],
+        Some(missing) if !missing.exists() => {
+            eprintln!("there is no {missing:?}: correct the argument or RAFTCORE_ETCD_SCENARIOS");
+            return ExitCode::FAILURE;
+        }
         Some(folder) => vec![folder, own.clone()],
         None => {
             eprintln!("skipped: etcd's scenarios: RAFTCORE_ETCD_SCENARIOS is not set");
