@@ -97,7 +97,7 @@ install: lib ## install the C library and the tool: PREFIX=/usr/local LIBDIR=PRE
 uninstall: ### remove what install put there: the same variables
 	tools/install --uninstall
 
-test: ## the main tests, in ten minutes on two cores; PART=folder runs all tests of a folder
+test: ## the main tests, in ten minutes on two cores; PART=name runs a whole part of tests/README.md
 	tools/test.py --setup $(PART)
 
 test-all: ## all tests with fixed seeds: about 45 minutes on two cores
@@ -142,7 +142,7 @@ sim: ### search for a broken rule in random groups: SEED=N replays one, SECONDS=
 	cargo run --release --locked --quiet -p raft-sim --bin sim -- \
 		$(if $(SEED),--seed $(SEED),--seconds $(or $(SECONDS),60) --jobs 0 --summary)
 
-soak: ## new seeds and fuzzing: MINUTES=M (120); PART=folder takes one part, SEED=N repeats
+soak: ## new seeds and fuzzing: MINUTES=M (120); PART=name takes one part, SEED=N repeats
 	tools/test.py --setup --soak $(or $(MINUTES),120) $(PART)
 
 soak-services: kv-c kv-go ### test mixed clusters of the services under faults: MINUTES=M (60)

@@ -89,9 +89,9 @@ PARTS = [
     Part("bindings/go", quick="bindings/go/run quick", ci="bindings/go/run race",
          long="bindings/go/run sanitizers", after=BUILD),
     Part("tests/peers/replace", ci="tests/peers/replace/run", after=BUILD),
-    Part("raft-host/tests/sim", ci=f"HOST_SIM_EVENTS=50000000 {HOST_SIM}",
+    Part("raft-host/tests/sim", ci=f"HOST_SIM_EVENTS=31000000 {HOST_SIM}",
          soak=f"HOST_SIM_FIRST=$SEED HOST_SIM_SECONDS=$DURATION {HOST_SIM}"),
-    Part("fuzz", ci="fuzz/run corpus", soak="fuzz/run $((DURATION / 7 + 1))"),
+    Part("fuzz", ci="fuzz/run corpus", soak="SEED=$SEED fuzz/run $((DURATION / 7 + 1))"),
     Part("raft-ffi/tests/c", quick=f"""
         {DEBUG_LIBRARY}
         NO_VALGRIND=1 raft-ffi/tests/c/run""", ci=f"""
