@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 
-use super::harness::Harness;
+use super::harness::{Harness, run_job};
 use super::network::{End, parse_address};
 use super::world::{Event, FIRST_DATE, SimHost};
 use crate::calls::Answer;
@@ -119,7 +119,8 @@ impl<H: Harness> Environment for Turn<'_, H> {
             self.run(job);
             return None;
         }
-        Some(job.run())
+        let now = self.moment();
+        run_job(self.harness, self.host, job, now)
     }
 
     fn event(&mut self, event: crate::Event) {

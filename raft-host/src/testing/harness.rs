@@ -5,7 +5,7 @@ use super::environment::run_turn;
 use super::network::End;
 use super::world::{Event, MILLIS, World};
 use crate::calls::Answer;
-use crate::engine::{Engine, Job};
+use crate::engine::{Done, Engine, Job};
 use crate::metrics::Metrics;
 
 /// After this time the network tries again to deliver bytes across a cut.
@@ -29,6 +29,12 @@ pub trait Conditions {
     /// Whether a call of a state machine that is usually quick takes as long as a job.
     fn is_call_slow(&mut self, _host: usize) -> bool {
         false
+    }
+
+    /// How long the work has taken that a job of this host has just done. Its result comes so much
+    /// later.
+    fn work_time(&mut self, _host: usize) -> u64 {
+        0
     }
 
     /// How many of these bytes a connection takes now.
@@ -105,7 +111,7 @@ fn handle<H: Harness>(harness: &mut H, event: Event<H::Event>) {
         Event::Connected(at) | Event::Arrive(at) | Event::Closed(at) => {
             world.is_alive(at).then_some(at.0)
         }
-        Event::Job(host, _) => Some(host),
+        Event::Job(host, _) | Event::Done(host, _) => Some(host),
         Event::Accept(..) | Event::Harness(_) => None,
     };
     let busy_until = receiver.map_or(0, |host| world.hosts[host].busy_until);
@@ -119,12 +125,26 @@ fn handle<H: Harness>(harness: &mut H, event: Event<H::Event>) {
             tell_end(harness, at, &mut |engine| engine.on_closed(at.2, "closed"));
         }
         Event::Job(host, job) => {
-            let done = job.run();
-            engine_for_input(harness, host).on_done(done);
+            let now = world.now;
+            if let Some(done) = run_job(harness, host, *job, now) {
+                engine_for_input(harness, host).on_done(done);
+            }
             harness.after_job(host);
         }
+        Event::Done(host, done) => engine_for_input(harness, host).on_done(*done),
         Event::Harness(event) => harness.on_due(event),
     }
+}
+
+/// Runs a job at the moment `at`. Returns its result, unless that comes later.
+pub(super) fn run_job(harness: &mut impl Harness, host: usize, job: Job, at: u64) -> Option<Done> {
+    let done = job.run();
+    let time = harness.work_time(host);
+    if time == 0 {
+        return Some(done);
+    }
+    harness.world().add_at(at + time, Event::Done(host, Box::new(done)));
+    None
 }
 
 /// The engine of a running host, which then has a turn soon.

@@ -9,7 +9,7 @@ use raftcore_log::{Folder, PowerLoss, SimDisk};
 
 use super::network::{End, Network, address_text};
 use super::random::Random;
-use crate::engine::{Engine, Job, Operation, Request};
+use crate::engine::{Done, Engine, Job, Operation, Request};
 use crate::error::Error;
 use crate::options::Options;
 
@@ -25,6 +25,8 @@ pub(super) enum Event<E> {
     Arrive(End),
     Closed(End),
     Job(usize, Box<Job>),
+    /// The result of a job whose work has taken time.
+    Done(usize, Box<Done>),
     Harness(E),
 }
 
@@ -148,7 +150,10 @@ impl<E> World<E> {
             state.disk = state.disk.restart(loss);
         }
         // A job may own the state machine, which must be gone before the next one is made.
-        self.queue.retain(|_, event| !matches!(event, Event::Job(owner, _) if *owner == host));
+        self.queue.retain(|_, event| match event {
+            Event::Job(owner, _) | Event::Done(owner, _) => *owner != host,
+            _ => true,
+        });
         state.requests.clear();
         state.operations.clear();
         state.life += 1;

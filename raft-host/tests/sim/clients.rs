@@ -197,11 +197,11 @@ impl Simulator {
         command
     }
 
-    fn write(&mut self, host: usize, group: usize) {
+    pub(crate) fn write(&mut self, host: usize, group: usize) {
         let command = self.new_command(host, group);
         // Commands have different lengths, and the number is what counts.
         let mut bytes = command.to_le_bytes().to_vec();
-        bytes.resize(8 + self.random.index(60), 0);
+        bytes.resize(8 + self.random.index(self.plan.command_filling()), 0);
         self.ask(host, group, Call::Write { command }, Ask::Propose(CommandKind::Plain, bytes));
     }
 
@@ -212,6 +212,9 @@ impl Simulator {
 
     /// A caller on any host acts, and the next one is planned.
     pub(crate) fn client(&mut self) {
+        if self.clients.pause_ends > self.world.now {
+            return self.world.add(self.clients.pause_ends - self.world.now, Event::Client);
+        }
         let host = self.random.index(self.hosts.len());
         if self.world.is_up(host) {
             self.call_at_random(host);
@@ -300,6 +303,9 @@ impl Simulator {
         let Some((_, group, call)) = self.clients.calls.remove(&call) else { return };
         let number = |bytes: &[u8]| u64::from_le_bytes(bytes.try_into().expect("eight bytes"));
         let is_session = matches!(call, Call::InSession(_));
+        if matches!(call, Call::Write { .. } | Call::Read { .. }) {
+            self.count_answer(host, group, &answer);
+        }
         if let Call::InSession(call) = call {
             self.check_session(group, call, &answer);
         }

@@ -1,5 +1,7 @@
 //! How long things take in the world, and the small faults that can hit any byte or job.
 
+use std::sync::atomic::Ordering;
+
 use raftcore_host::engine::Job;
 use raftcore_host::testing::parts::{Conditions, End, MILLIS, SECONDS};
 
@@ -29,6 +31,16 @@ impl Conditions for Simulator {
     fn is_call_slow(&mut self, host: usize) -> bool {
         let may_be_slow = self.has_faults && self.plan.has(Feature::SlowMachines);
         self.hosts[host].hangs_until > self.world.now || may_be_slow && self.world.random.percent(5)
+    }
+
+    fn work_time(&mut self, host: usize) -> u64 {
+        let is_slow = self.applies_slowly(host);
+        let state = &mut self.hosts[host];
+        let time = state.apply_calls.swap(0, Ordering::Relaxed) * state.apply_time;
+        if is_slow {
+            state.applies_until = state.applies_until.max(self.world.now + time);
+        }
+        time
     }
 
     /// Now and then the other side reads slowly.

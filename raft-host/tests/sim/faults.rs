@@ -43,11 +43,7 @@ impl Simulator {
                 // The operator cannot wait for a failure that hits no sync and so never comes.
                 (state.power_fails_at, state.may_stop) = (Some(soon + 20), true);
             }
-            7 | 8 => {
-                trace!(self, "fault: the disk of {state} fills up");
-                machine.disk.set_capacity(Some(machine.disk.used() + 4096 * (soon % 8)));
-                state.is_disk_limited = true;
-            }
+            7 | 8 => self.fill_disk(host, 4096 * (soon % 8)),
             9 => self.free_disks(),
             10 | 11 => {
                 let other = self.random.index(HOSTS);
@@ -85,6 +81,14 @@ impl Simulator {
             }
             _ => self.repair_disks(),
         }
+    }
+
+    /// Something else takes the free space of a disk, except for so many bytes.
+    pub(crate) fn fill_disk(&mut self, host: usize, left: u64) {
+        let (state, disk) = (&mut self.hosts[host], &self.world.hosts[host].disk);
+        trace!(self, "fault: the disk of {state} fills up");
+        disk.set_capacity(Some((disk.used() + left).min(self.plan.volume().unwrap_or(u64::MAX))));
+        state.is_disk_limited = true;
     }
 
     /// The process or its disk stands still.
@@ -147,7 +151,7 @@ impl Simulator {
         for (state, machine) in self.hosts.iter_mut().zip(&self.world.hosts) {
             if std::mem::take(&mut state.is_disk_limited) {
                 trace!(self, "repair: the disk of {state} has space");
-                machine.disk.set_capacity(None);
+                machine.disk.set_capacity(self.plan.volume());
             }
         }
     }
@@ -161,14 +165,15 @@ impl Simulator {
         }
     }
 
-    /// Ends the lasting faults of the network and the disks, and those that wait for their turn.
+    /// Ends the lasting faults of network, disks and programs, and those that wait for their turn.
     pub(crate) fn repair(&mut self) {
         self.end_cuts();
         self.world.network.firewalled = None;
         self.hosts.iter_mut().for_each(|host| host.link_latency = LINK_LATENCY);
         self.repair_disks();
         for host in 0..HOSTS {
-            if self.hosts[host].hangs_until > self.world.now
+            self.hosts[host].apply_time = 0;
+            if self.hosts[host].hangs_until.max(self.hosts[host].applies_until) > self.world.now
                 || self.hosts[host].is_closed.contains(&true)
             {
                 self.restart(host);

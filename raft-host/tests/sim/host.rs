@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use raftcore_host::engine::{Ask, Engine};
@@ -13,13 +14,17 @@ use crate::clients::Call;
 use crate::failure::{self, check};
 use crate::machine::{Databases, Machine, new_databases};
 use crate::operator::FolderState;
-use crate::plan::Feature;
+use crate::plan::{Feature, Plan};
 use crate::simulator::{CLONE, Event, GROUPS, HOSTS, STRANGERS, Simulator, trace};
 
 /// The wall clock of a host that counts as right is ahead by less than this.
 pub(crate) const MAX_SKEW: u64 = 10 * SECONDS;
 /// How long bytes travel at most on a link without a fault.
 pub(crate) const LINK_LATENCY: u64 = 500;
+/// The size of a file of the log, and of the reserve.
+pub(crate) const SEGMENT_BYTES: u64 = 32 << 10;
+/// How much of the log stays in memory.
+pub(crate) const MEMORY_BYTES: u64 = 16 << 10;
 
 /// What the simulator knows of a host. Its disk, address and process are in the world.
 pub(crate) struct HostState {
@@ -53,13 +58,25 @@ pub(crate) struct HostState {
     pub(crate) may_stop: bool,
     /// Its state machines do not return before this moment.
     pub(crate) hangs_until: u64,
-    /// By group: whether the program has closed it.
+    /// How long its state machines take for each command.
+    pub(crate) apply_time: u64,
+    /// The commands that its last job has applied.
+    pub(crate) apply_calls: Arc<AtomicU64>,
+    /// When the last job ends that began while `apply` was slow.
+    pub(crate) applies_until: u64,
+    /// By group: whether the program has closed it, or has not opened it yet.
     pub(crate) is_closed: [bool; GROUPS],
+    /// The group that the program opens late at its next start, and how late.
+    pub(crate) late_group: Option<(usize, u64)>,
+    /// When it last had enough space, as far as it says.
+    pub(crate) had_space_at: u64,
+    /// What its log has in memory.
+    pub(crate) bytes_in_memory: u64,
 }
 
 impl HostState {
     /// Also gives the host of the world its clock and the speed of its disk.
-    pub(crate) fn new(place: usize, host: &mut SimHost, random: &mut Random) -> Self {
+    pub(crate) fn new(place: usize, host: &mut SimHost, plan: &Plan, random: &mut Random) -> Self {
         host.drift = random.between(0, 2000);
         host.date_error = random.between(0, MAX_SKEW) as i64;
         host.disk_latency = random.between(50, 500);
@@ -69,7 +86,7 @@ impl HostState {
             list: None,
             folder: FolderState::default(),
             databases: random.percent(40).then(new_databases),
-            program: 1,
+            program: if plan.has(Feature::OldJoiner) { 2 } else { 1 },
             is_off: place >= HOSTS,
             off_since: 0,
             disturbed_at: 0,
@@ -82,7 +99,13 @@ impl HostState {
             turns_in_a_row: 0,
             may_stop: false,
             hangs_until: 0,
+            apply_time: 0,
+            apply_calls: Arc::default(),
+            applies_until: 0,
             is_closed: [false; GROUPS],
+            late_group: None,
+            had_space_at: 0,
+            bytes_in_memory: 0,
         }
     }
 
@@ -131,9 +154,9 @@ impl Simulator {
         }
         // No wrong clock ends the window.
         options.request_window = Duration::MAX;
-        options.log.segment_bytes = 32 << 10;
-        options.log.reserve_bytes = 32 << 10;
-        options.log.memory_bytes = 16 << 10;
+        options.log.segment_bytes = SEGMENT_BYTES;
+        options.log.reserve_bytes = SEGMENT_BYTES;
+        options.log.memory_bytes = MEMORY_BYTES;
         options
     }
 
@@ -147,6 +170,9 @@ impl Simulator {
         }
         let options = self.options(host);
         let state = &mut self.hosts[host];
+        if !state.is_disk_limited {
+            self.world.hosts[host].disk.set_capacity(self.plan.volume());
+        }
         if let Some(error) = self.world.start(host, &options).err() {
             trace!(self, "{state} does not start: {error}");
             let is_disk = state.may_stop || error.reason.contains("the disk is full");
@@ -159,7 +185,7 @@ impl Simulator {
         check!(!state.folder.was_refused, "old-copy", "{state} starts on a refused folder");
         state.statuses.clear();
         (state.disturbed_at, state.folder.was_opened) = (self.world.now, true);
-        (0..GROUPS).for_each(|group| self.open_group(host, group));
+        self.open_groups(host);
         self.look_after(host);
     }
 
@@ -168,6 +194,7 @@ impl Simulator {
         let mut machine = Machine::new(self.histories.share(host, group), &self.plan);
         machine.database = state.databases.as_ref().map(|all| Arc::clone(&all[group]));
         (machine.can_freeze, machine.supported) = (self.random.percent(50), state.program);
+        machine.calls = Arc::clone(&state.apply_calls);
         self.ask(host, group, Call::OpenGroup, Ask::Open(Box::new(machine.observed(state.id))));
     }
 
@@ -177,7 +204,8 @@ impl Simulator {
         if self.world.stop(host, loss).is_some() {
             trace!(self, "{state} {}", if loss.is_some() { "loses power" } else { "ends" });
         }
-        (state.hangs_until, state.is_closed, state.open_errors) = Default::default();
+        (state.hangs_until, state.applies_until, state.is_closed, state.open_errors) =
+            Default::default();
         if loss.is_some() {
             (state.power_fails_at, state.may_stop) = (None, false);
         }

@@ -1,6 +1,7 @@
 //! The state machine of the simulation: it counts and hashes commands, and tells the history.
 
 use std::io::{self, Read, Write};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -12,9 +13,6 @@ use crate::failure::check;
 use crate::history::{Applied, History, lock, mix};
 use crate::plan::{Feature, Plan};
 use crate::simulator::GROUPS;
-
-/// The length of a big snapshot: three chunks of a transfer.
-const BIG_SNAPSHOT_BYTES: usize = (2 << 20) + 4096;
 
 /// This command fails on every member.
 pub(crate) const FAILING_COMMAND: u64 = u64::MAX;
@@ -40,10 +38,10 @@ pub(crate) fn copy_databases(databases: &Databases) -> Databases {
     databases.each_ref().map(|database| Arc::new(Mutex::new(copy(database))))
 }
 
-/// A snapshot: the state, and in a big one a filling that depends on the state and the offset.
-fn snapshot(state: [u8; 16], is_big: bool) -> Vec<u8> {
+/// A snapshot: the state, and a filling that depends on the state and the offset.
+fn snapshot(state: [u8; 16], filling: usize) -> Vec<u8> {
     let mut bytes = state.to_vec();
-    while is_big && bytes.len() < BIG_SNAPSHOT_BYTES {
+    while bytes.len() < filling {
         let byte = mix(read_state(&state).1, bytes.len() as u64) as u8;
         bytes.extend_from_slice(&[byte; 1000]);
     }
@@ -56,7 +54,9 @@ pub(crate) struct Machine {
     history: Arc<Mutex<History>>,
     /// Whether it takes pictures for its snapshots.
     pub(crate) can_freeze: bool,
-    is_big: bool,
+    filling: usize,
+    /// Counts the calls of `apply`, for which the host takes time.
+    pub(crate) calls: Arc<AtomicU64>,
     count: u64,
     hash: u64,
     last: At,
@@ -74,7 +74,8 @@ impl Machine {
             database: None,
             history: Arc::clone(history),
             can_freeze: false,
-            is_big: plan.has(Feature::BigSnapshots),
+            filling: plan.snapshot_filling(),
+            calls: Arc::default(),
             count: 0,
             hash: 0,
             last: At::default(),
@@ -117,7 +118,7 @@ impl Subject for Machine {
 
     /// A big state is not saved after each command.
     fn digest(&self) -> Option<io::Result<Vec<u8>>> {
-        self.is_big.then(|| Ok(self.state().to_vec()))
+        (self.filling > 0).then(|| Ok(self.state().to_vec()))
     }
 }
 
@@ -126,6 +127,7 @@ impl StateMachine for Machine {
         check!(at.index > self.last.index, "history", "{at:?} follows {:?}", self.last);
         check!(at.time >= self.last.time, "time", "{at:?} follows {:?}", self.last);
         self.last = at;
+        self.calls.fetch_add(1, Ordering::Relaxed);
         let command = u64::from_le_bytes(command[..8].try_into().expect("eight bytes"));
         if command == FAILING_COMMAND {
             self.hash = !self.hash;
@@ -168,7 +170,7 @@ impl StateMachine for Machine {
     fn save(&self, out: &mut dyn Write) -> io::Result<()> {
         out.write_all(&[self.version as u8])?;
         out.write_all(&self.deadline.to_le_bytes())?;
-        out.write_all(&snapshot(self.state(), self.is_big))
+        out.write_all(&snapshot(self.state(), self.filling))
     }
 
     fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
@@ -178,10 +180,10 @@ impl StateMachine for Machine {
         from.read_exact(&mut deadline)?;
         self.deadline = u64::from_le_bytes(deadline);
         from.read_exact(&mut state)?;
-        if self.is_big {
+        if self.filling > 0 {
             let mut bytes = state.to_vec();
             from.read_to_end(&mut bytes)?;
-            check!(bytes == snapshot(state, true), "snapshot", "its filling has changed");
+            check!(bytes == snapshot(state, self.filling), "snapshot", "its filling has changed");
         }
         (self.count, self.hash) = read_state(&state);
         self.last = At::default();
@@ -190,12 +192,12 @@ impl StateMachine for Machine {
     }
 
     fn freeze(&self) -> Option<Frozen> {
-        let (deadline, state, is_big) = (self.deadline, self.state(), self.is_big);
+        let (deadline, state, filling) = (self.deadline, self.state(), self.filling);
         let version = self.version as u8;
         let write = move |out: &mut dyn Write| {
             out.write_all(&[version])?;
             out.write_all(&deadline.to_le_bytes())?;
-            out.write_all(&snapshot(state, is_big))
+            out.write_all(&snapshot(state, filling))
         };
         self.can_freeze.then(|| Box::new(write) as Frozen)
     }

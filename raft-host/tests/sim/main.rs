@@ -11,8 +11,10 @@
 //! | `simulator`, `host`, `machine` | the harness, and the program on each host |
 //! | `plan` | the features that a seed enables |
 //! | `conditions`, `faults` | delays, and faults of processes, disks and the network |
+//! | `episodes` | hosts that stay slow or full, and overload; what the group must do meanwhile |
 //! | `clients`, `operator` | the calls, and what a person does; `operator/mod.rs` has the run |
 //! | `history`, `roster`, `progress`, `rest` | the rules for answers, members, progress and rest |
+//! | `health` | the rules for readiness, promotion, and the size of the log |
 //!
 //! | variable | meaning |
 //! |---|---|
@@ -28,8 +30,10 @@
 
 mod clients;
 mod conditions;
+mod episodes;
 mod failure;
 mod faults;
+mod health;
 mod history;
 mod host;
 mod machine;

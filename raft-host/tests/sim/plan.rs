@@ -5,6 +5,9 @@ use std::fmt;
 
 use raftcore_host::testing::parts::{MILLIS, Random, SECONDS};
 
+use crate::host::SEGMENT_BYTES;
+use crate::simulator::GROUPS;
+
 /// Declares each feature with its name, and the percentage of seeds that enable it.
 macro_rules! features {
     ($($(#[$doc:meta])* $feature:ident = ($name:literal, $percent:literal),)+) => {
@@ -97,6 +100,22 @@ features! {
     FailingCommand = ("failing-command", 15),
     /// Takes backups, and after the run restores them into a new cluster.
     Backup = ("backup", 30),
+    /// Each command takes time in `apply`, so that one host or all of them get a backlog.
+    SlowApply = ("slow-apply", 0),
+    /// The disk of one host, or of all, stays slow for long.
+    SlowDisk = ("slow-disk", 0),
+    /// Something else fills the disk of one host, or of all, for long.
+    FullDisk = ("full-disk", 0),
+    /// The hosts' own files fill their volumes: no snapshot is due before that.
+    SmallVolume = ("small-volume", 0),
+    /// For a while, commands come faster than any member applies them.
+    Overload = ("overload", 0),
+    /// Adds a host whose program is too old for the group.
+    OldJoiner = ("old-joiner", 0),
+    /// A program opens a group long after its start, or never.
+    LateOpen = ("late-open", 0),
+    /// Adds members that stay learners.
+    Learners = ("learners", 0),
 }
 
 /// The settings of one run. Times are in microseconds.
@@ -132,7 +151,9 @@ impl Plan {
             fault_gap: 0,
         };
         for &(feature, name, percent) in FEATURES {
-            let is_drawn = random.between(0, 100 * thinning) < percent && names.contains(&"all");
+            let is_drawn = percent > 0
+                && random.between(0, 100 * thinning) < percent
+                && names.contains(&"all");
             let is_excluded = names.iter().any(|other| other.strip_prefix('-') == Some(name));
             if (is_drawn || names.contains(&name)) && !is_excluded {
                 plan.features.push(feature);
@@ -153,6 +174,11 @@ impl Plan {
         self.features.contains(&feature)
     }
 
+    /// Whether the checks apply that concern members which run but are not well.
+    pub(crate) fn checks_health(&self) -> bool {
+        self.features.iter().any(|feature| *feature as usize >= Feature::SlowApply as usize)
+    }
+
     /// The time within which a healthy majority must answer a call. It covers the detection of a
     /// dead connection, the pause between dials, some elections, and a snapshot.
     pub(crate) const fn progress_bound(&self) -> u64 {
@@ -162,9 +188,37 @@ impl Plan {
     pub(crate) fn snapshot_entries(&self) -> u64 {
         match (self.has(Feature::BigSnapshots), self.has(Feature::ShortLog)) {
             (true, _) => 250,
+            (false, false) if self.has(Feature::SmallVolume) => 1_000_000,
             (false, true) => 6,
             (false, false) => 60,
         }
+    }
+
+    /// The bytes that a snapshot has besides the state. A big one has three chunks of a transfer.
+    pub(crate) fn snapshot_filling(&self) -> usize {
+        match (self.has(Feature::BigSnapshots), self.has(Feature::SmallVolume)) {
+            (true, _) => (2 << 20) + 4096,
+            (false, true) => 24 << 10,
+            (false, false) => 0,
+        }
+    }
+
+    /// The most bytes that a command has besides its number.
+    pub(crate) fn command_filling(&self) -> usize {
+        if self.has(Feature::SmallVolume) { 2000 } else { 60 }
+    }
+
+    /// The space that is enough for a host: four times its snapshots, the reserve, and some files
+    /// of the log.
+    pub(crate) fn disk_bytes(&self) -> u64 {
+        // The tables of sessions and of request ids are in each snapshot.
+        let tables = if self.has(Feature::ExpireSessions) { 512 << 10 } else { 16 << 10 };
+        4 * GROUPS as u64 * (self.snapshot_filling() as u64 + tables) + 7 * SEGMENT_BYTES
+    }
+
+    /// The size of each host's volume, if that has a limit.
+    pub(crate) fn volume(&self) -> Option<u64> {
+        self.has(Feature::SmallVolume).then(|| self.disk_bytes())
     }
 
     pub(crate) const fn call_timeout(&self) -> u64 {

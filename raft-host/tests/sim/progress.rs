@@ -1,6 +1,7 @@
 //! Progress during the run: while a majority of the reported voters is healthy and connected,
 //! writes and reads succeed within [`Plan::progress_bound`](crate::plan::Plan::progress_bound).
 
+use raftcore_host::MemberStatus;
 use raftcore_host::testing::parts::{MILLIS, address_text};
 
 use crate::clients::Access;
@@ -14,8 +15,9 @@ pub(crate) struct Progress {
     pub(crate) last_success: [[u64; 2]; HOSTS],
     /// By set of hosts, one bit for each: since when it is a healthy, connected majority.
     majority_since: [Option<u64>; 1 << HOSTS],
-    /// By host: since when it is in such a set that has all running members.
-    served_since: [Option<u64>; HOSTS],
+    /// By host: since when it is a healthy member, such a set exists, and all running members are
+    /// connected.
+    pub(crate) served_since: [Option<u64>; HOSTS],
     /// By host: when it last followed a leader that works.
     last_led: [u64; HOSTS],
 }
@@ -30,7 +32,12 @@ impl Simulator {
     }
 
     pub(crate) fn sample(&mut self) {
-        (0..GROUPS).for_each(|group| self.check_progress(group));
+        for group in 0..GROUPS {
+            self.check_progress(group);
+            self.sample_health(group);
+        }
+        (0..HOSTS).for_each(|host| self.check_bounds(host));
+        self.watch_episode();
         self.watch_copies();
         self.world.add(self.sample_interval(), Event::Sample);
     }
@@ -40,15 +47,17 @@ impl Simulator {
         let state = &self.hosts[host];
         self.world.is_up(host)
             && state.disturbed_at + self.sample_interval() <= self.world.now
-            && state.hangs_until + self.sample_interval() <= self.world.now
+            && state.hangs_until.max(state.applies_until) + self.sample_interval() <= self.world.now
             && !state.may_stop
             && !self.is_degraded(host)
     }
 
-    /// Whether a host has a full or slow disk, or links that do not suit the election timeout.
+    /// Whether a host has a full or slow disk, a slow state machine, or links that do not suit the
+    /// election timeout.
     fn is_degraded(&self, host: usize) -> bool {
         let state = &self.hosts[host];
         state.is_disk_limited
+            || self.applies_slowly(host)
             || self.world.hosts[host].disk_latency > MILLIS
             || state.link_latency > self.plan.timeout / 20
     }
@@ -64,22 +73,27 @@ impl Simulator {
         one == other || dials(one, other) || dials(other, one)
     }
 
-    /// The voters that have their state and run without a fault, one bit for each host.
-    fn healthy_voters(&self, group: usize) -> usize {
+    /// The members that have their state and run without a fault, one bit for each host.
+    fn healthy_members(&self, group: usize) -> usize {
         let roster = &self.rosters[group];
-        let voters = roster.voters().filter(|member| !roster.is_lost(member)).map(place);
+        // A learner may be an earlier member's successor, or not know yet that it was added.
+        let has_joined = |member: &&MemberStatus| {
+            let own = self.hosts[place(member)].status(group).map(|status| status.member);
+            member.is_voter || self.plan.checks_health() && own == Some(member.member)
+        };
+        let members = roster.members().filter(|member| !roster.is_lost(member)).filter(has_joined);
         let takes_part = |&host: &usize| {
             self.is_healthy(host)
                 && !self.hosts[host].is_closed[group]
                 && self.stop_reason(host, group).is_none()
                 && self.hosts[host].folder.copy.is_none()
         };
-        voters.filter(takes_part).fold(0, |set, host| set | 1 << host)
+        members.map(place).filter(takes_part).fold(0, |set, host| set | 1 << host)
     }
 
     /// The running host that leads in the highest term, or else that led last. The roster alone
     /// does not know of a leader that has committed nothing.
-    fn leader(&self, group: usize) -> Option<usize> {
+    pub(crate) fn leader(&self, group: usize) -> Option<usize> {
         let term_led = |host: usize| {
             let status = self.hosts[host].status(group).filter(|_| self.world.is_up(host))?;
             (status.leader == Some(status.host)).then_some((status.term, host))
@@ -94,7 +108,10 @@ impl Simulator {
         let running = running.fold(0, |set, host| set | 1 << host);
         // A degraded leader keeps its office as long as it sends heartbeats.
         let is_leader_degraded = self.leader(group).is_some_and(|leader| self.is_degraded(leader));
-        let healthy = if is_leader_degraded { 0 } else { self.healthy_voters(group) };
+        let is_excused = is_leader_degraded && !self.plan.checks_health();
+        let members = if is_excused { 0 } else { self.healthy_members(group) };
+        let intact = roster.voters().filter(|member| !roster.is_lost(member));
+        let healthy = members & intact.fold(0, |set, member| set | 1 << place(member));
         let quorum = roster.voters().count() / 2 + 1;
         let mut links = [0; HOSTS];
         for one in hosts_in(running) {
@@ -112,7 +129,7 @@ impl Simulator {
         }
         let is_whole = progress.majority_since[healthy].is_some() && is_connected(running);
         for (host, since) in progress.served_since.iter_mut().enumerate() {
-            update(since, is_whole && healthy >> host & 1 == 1);
+            update(since, is_whole && members >> host & 1 == 1);
         }
         for host in 0..HOSTS {
             self.check_leader(host, group);
@@ -122,11 +139,11 @@ impl Simulator {
             since.inspect(|&since| self.check_success(group, set, (1 << HOSTS) - 1, since));
         }
         for (host, since) in progress.served_since.iter().enumerate() {
-            since.inspect(|&since| self.check_success(group, healthy, 1 << host, since));
+            since.inspect(|&since| self.check_success(group, members, 1 << host, since));
         }
     }
 
-    /// A healthy majority has a leader, also while nobody calls.
+    /// Every healthy member hears from a leader, also while nobody calls.
     fn check_leader(&mut self, host: usize, group: usize) {
         if self.is_led(host, group) {
             self.progress[group].last_led[host] = self.world.now;

@@ -44,6 +44,29 @@ impl Simulator {
         }
     }
 
+    /// The program of a host that has started opens its groups. It may do so late, or never.
+    pub(crate) fn open_groups(&mut self, host: usize) {
+        let may_be_late = self.plan.has(Feature::LateOpen)
+            && self.has_faults
+            && self.world.now >= self.quiet_until
+            && host < HOSTS;
+        let planned = self.hosts[host].late_group.take().filter(|_| self.has_faults);
+        for group in 0..GROUPS {
+            let mut delay = planned.filter(|(late, _)| *late == group).map(|(_, delay)| delay);
+            if may_be_late && self.random.percent(25) {
+                let longest = self.random.pick(&[4, 40, 4000]) * self.plan.timeout;
+                delay = Some(self.random.between(0, longest));
+            }
+            let Some(delay) = delay else {
+                self.open_group(host, group);
+                continue;
+            };
+            trace!(self, "{} waits {} with group {}", self.hosts[host], seconds(delay), group + 1);
+            self.hosts[host].is_closed[group] = true;
+            self.world.add(delay, Event::Reopen { host, life: self.world.hosts[host].life, group });
+        }
+    }
+
     pub(crate) fn plan_reopening(&mut self, host: usize) {
         while let Some(group) = self.clients.closed.pop() {
             let longest = self.random.pick(&[1, self.plan.timeout, 2 * self.plan.progress_bound()]);

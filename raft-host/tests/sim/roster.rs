@@ -17,6 +17,8 @@ pub(crate) struct Roster {
     members: Vec<MemberStatus>,
     applied: u64,
     pub(crate) leader: Option<usize>,
+    /// The version of the state machine that is in force.
+    pub(crate) machine_version: u32,
     /// Counts the changes of `members`.
     pub(crate) version: u64,
     /// The first table that was reported for each applied index, and by which host.
@@ -87,7 +89,7 @@ impl Roster {
         if status.applied < self.applied + u64::from(!is_leader) {
             return;
         }
-        self.applied = status.applied;
+        (self.applied, self.machine_version) = (status.applied, status.machine_version);
         self.leader = status.leader.map(|host| host as usize - 1);
         for old in &self.members {
             let is_there = status.members.iter().any(|new| new.host == old.host);

@@ -5,7 +5,9 @@ use raftcore_host::testing::parts::{End, Harness, MILLIS, Random, SECONDS, World
 use raftcore_host::{Answer, Event as HostEvent, Metrics, Status};
 
 use crate::clients::Clients;
+use crate::episodes::Episode;
 use crate::failure::{self, check};
+use crate::health::Health;
 use crate::history::Histories;
 use crate::host::HostState;
 use crate::operator::{Operator, Step};
@@ -45,7 +47,7 @@ pub(crate) enum Event {
     Restart {
         host: usize,
     },
-    /// The program opens a group again, unless the process of this life has ended.
+    /// The program opens a group late or again, unless the process of this life has ended.
     Reopen {
         host: usize,
         life: u64,
@@ -56,6 +58,11 @@ pub(crate) enum Event {
         end: End,
     },
     Client,
+    /// Callers send more commands than the group can apply, until this moment.
+    Overload {
+        group: usize,
+        until: u64,
+    },
     Fault,
     Operator(Step),
     /// The checks that run at intervals.
@@ -71,6 +78,8 @@ pub(crate) struct Simulator {
     pub(crate) histories: Histories,
     pub(crate) rosters: [Roster; GROUPS],
     pub(crate) progress: [Progress; GROUPS],
+    pub(crate) health: [Health; GROUPS],
+    pub(crate) episode: Option<Episode>,
     pub(crate) operator: Operator,
     /// Decides calls, faults and actions. The world has its own generator for delays.
     pub(crate) random: Random,
@@ -91,7 +100,8 @@ impl Simulator {
         let mut world = World::new(random.next(), STRANGERS.end);
         world.now = now;
         let hosts = world.hosts.iter_mut().zip(0..);
-        let hosts = hosts.map(|(host, place)| HostState::new(place, host, &mut random)).collect();
+        let hosts =
+            hosts.map(|(host, place)| HostState::new(place, host, &plan, &mut random)).collect();
         for host in 0..HOSTS {
             world.add(random.between(0, SECONDS), Event::Start { host });
         }
@@ -104,6 +114,8 @@ impl Simulator {
             histories: Histories::new(seed),
             rosters: Default::default(),
             progress: Default::default(),
+            health: Default::default(),
+            episode: None,
             operator: Operator::default(),
             plan,
             random,
@@ -147,6 +159,7 @@ impl Harness for Simulator {
             Event::Reopen { host, life, group } => self.reopen(host, life, group),
             Event::Reset { end } => self.reset(end),
             Event::Client => self.client(),
+            Event::Overload { group, until } => self.send_burst(group, until),
             Event::Fault => self.fault(),
             Event::Operator(step) => self.operate(step),
             Event::Sample => self.sample(),
@@ -167,11 +180,17 @@ impl Harness for Simulator {
     }
 
     fn on_publish(&mut self, host: usize, metrics: &Metrics) {
-        self.hosts[host].statuses.clone_from(&metrics.groups);
+        let state = &mut self.hosts[host];
+        state.statuses.clone_from(&metrics.groups);
+        state.bytes_in_memory = metrics.log.bytes_in_memory;
+        if !metrics.is_space_short {
+            state.had_space_at = self.world.now;
+        }
     }
 
     fn after_turn(&mut self, host: usize) {
         self.check_spinning(host);
+        self.check_readiness(host);
         self.look_after(host);
     }
 

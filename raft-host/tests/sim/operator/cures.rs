@@ -53,10 +53,12 @@ impl Simulator {
         if host <= CLONE && status.applied != compared && !status.members.is_empty() {
             let version = self.rosters[group].version;
             let voters = self.rosters[group].voting_hosts();
+            let machine_version = self.rosters[group].machine_version;
             self.rosters[group].on_status(status);
             if self.rosters[group].version != version {
                 trace!(self, "group {} has [{}], says {state}", group + 1, list(&status.members));
                 self.note_wrong_clocks();
+                self.check_promotions(group, machine_version);
                 self.on_voters_changed(group, voters);
             }
         }

@@ -1,6 +1,6 @@
 //! The operator's calls: changes of members, transfers of leadership, and closing a host.
 
-use raftcore_host::engine::Ask;
+use raftcore_host::engine::{Ask, OperationKind};
 use raftcore_host::testing::parts::address_text;
 use raftcore_host::{Answer, ErrorKind};
 use raftcore_log::PowerLoss;
@@ -90,6 +90,47 @@ impl Simulator {
 
     pub(super) fn add_member(&mut self, group: usize, host: usize) {
         self.add_at_address(None, group, host, self.world.hosts[host].address);
+    }
+
+    /// Any host that is no member of the group.
+    pub(super) fn outsider(&mut self, group: usize) -> Option<usize> {
+        let outside: Vec<usize> = (0..HOSTS).filter(|&h| !self.rosters[group].has(h)).collect();
+        self.random.choose(&outside)
+    }
+
+    /// It stays a learner until `add_member` is called for it.
+    pub(super) fn add_learner(&mut self, group: usize) {
+        let (Some(at), Some(new)) = (self.caller(group), self.outsider(group)) else { return };
+        trace!(self, "operator: adds host {} to group {} as a learner", new + 1, group + 1);
+        let (host, address) = (new as u64 + 1, address_text(self.world.hosts[new].address));
+        self.begin(at, group, Call::Other, OperationKind::AddLearner { host, address });
+    }
+
+    /// While a member is off, a new one joins and becomes the leader. The member returns to a group
+    /// that rests, and opens it late.
+    pub(super) fn return_to_unknown_leader(&mut self, group: usize, host: usize) {
+        let Some(new) = self.outsider(group) else { return };
+        if !self.rosters[group].has(host) || !self.once(Feature::LateOpen) {
+            return;
+        }
+        let timeout = self.plan.timeout;
+        self.repair();
+        self.switch_off(host);
+        self.add_member(group, new);
+        self.leave_alone(6 * timeout);
+        self.after(6 * timeout, move |this| this.transfer(group, new));
+        self.after(8 * timeout, move |this| {
+            let delay = this.random.between(timeout, 16 * timeout);
+            let time = delay + this.plan.progress_bound() + 4 * timeout;
+            this.repair();
+            this.hosts[host].late_group = Some((group, delay));
+            this.switch_on(host);
+            this.leave_alone(time);
+            // The check of a second cluster counts its answers.
+            if !this.operator.has_displaced_host() {
+                this.clients.pause_ends = this.clients.pause_ends.max(this.world.now + time);
+            }
+        });
     }
 
     pub(super) fn add_with_wrong_address(&mut self, group: usize, host: usize) {
@@ -211,8 +252,7 @@ impl Simulator {
     }
 
     pub(super) fn replace(&mut self, group: usize, host: usize) {
-        let outside: Vec<usize> = (0..HOSTS).filter(|&h| !self.rosters[group].has(h)).collect();
-        if let Some(new) = self.random.choose(&outside) {
+        if let Some(new) = self.outsider(group) {
             self.add_member(group, new);
         }
         self.remove_for_good(group, host);

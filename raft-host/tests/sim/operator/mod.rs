@@ -144,7 +144,7 @@ impl Simulator {
     }
 
     /// Plans a step within so many election timeouts.
-    fn later(&mut self, timeouts: u64, step: impl FnOnce(&mut Self) + 'static) {
+    pub(crate) fn later(&mut self, timeouts: u64, step: impl FnOnce(&mut Self) + 'static) {
         let time = self.random.between(0, timeouts * self.plan.timeout + 1);
         self.after(time, step);
     }
@@ -220,10 +220,17 @@ impl Simulator {
             Feature::Verify => self.verify(group, host),
             Feature::FailingCommand => self.propose_failing_command(group, host),
             Feature::Backup => self.begin_backup(group, host),
+            Feature::SlowApply => self.slow_down_apply(host),
+            Feature::SlowDisk | Feature::FullDisk => self.begin_episode(feature, host),
+            Feature::Overload => self.overload(group),
+            Feature::OldJoiner => self.add_old_program(group, host),
+            Feature::LateOpen => self.return_to_unknown_leader(group, host),
+            Feature::Learners => self.add_learner(group),
             // These are settings of the whole run.
             Feature::FounderList
             | Feature::Outage
             | Feature::ShortLog
+            | Feature::SmallVolume
             | Feature::SlowLinks
             | Feature::BigSnapshots
             | Feature::ClusterNames
@@ -234,7 +241,7 @@ impl Simulator {
     }
 
     /// Begins no fault and no action for so long.
-    fn leave_alone(&mut self, time: u64) {
+    pub(crate) fn leave_alone(&mut self, time: u64) {
         self.quiet_until = self.quiet_until.max(self.world.now + time);
         self.operator.end = self.operator.end.max(self.quiet_until);
     }

@@ -25,6 +25,16 @@ impl Simulator {
         }
     }
 
+    /// Raises the group's version, or adds a host whose program is older than that.
+    pub(super) fn add_old_program(&mut self, group: usize, host: usize) {
+        if self.rosters[group].machine_version < 2 {
+            self.ask_for_upgrade(group, host);
+        } else if let Some(new) = self.outsider(group) {
+            self.start_program(new, 1);
+            self.add_member(group, new);
+        }
+    }
+
     fn start_program(&mut self, host: usize, version: u32) {
         trace!(self, "operator: gives {} program {version}", self.hosts[host]);
         self.hosts[host].program = version;

@@ -1,0 +1,166 @@
+//! Hosts that run but stay slow or full, and load above capacity. In an episode one such fault
+//! lasts and no other begins. When the group has had time to adapt, its healthy members must answer
+//! most calls, and its leadership must be steady.
+
+use raftcore_host::{Answer, ErrorKind};
+
+use crate::failure::check;
+use crate::plan::Feature;
+use crate::roster::place;
+use crate::simulator::{Event, GROUPS, HOSTS, Simulator, seconds, trace};
+
+/// The commands that a state machine applies in an election timeout during an overload. That is
+/// three times the usual load.
+const CAPACITY: u64 = 40;
+/// A steady group changes its leader no more often than this in an episode. Slow jobs and damaged
+/// bytes go on, and may cost an election.
+const MAX_LEADER_CHANGES: u32 = 4;
+
+/// The part of an episode that is checked.
+pub(crate) struct Episode {
+    feature: Feature,
+    from: u64,
+    until: u64,
+    groups: [Counts; GROUPS],
+}
+
+#[derive(Default)]
+struct Counts {
+    /// Plain reads and writes at healthy members.
+    answered: u32,
+    failed: u32,
+    leader: Option<usize>,
+    leader_changes: u32,
+}
+
+impl Simulator {
+    /// Whether a host's state machines are too slow for the usual load, or nearly so.
+    pub(crate) fn applies_slowly(&self, host: usize) -> bool {
+        self.hosts[host].apply_time > self.plan.timeout / CAPACITY
+    }
+
+    /// A host gets a slow state machine: in an episode, or among other faults and actions.
+    pub(crate) fn slow_down_apply(&mut self, host: usize) {
+        if self.random.percent(50) {
+            self.begin_episode(Feature::SlowApply, host);
+        } else if !(0..HOSTS).any(|other| self.applies_slowly(other)) {
+            let time = self.plan.timeout / self.random.pick(&[1, 4, 10]);
+            self.make_unwell(Feature::SlowApply, host, time);
+            self.later(80, move |this| this.hosts[host].apply_time = 0);
+        }
+    }
+
+    /// `time` is that of a command, or of an operation of the disk.
+    fn make_unwell(&mut self, feature: Feature, host: usize, time: u64) {
+        let state = &mut self.hosts[host];
+        match feature {
+            Feature::SlowApply => {
+                trace!(self, "fault: {state} applies a command in {}", seconds(time));
+                state.apply_time = time;
+            }
+            Feature::SlowDisk => {
+                trace!(self, "fault: the disk of {state} takes {}", seconds(time));
+                self.world.hosts[host].disk_latency = time;
+            }
+            _ => self.fill_disk(host, 0),
+        }
+    }
+
+    /// Now and then gives this host, or all hosts alike, the fault of a feature for long.
+    pub(crate) fn begin_episode(&mut self, feature: Feature, host: usize) {
+        if !self.random.percent(30) {
+            return;
+        }
+        let timeout = self.plan.timeout;
+        self.repair();
+        if self.random.percent(75) {
+            let time = timeout * self.random.pick(&[2, 5, 10, 30]) / 10;
+            self.make_unwell(feature, host, time);
+            self.watch_after(feature, self.plan.progress_bound(), 6 * timeout);
+        } else {
+            // With still slower disks, elections time out.
+            let time = timeout / if feature == Feature::SlowDisk { 8 } else { 4 };
+            (0..HOSTS).for_each(|host| self.make_unwell(feature, host, time));
+            self.watch_after(feature, 12 * timeout, 36 * timeout);
+        }
+    }
+
+    /// Now and then sends a group four times the commands that its members can apply. One call
+    /// timeout after the end, the calls of that time have expired, and new ones must succeed.
+    pub(crate) fn overload(&mut self, group: usize) {
+        if !self.random.percent(25) || self.clients.pause_ends > self.world.now {
+            return;
+        }
+        let timeout = self.plan.timeout;
+        let time = self.random.between(6 * timeout, 12 * timeout);
+        trace!(self, "callers overload group {} for {}", group + 1, seconds(time));
+        self.repair();
+        self.hosts[..HOSTS].iter_mut().for_each(|host| host.apply_time = timeout / CAPACITY);
+        self.world.add(0, Event::Overload { group, until: self.world.now + time });
+        self.watch_after(Feature::Overload, time + self.plan.call_timeout() + timeout, 6 * timeout);
+    }
+
+    pub(crate) fn send_burst(&mut self, group: usize, until: u64) {
+        let members = self.rosters[group].members().map(place);
+        let hosts: Vec<usize> = members.filter(|&host| self.world.is_up(host)).collect();
+        if let Some(host) = self.random.choose(&hosts) {
+            (0..CAPACITY / 2).for_each(|_| self.write(host, group));
+        }
+        if self.world.now < until {
+            self.world.add(self.plan.timeout / 8, Event::Overload { group, until });
+        }
+    }
+
+    /// Lets the group adapt for a time, and then watches it for a span.
+    fn watch_after(&mut self, feature: Feature, time: u64, span: u64) {
+        let (from, until) = (self.world.now + time, self.world.now + time + span);
+        self.episode = Some(Episode { feature, from, until, groups: Default::default() });
+        self.leave_alone(time + span + self.sample_interval());
+    }
+
+    /// Counts the answer to a plain read or write, if its host has been served for long.
+    pub(crate) fn count_answer(&mut self, host: usize, group: usize, answer: &Answer) {
+        let Some(episode) = self.episode.as_mut().filter(|_| host < HOSTS) else { return };
+        let long_ago = episode.from.saturating_sub(self.plan.progress_bound() / 2);
+        let is_served = self.progress[group].served_since[host].is_some_and(|at| at <= long_ago);
+        if is_served && self.world.now >= episode.from {
+            let counts = &mut episode.groups[group];
+            match answer {
+                Err(error) if error.kind != ErrorKind::Rejected => counts.failed += 1,
+                _ => counts.answered += 1,
+            }
+        }
+    }
+
+    /// Counts the changes of leaders, and checks the episode at its end.
+    pub(crate) fn watch_episode(&mut self) {
+        let now = self.world.now;
+        let Some(mut episode) = self.episode.take_if(|it| now >= it.from) else { return };
+        for (group, counts) in episode.groups.iter_mut().enumerate() {
+            let leader = self.leader(group).or(counts.leader);
+            counts.leader_changes += u32::from(counts.leader.is_some() && leader != counts.leader);
+            counts.leader = leader;
+        }
+        if now < episode.until {
+            self.episode = Some(episode);
+            return;
+        }
+        let Episode { feature, from, groups, .. } = episode;
+        for (Counts { answered, failed, leader_changes, .. }, id) in groups.into_iter().zip(1..) {
+            let place = format!("group {id} with {feature:?}, since {}", seconds(from));
+            check!(
+                failed <= answered + 10,
+                "service",
+                "{place}: healthy members have answered {answered} calls, and failed {failed}"
+            );
+            check!(
+                leader_changes <= MAX_LEADER_CHANGES,
+                "circling",
+                "{place}: the leader has changed {leader_changes} times"
+            );
+        }
+        if feature == Feature::Overload || self.random.percent(50) {
+            self.hosts.iter_mut().for_each(|host| host.apply_time = 0);
+        }
+    }
+}

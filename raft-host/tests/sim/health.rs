@@ -1,0 +1,116 @@
+//! What holds for a member that is slow, full or stopped: it does not say that it is ready, it is
+//! not promoted, and its log stays within bounds.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use raftcore_host::Status;
+use raftcore_host::testing::parts::MILLIS;
+
+use crate::failure::check;
+use crate::host::MEMORY_BYTES;
+use crate::plan::Feature;
+use crate::roster::place;
+use crate::simulator::{GROUPS, HOSTS, Simulator, seconds};
+
+/// A member that is ready has applied what its leader had committed so many samples ago. That is
+/// eight election timeouts, in which a member also notices that it is cut off.
+const READY_SAMPLES: usize = 16;
+
+#[derive(Debug, Default)]
+pub(crate) struct Health {
+    /// The commit index of each host at the last samples, the oldest first.
+    commits: VecDeque<[u64; HOSTS]>,
+    /// By its number, each member that was seen: whether it has been unable to apply since then.
+    is_unable: BTreeMap<u64, bool>,
+    /// By host: when its engine last stood still or was slow, so that its status was old.
+    stalled_at: [u64; HOSTS],
+}
+
+impl Simulator {
+    pub(crate) fn sample_health(&mut self, group: usize) {
+        let health = &mut self.health[group];
+        let commit = |host: usize| self.hosts[host].status(group).map_or(0, |it| it.commit);
+        if health.commits.len() > READY_SAMPLES {
+            health.commits.pop_front();
+        }
+        health.commits.push_back(std::array::from_fn(commit));
+        for (at, host) in health.stalled_at.iter_mut().zip(&self.world.hosts) {
+            if host.busy_until > self.world.now + 100 * MILLIS || host.disk_latency > MILLIS {
+                *at = host.busy_until.max(self.world.now);
+            }
+        }
+        self.check_promotions(group, self.rosters[group].machine_version);
+    }
+
+    /// A member that says "ready" runs, and is not far behind its leader.
+    pub(crate) fn check_readiness(&self, host: usize) {
+        // A recovery takes back entries that were committed.
+        if host >= HOSTS || self.plan.has(Feature::Recover) || !self.plan.checks_health() {
+            return;
+        }
+        let state = &self.hosts[host];
+        for status in state.statuses.iter().filter(|status| status.is_ready) {
+            let Status { group, applied, leader, stopped, .. } = status;
+            check!(stopped.is_none(), "ready", "{state} is ready in group {group}: {stopped:?}");
+            let health = &self.health[*group as usize - 1];
+            let span = READY_SAMPLES as u64 * self.sample_interval();
+            let oldest = health.commits.front().zip(*leader);
+            let commit = oldest.map_or(0, |(commits, leader)| commits[leader as usize - 1]);
+            check!(
+                *applied >= commit || health.stalled_at[host] + span > self.world.now,
+                "ready",
+                "{state} is ready in group {group} at entry {applied}, but its leader was at \
+                 {commit} already {} ago",
+                seconds(span)
+            );
+        }
+    }
+
+    /// A learner stays one if its state machine has hung, or been older than this version, ever
+    /// since it was added.
+    pub(crate) fn check_promotions(&mut self, group: usize, version: u32) {
+        for member in self.rosters[group].members().filter(|_| self.plan.checks_health()) {
+            let state = &self.hosts[place(member)];
+            let is_unable = self.health[group].is_unable.entry(member.member);
+            let is_unable = is_unable.or_insert(!member.is_voter);
+            *is_unable &= state.program < version || state.hangs_until > self.world.now;
+            check!(
+                !(*is_unable && member.is_voter),
+                "promotion",
+                "{state} votes in group {}, but has applied nothing since it was added",
+                group + 1
+            );
+        }
+    }
+
+    /// The log of a host keeps its bounds in memory and on the disk, however slowly it applies.
+    pub(crate) fn check_bounds(&mut self, host: usize) {
+        if !self.is_healthy(host) || self.engine_stop(host).is_some() {
+            self.hosts[host].had_space_at = self.world.now;
+        }
+        if !self.world.is_up(host) || !self.plan.checks_health() {
+            return;
+        }
+        let state = &self.hosts[host];
+        let (memory, used) = (state.bytes_in_memory, self.world.hosts[host].disk.used());
+        check!(
+            memory <= 16 * MEMORY_BYTES,
+            "memory",
+            "{state} has {memory} bytes of log in memory"
+        );
+        check!(used <= 4 * self.plan.disk_bytes(), "disk", "{state} uses {used} bytes");
+        // A group that does not run cannot make a snapshot, and keeps its log.
+        let runs =
+            |group: usize| !state.is_closed[group] && self.stop_reason(host, group).is_none();
+        if !(0..GROUPS).all(runs) {
+            self.hosts[host].had_space_at = self.world.now;
+        }
+        let state = &self.hosts[host];
+        check!(
+            self.world.now <= state.had_space_at + self.plan.progress_bound(),
+            "volume",
+            "the own files of {state} fill its volume since {}: {used} bytes",
+            seconds(state.had_space_at)
+        );
+    }
+}
