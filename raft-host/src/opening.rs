@@ -84,7 +84,8 @@ impl std::fmt::Debug for NewGroup {
 
 impl Host {
     /// Opens a group with its state machine. The state is restored first, and the call waits for
-    /// that. It does not wait for a leader.
+    /// that. It does not wait for a leader. A group that this host was removed from opens too, and
+    /// its [`status`](Group::status) then shows that it has stopped.
     ///
     /// # Errors
     /// [`ErrorKind::CannotContinue`](crate::ErrorKind::CannotContinue) when what is stored cannot

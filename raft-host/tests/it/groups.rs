@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftcore_host::engine::Ask;
-use raftcore_host::{ErrorKind, FirstStart, Group, Host, NewGroup, Options};
+use raftcore_host::{ErrorKind, FirstStart, Group, Host, NewGroup, Options, Status};
 
 use crate::engines::Engines;
 use crate::operator::IN_VAIN;
@@ -169,6 +169,30 @@ fn a_deleted_group_stays_deleted_after_a_restart_and_others_keep_their_data() {
     let reopened = cluster.host(1).group(PROBES, Probe::boxed(&controls)).unwrap();
     assert_times_out(reopened.with_timeout(IN_VAIN).propose("new"));
     assert_eq!([controls.restore.passed(), controls.apply.passed()], [0, 0]);
+}
+
+#[test]
+fn a_removal_that_is_heard_during_the_restore_fails_no_opening() {
+    let mut cluster = Cluster::founded(&[1, 2, 3]);
+    let groups = [1, 2, 3].map(|host| open(cluster.host(host), 2..=3));
+    for group in &groups[2] {
+        index_of(group, "x");
+        group.snapshot().unwrap();
+    }
+    cluster.stop(3);
+    groups[0][1].remove_member(3).unwrap();
+    cluster.start(3);
+    let controls = Arc::<Controls>::default();
+    let held = controls.restore.hold();
+    let opening =
+        cluster.host(3).groups_async([new_group(2), NewGroup::new(3, Probe::boxed(&controls))]);
+    let is_stopped = |status: &Status| status.stopped.is_some();
+    wait_for("the news", || cluster.host(3).metrics().groups.iter().any(is_stopped));
+    drop(held);
+    let opened = opening.wait().unwrap();
+    assert_eq!(commands(&opened[0]), "x");
+    assert!(opened[1].status().stopped.unwrap().contains("was removed"));
+    cluster.wait_for_event("was removed");
 }
 
 #[test]

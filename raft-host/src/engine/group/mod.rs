@@ -366,10 +366,14 @@ impl Group {
         context.have_members_changed = true;
         let ended = Ended { reason: reason.clone(), machine, is_closed: false, stopped };
         self.phase = Phase::Ended(Box::new(ended));
-        if let Some(opener) = opener {
+        match opener {
+            // It must not matter whether the news of a removal comes before or after the restore.
+            Some(opener) if is_removed => context.out.answer(opener, Ok(Vec::new())),
             // A group that has failed to open can be opened again.
-            self.close((opener, Duration::MAX, Err(error)), false, context);
-        } else if !matches!(failure, Failure::Closed) {
+            Some(opener) => return self.close((opener, Duration::MAX, Err(error)), false, context),
+            None => {}
+        }
+        if !matches!(failure, Failure::Closed) {
             context.out.event(Event::Stopped { group: self.id.0, reason });
         }
     }
