@@ -257,6 +257,19 @@ impl<S: Storage> Node<S> {
         self.call(Raft::campaign)
     }
 
+    /// Makes a leader step down and campaign, as if it had handed over to itself. For the host,
+    /// whose leader tasks start once in a term. Does nothing on others.
+    #[doc(hidden)]
+    pub fn renew_term(&mut self) -> Result<(), Error> {
+        self.call(|raft| {
+            if !raft.role.is_leader() {
+                return Ok(());
+            }
+            raft.become_follower(raft.core.term(), None);
+            raft.on_timeout_now()
+        })
+    }
+
     /// Proposes a payload. It is committed once it comes back in [`Ready`]'s `committed`.
     ///
     /// # Errors

@@ -1,5 +1,5 @@
 //! The pending calls. The program's threads add them, and the engine answers them. While the engine
-//! hangs, the watch thread answers the calls that time out.
+//! hangs, the watch thread answers the calls that time out, and the watches of the leadership.
 
 use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -65,13 +65,27 @@ pub(crate) enum Call {
     Operation(Operation),
 }
 
+/// What must be known of a call after the engine has taken it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    Write,
+    /// It knows this term.
+    LeadershipWatch(u64),
+    Other,
+}
+
 impl Call {
-    const fn is_write(&self) -> bool {
-        matches!(
-            self,
+    const fn kind(&self) -> Kind {
+        match self {
             Self::Request(Request { what: Ask::Propose(..), .. })
-                | Self::Operation(Operation { kind: OperationKind::ProposeOnce { .. }, .. })
-        )
+            | Self::Operation(Operation { kind: OperationKind::ProposeOnce { .. }, .. }) => {
+                Kind::Write
+            }
+            Self::Operation(Operation { kind: OperationKind::WatchLeadership(term), .. }) => {
+                Kind::LeadershipWatch(*term)
+            }
+            _ => Kind::Other,
+        }
     }
 }
 
@@ -106,7 +120,7 @@ struct Inner {
 struct Slot {
     /// The generation of the slot. It is the upper half of a call's number.
     uses: u32,
-    is_write: bool,
+    kind: Kind,
     deadline: Duration,
     receiver: Option<Receiver>,
 }
@@ -143,10 +157,21 @@ impl Inner {
         let place = call as u32;
         let slot = self.slots.get_mut(place as usize)?;
         let receiver = slot.receiver.take_if(|_| u64::from(slot.uses) == call >> 32)?;
-        self.answered_writes += usize::from(slot.is_write);
-        self.expected_writes += usize::from(slot.is_write);
+        self.answered_writes += usize::from(slot.kind == Kind::Write);
+        self.expected_writes += usize::from(slot.kind == Kind::Write);
         self.free.push(place);
         Some(receiver)
+    }
+
+    fn push(&mut self, operation: Operation) {
+        self.operations.push(Operation { requests_before: self.requests.len(), ..operation });
+    }
+
+    /// The numbers and kinds of the pending calls that pass a test.
+    fn find(&self, is_wanted: impl Fn(&Slot) -> bool) -> Vec<(u64, Kind)> {
+        let slots = (0..).zip(&self.slots);
+        let wanted = slots.filter(|(_, slot)| slot.receiver.is_some() && is_wanted(slot));
+        wanted.map(|(place, slot)| (u64::from(slot.uses) << 32 | place, slot.kind)).collect()
     }
 }
 
@@ -168,7 +193,7 @@ impl Calls {
         }
         let inner = &mut *inner;
         let place = inner.free.pop().unwrap_or_else(|| {
-            inner.slots.push(Slot { uses: 0, is_write: false, deadline, receiver: None });
+            inner.slots.push(Slot { uses: 0, kind: Kind::Other, deadline, receiver: None });
             inner.slots.len() as u32 - 1
         });
         let slot = &mut inner.slots[place as usize];
@@ -178,8 +203,8 @@ impl Calls {
         slot.receiver = Some(receiver);
         let call = u64::from(slot.uses) << 32 | u64::from(place);
         let request = request(call);
-        slot.is_write = request.is_write();
-        if slot.is_write && inner.expected_writes > 0 {
+        slot.kind = request.kind();
+        if slot.kind == Kind::Write && inner.expected_writes > 0 {
             inner.expected_writes -= 1;
             if inner.expected_writes == 0 && inner.waits_for_writes {
                 self.has_writes.notify_one();
@@ -187,10 +212,7 @@ impl Calls {
         }
         match request {
             Call::Request(request) => inner.requests.push(request),
-            Call::Operation(operation) => {
-                let requests_before = inner.requests.len();
-                inner.operations.push(Operation { requests_before, ..operation });
-            }
+            Call::Operation(operation) => inner.push(operation),
         }
         std::mem::take(&mut inner.is_asleep)
     }
@@ -247,14 +269,28 @@ impl Calls {
     /// Fails the calls whose deadline is before this moment. The engine has missed them.
     pub(crate) fn expire(&self, before: Duration, reason: &str) -> Vec<Reply> {
         let mut inner = lock(&self.inner);
-        let is_late = |slot: &Slot| slot.receiver.is_some() && slot.deadline < before;
-        let slots = inner.slots.iter().enumerate();
-        let late: Vec<u64> = slots
-            .filter(|(_, slot)| is_late(slot))
-            .map(|(place, slot)| u64::from(slot.uses) << 32 | place as u64)
-            .collect();
-        let fail = |receiver| Reply(receiver, Err(Error::new(ErrorKind::OutcomeUnknown, reason)));
-        late.into_iter().filter_map(|call| inner.take(call)).map(fail).collect()
+        let late = inner.find(|slot| slot.deadline < before);
+        let fail = |(call, kind)| {
+            // A leader task goes on after `NotAccepted`. Only `end_terms` may end it early.
+            let is_watch = matches!(kind, Kind::LeadershipWatch(_));
+            let kind = if is_watch { ErrorKind::NotAccepted } else { ErrorKind::OutcomeUnknown };
+            Some(Reply(inner.take(call)?, Err(Error::new(kind, reason))))
+        };
+        late.into_iter().filter_map(fail).collect()
+    }
+
+    /// Tells the watches that know a term that this member does not lead. The engine gives those
+    /// terms up before it sees a later call, so that no task starts twice in one of them.
+    pub(crate) fn end_terms(&self) -> Vec<Reply> {
+        let (mut inner, mut replies) = (lock(&self.inner), Vec::new());
+        for (call, kind) in inner.find(|slot| matches!(slot.kind, Kind::LeadershipWatch(1..))) {
+            if let (Kind::LeadershipWatch(term), Some(receiver)) = (kind, inner.take(call)) {
+                let resign = OperationKind::Resign { term, has_failed: false };
+                inner.push(Operation::new(receiver.group, 0, Duration::MAX, resign));
+                replies.push(Reply(receiver, Ok(0_u64.to_le_bytes().to_vec())));
+            }
+        }
+        replies
     }
 
     /// Fails queued requests and all later calls with this error. The other pending calls end with

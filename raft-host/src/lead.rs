@@ -8,6 +8,7 @@ use std::task::{Context, Poll, Wake, Waker};
 use std::thread::{self, Thread};
 use std::time::Duration;
 
+use crate::binding::report_failed_task;
 use crate::calls::{check_may_wait, lock};
 use crate::error::{Error, ErrorKind};
 use crate::group::Group;
@@ -54,7 +55,10 @@ impl Leadership {
 impl Group {
     /// Runs `task` on a new thread each time this member begins to lead with a current state. The
     /// task must return when its [`Leadership`] is over; the next one starts only then. A task that
-    /// returns earlier is not started again in that term. Its panic continues in the caller.
+    /// returns earlier is not started again in that term.
+    ///
+    /// If the task panics, this member warns and hands over, and the panic continues in the caller.
+    /// Call this again or end the process: otherwise the group has no task when this member leads.
     ///
     /// The call blocks until the group is closed or has stopped here, and returns the reason.
     ///
@@ -81,7 +85,11 @@ impl Group {
         async move {
             loop {
                 let ended = match group.next_leadership().await {
-                    Ok(term) => group.run_during(term, task(term)).await,
+                    Ok(term) => {
+                        let made = group.catch_failure(term, || task(term));
+                        let task = made.unwrap_or_else(|panic| resume_unwind(panic));
+                        group.run_during(term, task).await
+                    }
                     Err(error) => Err(error),
                 };
                 if let Err(error) = ended {
@@ -96,13 +104,14 @@ impl Group {
         let (outcome, report) = Pending::new();
         thread::scope(|scope| {
             let run = || {
-                let result = catch_unwind(AssertUnwindSafe(|| task(&leadership)));
+                let result = self.catch_failure(term, || task(&leadership));
                 let has_panicked = result.is_err();
                 report(Ok(has_panicked));
                 result
             };
             let builder = thread::Builder::new().name("raftcore-lead".to_owned());
             let thread = builder.spawn_scoped(scope, run).map_err(|error| {
+                report_failed_task(self, term);
                 Error::stopped(format!("the thread for the leader's task does not start: {error}"))
             })?;
             let until_panic = async {
@@ -120,10 +129,20 @@ impl Group {
 
     async fn run_during(&self, term: u64, task: impl Future<Output = ()>) -> Result<(), Error> {
         let work = async {
-            task.await;
+            let mut task = pin!(task);
+            poll_fn(|context| {
+                let polled = self.catch_failure(term, || task.as_mut().poll(context));
+                polled.unwrap_or_else(|panic| resume_unwind(panic))
+            })
+            .await;
             std::future::pending().await
         };
         first(self.end_of_leadership(term), work).await
+    }
+
+    /// Runs the task of a term, or a step of it, and tells the host of a panic.
+    fn catch_failure<T>(&self, term: u64, task: impl FnOnce() -> T) -> thread::Result<T> {
+        catch_unwind(AssertUnwindSafe(task)).inspect_err(|_| report_failed_task(self, term))
     }
 
     /// Waits until this member leads, and returns the term.
@@ -139,7 +158,7 @@ impl Group {
         self.leadership_other_than(term).await.map(drop)
     }
 
-    /// Repeats the watch until it has an answer. A host that does not answer counts as not leading.
+    /// Repeats the watch until it has an answer. A host that closes does not lead.
     async fn leadership_other_than(&self, known_term: u64) -> Result<u64, Error> {
         let group = self.with_timeout(WATCH_TIMEOUT);
         loop {

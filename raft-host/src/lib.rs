@@ -68,8 +68,9 @@
 //!   and syncs the log. It also calls state machines and callbacks, until one takes more than a few
 //!   milliseconds: then another thread takes over the engine. Snapshots are saved and restored on
 //!   other threads of the pool. A thread ends after ten seconds without work;
-//! * `raftcore-watch` arranges these takeovers, and answers calls that time out while the engine
-//!   hangs in the disk. Such a host sends no heartbeats, so another member takes over;
+//! * `raftcore-watch` arranges these takeovers, and stands in for an engine that hangs in the
+//!   disk: it answers calls that time out, ends leader tasks, and shows the host as not ready. Such
+//!   a host sends no heartbeats, so another member takes over;
 //! * `raftcore-files` reads old entries, and reads and writes the chunks of snapshot transfers;
 //! * `raftcore-events` calls [`Options::on_event`];
 //! * `raftcore-control` sleeps until the tool `raftcore` connects, unless [`Options::control`] is
@@ -92,6 +93,8 @@
 mod address;
 mod background;
 mod backup;
+#[doc(hidden)]
+pub mod binding;
 mod calls;
 mod codec;
 #[doc(hidden)]

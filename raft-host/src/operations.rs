@@ -51,6 +51,9 @@ impl Group {
     /// Returns the term in which this member leads with a current state, or zero if it does not,
     /// as soon as that differs from `known_term`. Terms only rise, so a term is a fencing token.
     ///
+    /// A term ends early for the watches when a leader task fails, or the host stalls in its disk.
+    /// It never comes back: the member hands over, or begins a new term.
+    ///
     /// # Errors
     /// [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) at the timeout: call it again.
     pub fn watch_leadership(&self, known_term: u64) -> Result<u64, Error> {

@@ -18,8 +18,15 @@ struct Contents {
     /// It has no groups.
     host: Metrics,
     contacts: Arc<Contacts>,
-    /// Why the engine has ended, if it has failed.
+    engine: EngineState,
+}
+
+/// What keeps the engine from publishing. The statuses are outdated then.
+#[derive(Clone, Debug, Default)]
+struct EngineState {
+    /// Why it has ended, if it has failed.
     failure: Option<String>,
+    is_stalled: bool,
 }
 
 /// When the other hosts were last heard. A resting group publishes nothing, and gets it from here.
@@ -39,7 +46,7 @@ struct Entry {
 }
 
 impl Entry {
-    fn status(&self, contacts: &Contacts, failure: Option<&String>) -> Status {
+    fn status(&self, contacts: &Contacts, engine: &EngineState) -> Status {
         let mut status = Status::clone(&self.status);
         (status.applied, status.commands) = (self.applied, self.commands);
         status.commit = status.commit.max(status.applied);
@@ -50,8 +57,11 @@ impl Entry {
             let latest = heard.map_or(Duration::MAX, |heard| contacts.now.saturating_sub(*heard));
             member.last_contact = member.last_contact.map(|ago| latest.min(ago + age));
         }
-        if let Some(reason) = failure {
+        if engine.is_stalled || engine.failure.is_some() {
             (status.leader, status.is_ready) = (None, false);
+            status.members.iter_mut().for_each(|member| member.lag = None);
+        }
+        if let Some(reason) = &engine.failure {
             status.stopped.get_or_insert_with(|| reason.clone());
         }
         status
@@ -91,13 +101,18 @@ impl Board {
 
     /// The engine has ended. No status may claim a working group.
     pub(crate) fn set_failure(&self, reason: &str) {
-        lock(&self.0).failure = Some(reason.to_owned());
+        lock(&self.0).engine.failure = Some(reason.to_owned());
+    }
+
+    /// While the engine does not turn, no status may claim a leader or readiness.
+    pub(crate) fn set_stalled(&self, is_stalled: bool) {
+        lock(&self.0).engine.is_stalled = is_stalled;
     }
 
     /// `None` if the group is not open.
     pub(crate) fn status(&self, group: u64) -> Option<Status> {
         let contents = lock(&self.0);
-        Some(contents.groups.get(&group)?.status(&contents.contacts, contents.failure.as_ref()))
+        Some(contents.groups.get(&group)?.status(&contents.contacts, &contents.engine))
     }
 
     pub(crate) fn index(&self, group: u64) -> u64 {
@@ -108,11 +123,11 @@ impl Board {
         let contents = lock(&self.0);
         let mut entries: Vec<Entry> = contents.groups.values().cloned().collect();
         let (host, contacts) = (contents.host.clone(), Arc::clone(&contents.contacts));
-        let failure = contents.failure.clone();
+        let engine = contents.engine.clone();
         // The engine must not wait while the statuses are copied.
         drop(contents);
         entries.sort_by_cached_key(|entry| entry.status.group);
-        let groups = entries.iter().map(|entry| entry.status(&contacts, failure.as_ref()));
+        let groups = entries.iter().map(|entry| entry.status(&contacts, &engine));
         Metrics { groups: groups.collect(), ..host }
     }
 }

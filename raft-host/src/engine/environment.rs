@@ -145,6 +145,11 @@ pub enum OperationKind {
     },
     WaitForNewer(u64),
     WatchLeadership(u64),
+    /// The leader task of this term has ended: it has failed, or else the host has stalled.
+    Resign {
+        term: u64,
+        has_failed: bool,
+    },
     AddLearner {
         host: u64,
         address: String,

@@ -3,6 +3,7 @@
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use super::Link;
@@ -55,6 +56,7 @@ fn run(slot: &mut Option<Box<Driver>>, link: &Arc<Link>) -> io::Result<()> {
     let mut until = Duration::ZERO;
     while let Some(driver) = slot.as_mut().filter(|_| !link.is_closing()) {
         driver.system.wait(&mut driver.engine, until)?;
+        link.turns.fetch_add(1, Ordering::Relaxed);
         for (number, stage) in Engine::STAGES.into_iter().enumerate() {
             let Some(driver) = slot else { return Ok(()) };
             if number == Engine::PROPOSING_STAGE {

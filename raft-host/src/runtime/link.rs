@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::{Duration, Instant};
 
@@ -55,7 +55,9 @@ pub(crate) struct Link {
     pub(super) events: Events,
     #[cfg(unix)]
     pub(super) troubles: Mutex<super::control::Troubles>,
-    board: Board,
+    pub(super) board: Board,
+    /// How many turns the engine has begun. The watch thread sees progress in it.
+    pub(super) turns: AtomicU64,
     /// The two metrics that the engine cannot know: it neither runs jobs nor reads certificates.
     pub(super) apply_times: Mutex<Histogram>,
     pub(super) expiry: Mutex<Expiry>,
@@ -106,6 +108,7 @@ impl Link {
             #[cfg(unix)]
             troubles: Mutex::default(),
             board,
+            turns: AtomicU64::new(0),
             apply_times: Mutex::default(),
             expiry: Mutex::default(),
             process: this_process(),

@@ -16,6 +16,7 @@ mod names;
 mod pool;
 mod setup;
 mod sockets;
+mod stall;
 mod stream;
 mod task;
 mod tls;

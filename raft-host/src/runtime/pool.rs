@@ -311,6 +311,11 @@ impl Pool {
         }
     }
 
+    /// Whether no thread drives the engine.
+    pub(super) fn is_engine_parked(&self) -> bool {
+        lock(&self.state).parked.is_some()
+    }
+
     pub(super) fn is_saving_or_restoring(&self) -> bool {
         lock(&self.state).lanes.iter().any(|(id, lane)| {
             let is_snapshot =

@@ -9,11 +9,12 @@ use std::time::Duration;
 use super::Link;
 use super::closing::Duty;
 use super::pool::Look;
+use super::stall::Stall;
 use super::task::Task;
 use crate::engine::Job;
 
-/// How often the watch thread looks for calls that have timed out.
-const WATCH_INTERVAL: Duration = Duration::from_millis(500);
+/// How often the watch thread looks for a stall, and for calls that have timed out.
+pub(super) const WATCH_INTERVAL: Duration = Duration::from_millis(500);
 /// How long after its deadline a call is left to the engine.
 const GRACE: Duration = Duration::from_secs(1);
 /// From this election timeout on, a tick is as long as [`GRACE`]. The engine checks deadlines
@@ -37,17 +38,19 @@ pub(super) fn start_files(link: &Arc<Link>) -> io::Result<Sender<Job>> {
     Ok(sender)
 }
 
-/// Frees the engine from slow calls of the program, reports long ones, and answers calls that are
-/// overdue because the engine hangs in the disk. It runs no code of the program itself.
+/// Frees the engine from slow calls of the program, reports long ones, and stands in for an engine
+/// that hangs in the disk. It runs no code of the program itself.
 pub(super) fn start_watch(link: &Arc<Link>, election_timeout: Duration) -> io::Result<()> {
     let reason = overdue_reason(election_timeout);
     link.spawn(Duty::Watch, move |link| {
         let (mut look, mut next_check) = (Look::default(), Duration::ZERO);
+        let mut stall = Stall::new(election_timeout);
         while !link.has_ended() {
             let now = link.now();
             if now >= next_check {
                 next_check = now + WATCH_INTERVAL;
                 link.pool.report_long_tasks(link);
+                stall.look(link);
                 let overdue = link.calls.expire(now.saturating_sub(GRACE), &reason);
                 if !overdue.is_empty() {
                     link.pool.run_aside(overdue.into_iter().map(Task::from), link);

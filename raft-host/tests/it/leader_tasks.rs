@@ -1,14 +1,16 @@
 //! Watching the leadership, and work that only the leader does.
 
+use std::pin::pin;
 use std::sync::mpsc;
+use std::task::{Context, Waker};
 use std::thread;
 
 use raftcore_host::engine::{Ask, OperationKind};
-use raftcore_host::{ErrorKind, Leadership};
+use raftcore_host::{ErrorKind, Group, Leadership};
 
-use crate::engines::Engines;
+use crate::engines::{Engines, TICK};
 use crate::pair::ELECTION_TIMEOUT;
-use crate::support::{Cluster, TIMEOUT, steady};
+use crate::support::{Cluster, TIMEOUT, steady, wait_for};
 
 #[test]
 fn a_member_leads_only_once_its_state_is_current() {
@@ -57,4 +59,79 @@ fn a_panic_of_the_task_reaches_the_caller_during_the_term() {
     let group = cluster.group(1).clone();
     let panic = thread::spawn(move || group.lead(|_| panic!("on purpose"))).join().unwrap_err();
     assert_eq!(panic.downcast_ref(), Some(&"on purpose"));
+}
+
+#[test]
+fn a_member_whose_task_panics_warns_and_hands_over() {
+    let on_thread = |group: Group| drop(group.lead(|_| panic!("on purpose")));
+    let as_future = |group: Group| {
+        let mut lead = pin!(group.lead_async(async |_| panic!("on purpose")));
+        let mut context = Context::from_waker(Waker::noop());
+        wait_for("the panic", || lead.as_mut().poll(&mut context).is_ready());
+    };
+    for lead in [on_thread, as_future] {
+        let cluster = Cluster::founded_with(&[1, 2], steady);
+        let group = cluster.group(1).clone();
+        group.transfer_leadership(1).unwrap();
+        let panic = thread::spawn(move || lead(group)).join().unwrap_err();
+        assert_eq!(panic.downcast_ref(), Some(&"on purpose"));
+        cluster.wait_for_event("the leader's task has failed");
+        assert!(cluster.group(2).watch_leadership(0).unwrap() > 0);
+    }
+}
+
+/// Lets the task of the leader fail, and waits for the next term. Returns who leads in that.
+fn fail_task(engines: &mut Engines, leader: u64) -> u64 {
+    let term = engines.status(leader).term;
+    let watch = engines.operate(leader, OperationKind::WatchLeadership(term));
+    engines.operate(leader, OperationKind::Resign { term, has_failed: true });
+    assert_eq!(engines.answer(watch), Some(&Ok(vec![0; 8])));
+    engines.run_until(|it| it.status(leader).term > term && it.status(leader).leader.is_some());
+    engines.run(2 * TICK);
+    engines.status(leader).leader.unwrap()
+}
+
+#[test]
+fn a_task_that_keeps_failing_is_tried_on_every_voter_and_ever_more_slowly() {
+    let (mut engines, mut leader, mut rounds) = (Engines::founded(3), 1, Vec::new());
+    for _ in 0..6 {
+        let began = engines.now;
+        for expected in [2, 3, 1] {
+            leader = fail_task(&mut engines, leader);
+            assert_eq!(leader, expected);
+        }
+        rounds.push(engines.now - began);
+    }
+    assert!(rounds[0] < 2 * ELECTION_TIMEOUT && rounds[5] > 48 * ELECTION_TIMEOUT, "{rounds:?}");
+}
+
+#[test]
+fn the_only_voter_begins_a_new_term_for_a_task_that_has_failed() {
+    let mut engines = Engines::founded(1);
+    assert_eq!(fail_task(&mut engines, 1), 1);
+    let term = engines.status(1).term;
+    engines.operate(1, OperationKind::Resign { term, has_failed: true });
+    let watch = engines.operate(1, OperationKind::WatchLeadership(0));
+    engines.write(1, "the group works during the pause");
+    assert_eq!(engines.answer(watch), None);
+    assert_eq!(engines.wait(watch), Ok((term + 1).to_le_bytes().to_vec()));
+}
+
+#[test]
+fn a_leader_whose_task_has_failed_passes_over_voters_that_cannot_work() {
+    for (hanging, successor) in [(&[2][..], 3), (&[2, 3], 1)] {
+        let mut engines = Engines::founded(3);
+        hanging.iter().for_each(|host| engines.hang(*host, true));
+        engines.write(1, "x");
+        assert_eq!(fail_task(&mut engines, 1), successor);
+    }
+}
+
+#[test]
+fn the_failure_of_an_earlier_term_does_not_end_the_current_one() {
+    let mut engines = Engines::founded(3);
+    let term = engines.status(1).term;
+    engines.operate(1, OperationKind::Resign { term: term - 1, has_failed: true });
+    engines.run(5 * ELECTION_TIMEOUT);
+    assert_eq!((engines.status(1).leader, engines.status(1).term), (Some(1), term));
 }

@@ -126,6 +126,7 @@ impl Engine {
                 Ok(())
             }
             OperationKind::WatchLeadership(term) => self.wait(call, Until::LeadershipChanges(term)),
+            OperationKind::Resign { term, has_failed } => self.resign(call, term, has_failed),
             OperationKind::WaitUntilVoter(host) => self.wait(call, Until::Votes(HostId(host))),
             OperationKind::HandOver => self.wait(call, Until::AnotherLeads),
             OperationKind::WaitUntilSafeToStop => {
@@ -142,6 +143,21 @@ impl Engine {
             }
             OperationKind::OpenSnapshot(slot) => self.open_snapshot(call, &slot),
         }
+    }
+
+    fn resign(&mut self, call: Call, term: u64, has_failed: bool) -> Result<(), Error> {
+        if has_failed {
+            let reason = "the leader's task has failed: this member gives up its term, so that the \
+                          task starts again here or on another member";
+            self.context.warn(call.group, reason.to_owned());
+        }
+        self.calls(call.group)?;
+        self.with_running(call.group, |group, context| {
+            group.resign(term, context);
+            Ok(())
+        });
+        self.context.out.answer(call.caller, Ok(Vec::new()));
+        Ok(())
     }
 
     fn open_snapshot(&mut self, call: Call, slot: &BackupSlot) -> Result<(), Error> {

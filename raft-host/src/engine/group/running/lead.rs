@@ -313,6 +313,7 @@ impl Running {
     /// Whether a transfer of leadership is wanted. It needs fresh answers, and so heartbeats.
     pub(super) fn is_handing_over(&self, context: &Context) -> bool {
         self.must_hand_over(context)
+            || self.has_resigned()
             || self.calls.waits.iter().any(|wait| matches!(wait.until, Until::Leads(_)))
             || self.leadership.as_ref().is_some_and(|leadership| leadership.offer.is_some())
     }

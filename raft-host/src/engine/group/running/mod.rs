@@ -10,6 +10,7 @@
 //! | `apply` | committed entries |
 //! | `timer` | the state machine's deadline |
 //! | `lead` | the leader's own work: members, handing over, the agreed time |
+//! | `resign` | ending a term whose leader task has ended |
 //! | `invitations` | the leader's search for the folders of new and lost members |
 //! | `snapshots` | saving, restoring and sending the state |
 //! | `rest` | resting and waking |
@@ -29,6 +30,7 @@ mod ready;
 mod receive;
 mod repairs;
 mod report;
+mod resign;
 mod rest;
 mod snapshots;
 mod start;
@@ -61,6 +63,7 @@ use machine::MachineWork;
 use progress::{Readiness, Report};
 use ready::Replication;
 use report::Reported;
+use resign::Resignation;
 use rest::Rest;
 use timer::Timer;
 
@@ -74,6 +77,7 @@ pub(crate) struct Running {
     replication: Replication,
     /// `None` unless this host leads.
     leadership: Option<Box<Leadership>>,
+    resignation: Option<Box<Resignation>>,
     /// `None` while a job has it.
     machine: Option<Machine>,
     work: MachineWork,
@@ -251,6 +255,7 @@ impl Running {
             self.call_first_election(context)?;
             self.ask_whether_removed(context);
             self.compare_skips(context);
+            self.tick_resignation(context)?;
             self.tick_leader(context)?;
         }
         self.tick_calls(context);

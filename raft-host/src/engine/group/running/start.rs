@@ -108,6 +108,7 @@ impl Running {
             },
             replication: Default::default(),
             leadership: None,
+            resignation: None,
             machine: machine.take(),
             applied: Applied::default(),
             work,

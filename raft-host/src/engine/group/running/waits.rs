@@ -54,7 +54,7 @@ impl Running {
         }
         self.calls.waits.push(wait);
         // Many watches may wait, and none of them is concerned.
-        if wait.until != Until::LeadershipChanges(self.leading_term()) {
+        if wait.until != Until::LeadershipChanges(self.watched_term()) {
             self.pursue_waits(context);
         }
         Ok(())
@@ -105,7 +105,7 @@ impl Running {
                 && !member.may_be_replaced
                 && !lost.contains(&member.id)
         };
-        let leading_term = self.leading_term();
+        let leading_term = self.watched_term();
         let have_others = |awaited| {
             let current = self.voters().filter(|voter| self.has_applied(voter, awaited, context));
             current.count() > applied.configuration.voters().len() / 2

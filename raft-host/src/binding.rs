@@ -1,0 +1,11 @@
+//! What the bindings of other languages need beside the public calls. It is no part of the API.
+
+use crate::engine::OperationKind;
+use crate::group::Group;
+use crate::pending::Pending;
+
+/// The leader task of this term has failed. The host warns, and ends the term.
+pub fn report_failed_task(group: &Group, term: u64) {
+    let resign = OperationKind::Resign { term, has_failed: true };
+    drop(Pending::of(|callback| group.start(resign, callback)));
+}

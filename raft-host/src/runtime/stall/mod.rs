@@ -1,0 +1,81 @@
+//! A host whose engine does not turn. The engine cannot say so itself, so the watch thread does: in
+//! the statuses, in a warning, and to the watches of the leadership, which ends the leader tasks.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use super::Link;
+use super::task::Task;
+use super::workers::WATCH_INTERVAL;
+use crate::event::Event;
+
+/// An engine has stalled after this many election timeouts without a turn. The other members have
+/// given it up by then.
+const STALL_ELECTION_TIMEOUTS: u32 = 2;
+/// A shorter pause is normal on a busy machine.
+const MIN_STALL: Duration = Duration::from_secs(2);
+
+/// What the watch thread knows of the engine's turns.
+pub(super) struct Stall {
+    limit: Duration,
+    turns: u64,
+    /// For how long `turns` has not changed. It counts looks and not the clock, so that a pause of
+    /// the whole process is not blamed on the disk.
+    quiet: Duration,
+    is_stalled: bool,
+}
+
+impl Stall {
+    pub(super) fn new(election_timeout: Duration) -> Self {
+        let limit = election_timeout.saturating_mul(STALL_ELECTION_TIMEOUTS).max(MIN_STALL);
+        Self { limit, turns: 0, quiet: Duration::ZERO, is_stalled: false }
+    }
+
+    /// The watch thread calls this once in [`WATCH_INTERVAL`].
+    pub(super) fn look(&mut self, link: &Arc<Link>) {
+        let was_stalled = self.is_stalled;
+        self.observe(link.turns.load(Ordering::Relaxed));
+        if self.is_stalled != was_stalled {
+            link.board.set_stalled(self.is_stalled);
+            // A host that closes has no more turns, and `close` reports what hangs.
+            if !link.is_closing() {
+                link.report(Event::Warning { group: 0, reason: self.news(link) });
+            }
+        }
+        if self.quiet >= self.limit {
+            link.pool.run_aside(link.calls.end_terms().into_iter().map(Task::from), link);
+            link.wake();
+        }
+    }
+
+    /// A stall ends with the second sign of progress. After the first one the statuses are still
+    /// old, and the next sync may hang again.
+    fn observe(&mut self, turns: u64) {
+        if std::mem::replace(&mut self.turns, turns) == turns {
+            self.quiet = self.quiet.saturating_add(WATCH_INTERVAL);
+            self.is_stalled |= self.quiet >= self.limit;
+        } else {
+            self.is_stalled = std::mem::take(&mut self.quiet) >= self.limit;
+        }
+    }
+
+    fn news(&self, link: &Link) -> String {
+        if !self.is_stalled {
+            return "this host works again".to_owned();
+        }
+        let cause = if link.pool.is_engine_parked() {
+            "no thread is free for it, or none can be started"
+        } else {
+            "its disk hangs, or the machine is overloaded"
+        };
+        let seconds = self.quiet.as_secs_f64();
+        format!(
+            "this host has stalled for {seconds:.1} s, so it is not ready and does not lead: \
+             {cause}"
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests;

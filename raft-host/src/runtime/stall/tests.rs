@@ -1,0 +1,103 @@
+//! Real threads on a simulated disk that hangs. Only the crate can give a host such a disk.
+
+use std::io::{self, Read, Write};
+use std::path::Path;
+use std::sync::mpsc::{Receiver, channel};
+use std::thread;
+use std::time::Instant;
+
+use raftcore_log::{Folder, SimDisk};
+
+use super::*;
+use crate::runtime::{Runtime, Setup};
+use crate::{ApplyError, At, ErrorKind, FirstStart, Group, Host, Options, StateMachine};
+
+/// Ends a test that hangs.
+const PATIENCE: Duration = Duration::from_secs(120);
+
+struct Empty;
+
+impl StateMachine for Empty {
+    fn apply(&mut self, _: &[u8], _: At) -> Result<Vec<u8>, ApplyError> {
+        Ok(Vec::new())
+    }
+
+    fn save(&self, _: &mut dyn Write) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn restore(&mut self, _: &mut dyn Read) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// The only voter of a group, and the texts of its events.
+fn only_voter(disk: &SimDisk) -> (Host, Group, Receiver<String>) {
+    let (sender, events) = channel();
+    let mut options = Options::new(1, [(1, "127.0.0.1:0")]);
+    (options.election_timeout, options.timeout) = (Duration::from_millis(100), PATIENCE);
+    (options.first_start, options.control) = (FirstStart::Found, false);
+    (options.log.segment_bytes, options.log.reserve_bytes) = (256 << 10, 256 << 10);
+    options.on_event = Some(Arc::new(move |event| drop(sender.send(event.to_string()))));
+    let folder = Folder::open_on(Arc::new(disk.clone()), &options.log).unwrap();
+    let runtime = Runtime::start(folder, Path::new(""), Setup::check(&options, true).unwrap());
+    let host = Host { runtime: Arc::new(runtime.unwrap()) };
+    let group = host.group(1, Box::new(Empty)).unwrap();
+    wait_until_ready(&group);
+    (host, group, events)
+}
+
+fn wait_until_ready(group: &Group) {
+    let began = Instant::now();
+    while !group.status().is_ready {
+        assert!(began.elapsed() < PATIENCE, "the group is not ready");
+        thread::sleep(Duration::from_millis(5));
+    }
+}
+
+fn wait_for_event(events: &Receiver<String>, text: &str) {
+    while !events.recv_timeout(PATIENCE).unwrap().contains(text) {}
+}
+
+#[test]
+fn a_host_whose_disk_hangs_is_no_ready_leader_until_it_works_again() {
+    let disk = SimDisk::new(1);
+    let (host, group, events) = only_voter(&disk);
+    let term = group.watch_leadership(0).unwrap();
+    disk.hang(true);
+    drop(group.propose_async("x"));
+    wait_for_event(&events, "its disk hangs");
+    for status in [group.status(), host.metrics().groups.remove(0)] {
+        assert_eq!((status.is_ready, status.leader, status.stopped), (false, None, None));
+    }
+    assert_eq!(group.watch_leadership(term), Ok(0));
+    let impatient = group.with_timeout(Duration::from_millis(1));
+    assert_eq!(impatient.watch_leadership(0).unwrap_err().kind, ErrorKind::NotAccepted);
+    disk.hang(false);
+    wait_for_event(&events, "works again");
+    wait_until_ready(&group);
+}
+
+#[test]
+fn a_leader_task_ends_while_the_disk_hangs_and_starts_again_in_a_later_term() {
+    let disk = SimDisk::new(1);
+    let (_host, group, _) = only_voter(&disk);
+    let ((sender, started), leader) = (channel(), group.clone());
+    thread::spawn(move || leader.lead(|leadership| drop(sender.send(leadership.clone()))));
+    let first = started.recv_timeout(PATIENCE).unwrap();
+    disk.hang(true);
+    drop(group.propose_async("x"));
+    assert!(first.wait_until_over(PATIENCE));
+    disk.hang(false);
+    assert!(started.recv_timeout(PATIENCE).unwrap().term() > first.term());
+}
+
+#[test]
+fn single_turns_between_long_syncs_do_not_end_a_stall() {
+    let mut stall = Stall::new(Duration::from_secs(1));
+    let seen = [1, 1, 1, 1, 1, 2, 2, 2, 2, 2, 3, 4].map(|turns| {
+        stall.observe(turns);
+        u8::from(stall.is_stalled)
+    });
+    assert_eq!(seen, [0, 0, 0, 0, 1, 1, 1, 1, 1, 1, 1, 0]);
+}
