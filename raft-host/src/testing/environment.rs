@@ -42,7 +42,8 @@ impl<H: Harness> Turn<'_, H> {
 
     /// How long the turn has taken.
     fn elapsed(&mut self) -> u64 {
-        (self.state().disk.operations() - self.operations) * self.state().disk_latency
+        let operations = self.state().disk.operations() - self.operations;
+        operations.min(self.state().timed_operations) * self.state().disk_latency
     }
 
     /// The time of the world that the turn has reached.

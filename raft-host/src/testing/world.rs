@@ -36,6 +36,8 @@ pub struct SimHost {
     pub disk: SimDisk,
     /// How long each operation of the disk takes during a turn.
     pub disk_latency: u64,
+    /// No more operations than this take time in one turn.
+    pub timed_operations: u64,
     /// How much faster its clock runs than that of the world, in parts per million.
     pub drift: u64,
     /// How far its date is off.
@@ -60,6 +62,7 @@ impl SimHost {
             address,
             disk,
             disk_latency: 0,
+            timed_operations: u64::MAX,
             drift: 0,
             date_error: 0,
             busy_until: 0,

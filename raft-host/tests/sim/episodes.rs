@@ -1,6 +1,6 @@
 //! Hosts that run but stay slow or full, and load above capacity. In an episode one such fault
 //! lasts and no other begins. When the group has had time to adapt, its healthy members must answer
-//! most calls, and its leadership must be steady.
+//! most calls, and a member that can work must lead steadily.
 
 use raftcore_host::{Answer, ErrorKind};
 
@@ -19,6 +19,8 @@ const MAX_LEADER_CHANGES: u32 = 4;
 /// The part of an episode that is checked.
 pub(crate) struct Episode {
     feature: Feature,
+    /// The host that is too slow to lead.
+    unfit: Option<usize>,
     from: u64,
     until: u64,
     groups: [Counts; GROUPS],
@@ -76,7 +78,13 @@ impl Simulator {
         if self.random.percent(75) {
             let time = timeout * self.random.pick(&[2, 5, 10, 30]) / 10;
             self.make_unwell(feature, host, time);
-            self.watch_after(feature, self.plan.progress_bound(), 6 * timeout);
+            let least = match feature {
+                Feature::SlowApply => timeout,
+                Feature::SlowDisk => timeout / 2,
+                _ => u64::MAX,
+            };
+            let episode = self.watch_after(feature, self.plan.progress_bound(), 6 * timeout);
+            episode.unfit = (time >= least).then_some(host);
         } else {
             // With still slower disks, elections time out.
             let time = timeout / if feature == Feature::SlowDisk { 8 } else { 4 };
@@ -112,10 +120,11 @@ impl Simulator {
     }
 
     /// Lets the group adapt for a time, and then watches it for a span.
-    fn watch_after(&mut self, feature: Feature, time: u64, span: u64) {
+    fn watch_after(&mut self, feature: Feature, time: u64, span: u64) -> &mut Episode {
         let (from, until) = (self.world.now + time, self.world.now + time + span);
-        self.episode = Some(Episode { feature, from, until, groups: Default::default() });
         self.leave_alone(time + span + self.sample_interval());
+        let groups = Default::default();
+        self.episode.insert(Episode { feature, unfit: None, from, until, groups })
     }
 
     /// Counts the answer to a plain read or write, if its host has been served for long.
@@ -145,14 +154,17 @@ impl Simulator {
             self.episode = Some(episode);
             return;
         }
-        let Episode { feature, from, groups, .. } = episode;
-        for (Counts { answered, failed, leader_changes, .. }, id) in groups.into_iter().zip(1..) {
+        let Episode { feature, unfit, from, groups, .. } = episode;
+        for (counts, id) in groups.into_iter().zip(1..) {
+            let Counts { answered, failed, leader, leader_changes } = counts;
             let place = format!("group {id} with {feature:?}, since {}", seconds(from));
             check!(
                 failed <= answered + 10,
                 "service",
                 "{place}: healthy members have answered {answered} calls, and failed {failed}"
             );
+            let is_kept = unfit.is_some() && leader == unfit && leader_changes == 0;
+            check!(!is_kept || answered < 10, "hand-over", "{place}: the slow host still leads");
             check!(
                 leader_changes <= MAX_LEADER_CHANGES,
                 "circling",

@@ -98,7 +98,7 @@ impl Simulator {
             "memory",
             "{state} has {memory} bytes of log in memory"
         );
-        check!(used <= 4 * self.plan.disk_bytes(), "disk", "{state} uses {used} bytes");
+        check!(used <= 2 * self.plan.disk_bytes(), "disk", "{state} uses {used} bytes");
         // A group that does not run cannot make a snapshot, and keeps its log.
         let runs =
             |group: usize| !state.is_closed[group] && self.stop_reason(host, group).is_none();

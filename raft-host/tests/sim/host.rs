@@ -70,7 +70,7 @@ pub(crate) struct HostState {
     pub(crate) late_group: Option<(usize, u64)>,
     /// When it last had enough space, as far as it says.
     pub(crate) had_space_at: u64,
-    /// What its log has in memory.
+    /// What its log had in memory then.
     pub(crate) bytes_in_memory: u64,
 }
 
@@ -80,6 +80,10 @@ impl HostState {
         host.drift = random.between(0, 2000);
         host.date_error = random.between(0, MAX_SKEW) as i64;
         host.disk_latency = random.between(50, 500);
+        // A disk that is slow for every operation soon costs a leader its office.
+        if plan.has(Feature::SlowDisk) && random.percent(70) {
+            host.timed_operations = 1;
+        }
         Self {
             place,
             id: place as u64 + 1,
@@ -148,6 +152,7 @@ impl Simulator {
         }
         options.timeout = 20 * options.election_timeout;
         options.snapshot_entries = self.plan.snapshot_entries();
+        options.snapshot_bytes = self.plan.snapshot_bytes().unwrap_or(options.snapshot_bytes);
         if self.plan.has(Feature::Balance) {
             options.balance_leaders = true;
             options.persist_interval = Some(options.election_timeout * host as u32);

@@ -194,6 +194,11 @@ impl Plan {
         }
     }
 
+    /// It also limits the log that waits for a slow state machine. `None`: the default.
+    pub(crate) fn snapshot_bytes(&self) -> Option<u64> {
+        (self.has(Feature::SlowApply) && !self.has(Feature::SmallVolume)).then_some(SEGMENT_BYTES)
+    }
+
     /// The bytes that a snapshot has besides the state. A big one has three chunks of a transfer.
     pub(crate) fn snapshot_filling(&self) -> usize {
         match (self.has(Feature::BigSnapshots), self.has(Feature::SmallVolume)) {
@@ -205,7 +210,7 @@ impl Plan {
 
     /// The most bytes that a command has besides its number.
     pub(crate) fn command_filling(&self) -> usize {
-        if self.has(Feature::SmallVolume) { 2000 } else { 60 }
+        if self.has(Feature::SmallVolume) || self.has(Feature::SlowApply) { 2000 } else { 60 }
     }
 
     /// The space that is enough for a host: four times its snapshots, the reserve, and some files

@@ -182,8 +182,9 @@ impl Harness for Simulator {
     fn on_publish(&mut self, host: usize, metrics: &Metrics) {
         let state = &mut self.hosts[host];
         state.statuses.clone_from(&metrics.groups);
-        state.bytes_in_memory = metrics.log.bytes_in_memory;
+        // What a full disk does not take stays in memory. The leader's flow control limits that.
         if !metrics.is_space_short {
+            state.bytes_in_memory = metrics.log.bytes_in_memory;
             state.had_space_at = self.world.now;
         }
     }
