@@ -64,6 +64,14 @@ groups:
         annotations:
           summary: "A member of group {{ $labels.group }} has lost its disk: add it again"
 
+      # The member's own host has no metrics of a group that it has not opened.
+      - alert: RaftcoreMemberNotRunning
+        expr: raftcore_host_member_health{state="not_running"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Host {{ $labels.host }} is up, but does not run group {{ $labels.group }}"
+
       - alert: RaftcoreMemberBehind
         expr: raftcore_host_is_ready == 0 and raftcore_host_has_leader == 1
         for: 10m

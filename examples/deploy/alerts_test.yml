@@ -113,6 +113,22 @@ tests:
             exp_annotations:
               summary: "Host 2 is silent in group 1"
 
+  - name: a host does not open its group
+    interval: 1m
+    input_series:
+      - series: 'raftcore_host_member_health{group="1",host="2",state="not_running"}'
+        values: 1x10
+      - series: 'raftcore_host_member_health{group="1",host="3",state="healthy"}'
+        values: 1x10
+    alert_rule_test:
+      - {eval_time: 4m, alertname: RaftcoreMemberNotRunning}
+      - eval_time: 6m
+        alertname: RaftcoreMemberNotRunning
+        exp_alerts:
+          - exp_labels: {severity: warning, group: "1", host: "2", state: not_running}
+            exp_annotations:
+              summary: "Host 2 is up, but does not run group 1"
+
   - name: a lost disk is not replaced
     interval: 1m
     input_series:

@@ -160,7 +160,7 @@ pub use crate::restore::{check_restored_members, restore_backup_on};
 pub use crate::runtime::Tls;
 pub use crate::session::Session;
 pub use crate::state_machine::{ApplyError, At, Frozen, StateMachine};
-pub use crate::status::{MemberStatus, Status};
+pub use crate::status::{Health, MemberStatus, Status};
 pub use crate::verification::Verification;
 
 /// The program in the README compiles.

@@ -86,6 +86,14 @@ impl Metrics {
     fn put_members(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let help = "Entries that a member is behind this host, which leads.";
         put(f, "member_lag_entries", "gauge", help, self.of_members(|member| member.lag))?;
+        let states = self.groups.iter().flat_map(|status| {
+            status.members.iter().filter_map(|member| {
+                let (group, host, state) = (status.group, member.host, member.health?.name());
+                Some((format!("{{group=\"{group}\",host=\"{host}\",state=\"{state}\"}}"), 1))
+            })
+        });
+        let help = "1 for the state of each member, as this host sees it, which leads.";
+        put(f, "member_health", "gauge", help, states)?;
         let seconds = self.of_members(|member| Some(member.last_contact?.as_secs_f64()));
         let help = "Time since this host last heard from a member.";
         put(f, "member_last_contact_seconds", "gauge", help, seconds)

@@ -32,8 +32,8 @@ pub struct Status {
     pub waits_for: Vec<u64>,
     /// Why this host has stopped in this group, if it has.
     pub stopped: Option<String>,
-    /// Whether this member sees a leader and has caught up: it applies what the leader commits
-    /// within an election timeout. This is the answer to a readiness probe.
+    /// Whether this member sees a leader, applies what that commits within an election timeout, and
+    /// has room on its disk. This is the answer to a readiness probe.
     pub is_ready: bool,
     /// Whether the group rests here: it sends and writes nothing until there is work.
     pub is_resting: bool,
@@ -96,6 +96,8 @@ pub struct MemberStatus {
     pub never_votes: bool,
     /// The [`metadata`](crate::Options::metadata) of its host.
     pub metadata: Vec<u8>,
+    /// On the leader: how the member is.
+    pub health: Option<Health>,
 }
 
 impl MemberStatus {
@@ -110,6 +112,43 @@ impl MemberStatus {
             ("last_contact", &json::optional(self.last_contact.map(|ago| ago.as_secs_f64()))),
             ("never_votes", &self.never_votes),
             ("metadata", &json::string(&String::from_utf8_lossy(&self.metadata))),
+            ("health", &json::optional(self.health.map(|health| json::string(health.name())))),
         ])
+    }
+}
+
+/// How a member is, from the best state to the worst. The worst one that applies counts.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[non_exhaustive]
+pub enum Health {
+    /// It applies what is committed within an election timeout.
+    Healthy,
+    /// It does so too, but a sync takes more than a third of an election timeout.
+    SlowDisk,
+    /// It lacks entries, or they wait for its state machine.
+    Behind,
+    /// Only the reserve is left of its disk.
+    DiskFull,
+    /// Its host is connected, but has not opened the group, or has stopped in it.
+    NotRunning,
+    /// Its host is not connected, or is silent.
+    Down,
+    /// Its host runs without its data: see [`MemberStatus::is_lost`].
+    Lost,
+}
+
+impl Health {
+    /// The name in JSON and in metrics, such as `disk_full`.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Healthy => "healthy",
+            Self::SlowDisk => "slow_disk",
+            Self::Behind => "behind",
+            Self::DiskFull => "disk_full",
+            Self::NotRunning => "not_running",
+            Self::Down => "down",
+            Self::Lost => "lost",
+        }
     }
 }

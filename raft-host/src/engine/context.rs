@@ -43,6 +43,10 @@ pub(crate) struct Context {
     pub(crate) led: BTreeSet<GroupId>,
     /// Whether the host hands over all groups, because it is being closed.
     pub(crate) is_closing: bool,
+    /// The size of the entries that all groups have stored and not applied.
+    pub(crate) backlog_bytes: u64,
+    /// When the host last went on after it had stood still for more than an election timeout.
+    pub(crate) resumed: Option<Duration>,
     pub(crate) out: Outbox,
     /// The buffers that the nodes borrow in turn. They stay in the processor's cache.
     pub(crate) spare_ready: Option<Ready>,
@@ -64,6 +68,10 @@ impl Context {
 
     pub(crate) fn tick(&self) -> Duration {
         self.election_timeout() / TICKS_PER_ELECTION
+    }
+
+    pub(crate) fn has_just_resumed(&self) -> bool {
+        self.resumed.is_some_and(|at| self.now() < at + self.election_timeout())
     }
 
     pub(crate) const fn host(&self) -> HostId {

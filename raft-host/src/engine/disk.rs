@@ -1,6 +1,7 @@
 //! The host's folder: its owner, its incarnation, and when it is synced.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use raftcore::ConfState;
 use raftcore_log::{Error, ErrorKind, Folder, GroupStorage};
@@ -23,6 +24,26 @@ pub(crate) struct Disk {
     has_promise: bool,
     /// Whether only the reserve is left of the disk.
     pub(crate) is_space_short: bool,
+    pub(crate) sync_times: SyncTimes,
+}
+
+/// How long the last two syncs took, and when the last one ended.
+#[derive(Debug, Default)]
+pub(crate) struct SyncTimes {
+    before_last: Duration,
+    pub(crate) last: Duration,
+    ended: Duration,
+}
+
+impl SyncTimes {
+    pub(crate) const fn note(&mut self, began: Duration, ended: Duration) {
+        *self = Self { before_last: self.last, last: ended.saturating_sub(began), ended };
+    }
+
+    /// How long a sync takes at present. A single slow one does not count, nor does an old one.
+    pub(crate) fn current(&self, now: Duration, max_age: Duration) -> Duration {
+        if now > self.ended + max_age { Duration::ZERO } else { self.last.min(self.before_last) }
+    }
 }
 
 /// The state that earlier runs have stored in the folder.
@@ -67,6 +88,7 @@ impl Disk {
             needs_sync: false,
             has_promise: false,
             is_space_short: false,
+            sync_times: SyncTimes::default(),
         };
         if founder.is_some() || identities.is_empty() {
             disk.record_owner(host)?;

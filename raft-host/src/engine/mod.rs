@@ -21,6 +21,7 @@ mod formats;
 mod board;
 pub(crate) mod buffers;
 mod disk;
+mod health;
 mod state;
 mod turns;
 

@@ -33,8 +33,8 @@ pub(crate) struct Outbox {
     group_warnings: VecDeque<(Event, Duration)>,
     /// The counters of the host, without groups.
     pub(crate) metrics: Metrics,
-    /// The latest reading of the clock, for the histograms alone. Decisions use the time at which
-    /// the turn began.
+    /// The latest reading of the clock, to measure how long work takes. Everything else uses the
+    /// time at which the turn began.
     pub(crate) stopwatch: Duration,
     pub(crate) board: Board,
     has_board_changed: bool,

@@ -2,12 +2,12 @@
 //! time. Every run is the same, so a test can assert what happens when.
 
 use std::collections::BTreeMap;
-use std::mem::take;
+use std::mem::{replace, take};
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftcore_host::engine::{Ask, CommandKind, Operation, OperationKind, Request};
-use raftcore_host::{Answer, FirstStart, Options, Status};
+use raftcore_host::engine::{Ask, CommandKind, Operation, OperationKind, Request, add_member};
+use raftcore_host::{Answer, Event, FirstStart, Options, Status};
 use raftcore_log::{PowerLoss, SimDisk};
 
 use crate::pair::{ELECTION_TIMEOUT, Side};
@@ -84,10 +84,11 @@ impl Engines {
 
     /// Starts a host on its disk, and opens its groups.
     pub(crate) fn start(&mut self, host: u64) {
-        self.options.id = host;
-        let mut side = Side::open(&self.options, &self.disks[&host], self.calls);
-        side.outside.now = self.now;
-        self.sides.insert(host, side);
+        self.start_without_groups(host);
+        self.open_groups(host);
+    }
+
+    pub(crate) fn open_groups(&mut self, host: u64) {
         let first = Arc::clone(self.controls.entry(host).or_insert_with(Controls::durable));
         for group in 1..=self.groups {
             let controls = if group == 1 { Arc::clone(&first) } else { Controls::durable() };
@@ -118,6 +119,52 @@ impl Engines {
         self.settle();
     }
 
+    /// Lets each command of group 1 take this long on a host.
+    pub(crate) fn set_apply_time(&mut self, host: u64, time: Duration) {
+        let gate = Arc::clone(&self.controls[&host].apply);
+        let mut before = gate.passed();
+        let call_time = move || time * (gate.passed() - replace(&mut before, gate.passed()));
+        self.side(host).outside.call_time = Some(Box::new(call_time));
+    }
+
+    /// Lets another program take all free space of a host's disk, or give it back.
+    pub(crate) fn fill_disk(&mut self, host: u64, is_full: bool) {
+        let disk = &self.disks[&host];
+        disk.set_capacity(is_full.then(|| disk.used()));
+    }
+
+    /// Starts a host on its disk, or on a new one, without opening a group.
+    pub(crate) fn start_without_groups(&mut self, host: u64) {
+        let mut options = self.options.clone();
+        options.id = host;
+        if !options.members.contains_key(&host) {
+            options.first_start = FirstStart::Join;
+        }
+        let disk = self.disks.entry(host).or_insert_with(|| SimDisk::new(host));
+        let mut side = Side::open(&options, disk, self.calls);
+        side.outside.now = self.now;
+        self.sides.insert(host, side);
+    }
+
+    /// Makes many calls before the host's next turn.
+    pub(crate) fn propose_many(&mut self, host: u64, command: &str, count: u64) -> Vec<Call> {
+        let (first, deadline) = (self.calls + 1, self.now + CALL_TIMEOUT);
+        for call in first..first + count {
+            let what = Ask::Propose(CommandKind::Plain, command.into());
+            self.side(host).outside.requests.push(Request { group: 1, call, deadline, what });
+        }
+        self.calls += count - 1;
+        self.begin_call(host);
+        (first..first + count).map(|call| (host, call)).collect()
+    }
+
+    /// The warnings of a host, one in each line.
+    pub(crate) fn warnings(&self, host: u64) -> String {
+        let events = self.sides[&host].outside.events.iter();
+        let warnings = events.filter(|event| matches!(event, Event::Warning { .. }));
+        warnings.map(|warning| warning.to_string() + "\n").collect()
+    }
+
     /// Begins a call in group 1.
     pub(crate) fn ask(&mut self, host: u64, what: Ask) -> Call {
         self.ask_in(1, host, what)
@@ -138,6 +185,12 @@ impl Engines {
 
     pub(crate) fn propose(&mut self, host: u64, command: &str) -> Call {
         self.ask(host, Ask::Propose(CommandKind::Plain, command.into()))
+    }
+
+    pub(crate) fn add_member(&mut self, host: u64, new: u64) {
+        let command = add_member(new, &format!("host-{new}:1"));
+        let call = self.ask(host, Ask::Propose(CommandKind::AddMember, command));
+        self.wait(call).unwrap();
     }
 
     /// Applies a command.
@@ -196,7 +249,7 @@ impl Engines {
 
     /// Moves the clock to the next turn that an engine asks for, but not beyond `end`.
     fn advance(&mut self, end: Duration) {
-        let next = self.sides.values().map(|side| side.engine.next_turn()).fold(end, Ord::min);
+        let next = self.sides.values().map(Side::next_turn).fold(end, Ord::min);
         self.now = self.now.max(next);
         self.sides.values_mut().for_each(|side| side.outside.now = self.now);
         self.settle();
@@ -216,7 +269,7 @@ impl Engines {
     /// Does all that takes no time.
     fn settle(&mut self) {
         for _ in 0..10_000 {
-            let is_due = |side: &Side| side.has_jobs() || side.engine.next_turn() <= self.now;
+            let is_due = |side: &Side| side.has_jobs() || side.next_turn() <= self.now;
             let due = self.sides.iter().find(|(_, side)| is_due(side)).map(|(host, _)| *host);
             let Some(host) = due.or_else(|| self.deliver()) else { return };
             self.turn(host);

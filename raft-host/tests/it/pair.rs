@@ -24,6 +24,8 @@ pub(crate) const RAFT: u8 = 5;
 pub(crate) struct Outside {
     pub(crate) now: Duration,
     pub(crate) sent: BTreeMap<u64, Vec<u8>>,
+    /// While this is set, no connection takes bytes.
+    pub(crate) is_congested: bool,
     pub(crate) closed: Vec<u64>,
     /// Each connection that the engine has dialed, and its host.
     pub(crate) dials: Vec<(u64, u64)>,
@@ -33,6 +35,10 @@ pub(crate) struct Outside {
     jobs: Vec<Job>,
     /// While this is set, no job runs.
     pub(crate) hangs: bool,
+    /// Tells how long the call of a state machine that has just run is to take.
+    pub(crate) call_time: Option<Box<dyn FnMut() -> Duration + Send>>,
+    /// The results of such calls, and when they are due.
+    results: Vec<(Duration, Done)>,
     pub(crate) events: Vec<Event>,
     pub(crate) metrics: Metrics,
 }
@@ -48,7 +54,9 @@ impl Environment for Outside {
         self.dials.push((connection, host));
     }
     fn send(&mut self, connection: u64, bytes: &mut BytesMut) {
-        self.sent.entry(connection).or_default().extend(bytes.split());
+        if !self.is_congested {
+            self.sent.entry(connection).or_default().extend_from_slice(&bytes.split());
+        }
     }
     fn close(&mut self, connection: u64) {
         self.closed.push(connection);
@@ -70,7 +78,12 @@ impl Environment for Outside {
             self.jobs.push(job);
             return None;
         }
-        Some(job.run())
+        let done = job.run();
+        match self.call_time.as_mut().map_or(Duration::ZERO, |time| time()) {
+            Duration::ZERO => return Some(done),
+            time => self.results.push((self.now + time, done)),
+        }
+        None
     }
     fn event(&mut self, event: Event) {
         self.events.push(event);
@@ -90,7 +103,8 @@ impl Side {
     /// An engine without groups. Each start of a host needs a seed of its own.
     pub(crate) fn open(options: &Options, disk: &SimDisk, seed: u64) -> Self {
         let folder = Folder::open_on(Arc::new(disk.clone()), &options.log).unwrap();
-        let engine = Engine::new(options, folder, &options.members[&options.id], seed);
+        let address = options.members.get(&options.id).map_or("", String::as_str);
+        let engine = Engine::new(options, folder, address, seed);
         Self { engine: engine.unwrap(), outside: Outside::default() }
     }
 
@@ -133,7 +147,15 @@ impl Side {
         !self.outside.hangs && !self.outside.jobs.is_empty()
     }
 
+    pub(crate) fn next_turn(&self) -> Duration {
+        self.outside.results.iter().map(|(due, _)| *due).fold(self.engine.next_turn(), Ord::min)
+    }
+
     pub(crate) fn turn(&mut self) {
+        let now = self.outside.now;
+        for (_, done) in self.outside.results.extract_if(.., |(due, _)| *due <= now) {
+            self.engine.on_done(done);
+        }
         if self.has_jobs() {
             self.outside.jobs.drain(..).for_each(|job| self.engine.on_done(job.run()));
         }

@@ -110,7 +110,7 @@ impl StateMachine for Probe {
     fn apply(&mut self, command: &[u8], at: At) -> Result<Vec<u8>, ApplyError> {
         self.controls.apply.pass();
         let command = String::from_utf8_lossy(command).into_owned();
-        if command == "reject" {
+        if command.starts_with("reject") {
             return Err(ApplyError::rejected(at.index));
         }
         if let Some(delay) = command.strip_prefix("timer:") {

@@ -3,7 +3,7 @@
 use std::io::{self, Read, Write};
 use std::time::Duration;
 
-use raftcore_host::engine::OperationKind;
+use raftcore_host::engine::{Ask, OperationKind};
 use raftcore_host::{ApplyError, At, StateMachine};
 
 use crate::engines::{Engines, TICK};
@@ -56,6 +56,39 @@ fn a_group_rests_while_a_host_is_down_and_wakes_when_it_returns() {
     // A local read sends no message that could wake the others.
     assert_eq!(commands(&cluster.group(3).local(2)), "a b");
     wait_for_rest(&cluster);
+}
+
+#[test]
+fn a_member_that_opens_its_group_late_hears_from_a_leader_that_it_does_not_know() {
+    let mut engines = Engines::founded(3);
+    engines.stop(3);
+    engines.start(4);
+    engines.add_member(1, 4);
+    engines.run_until(|engines| {
+        engines.status(1).members.iter().filter(|it| it.is_voter).count() == 4
+    });
+    let transfer = engines.ask(1, Ask::Transfer(4));
+    engines.wait(transfer).unwrap();
+    engines.start_without_groups(3);
+    engines.run(7 * ELECTION_TIMEOUT);
+    assert!(engines.status(4).is_resting);
+
+    engines.open_groups(3);
+    let took = engines.run_until(|engines| engines.status(3).is_ready);
+    assert!(took <= 6 * ELECTION_TIMEOUT, "{took:?}");
+    engines.run_until(Engines::rests);
+}
+
+#[test]
+fn a_member_that_never_opens_its_group_does_not_wake_the_others() {
+    let mut engines = Engines::founded(3);
+    engines.stop(3);
+    engines.start_without_groups(3);
+    engines.run(3 * ELECTION_TIMEOUT);
+    for _ in 0..200 {
+        assert!(engines.rests());
+        engines.run(TICK);
+    }
 }
 
 #[test]

@@ -3,6 +3,7 @@
 pub(crate) mod clock;
 pub(crate) mod proposals;
 pub(crate) mod reads;
+pub(crate) mod window;
 
 use std::time::Duration;
 

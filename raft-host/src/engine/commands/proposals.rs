@@ -10,6 +10,7 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use super::CALL_BYTES;
+use super::window::Window;
 use crate::calls::Answer;
 use crate::codec::Put;
 use crate::engine::formats::command::{self, Kind, Origin, Part, PartWriter};
@@ -93,6 +94,12 @@ pub(crate) struct Proposals {
     /// Sorted by their first calls.
     in_flight: VecDeque<InFlight>,
     in_flight_bytes: usize,
+    in_flight_commands: usize,
+    pub(crate) window: Window,
+    /// Whether the state machine has a batch. The next one may be on its way meanwhile.
+    pub(crate) is_applying: bool,
+    /// The flights from this call on must be forwarded again, over a new connection.
+    forward_again_from: Option<u64>,
     /// On the leader: what came from other hosts in this turn and is not proposed yet.
     forwarded: Vec<Forwarded>,
     /// On the leader: the last part that each origin forwarded in this term. A part that is sent
@@ -120,6 +127,10 @@ impl Proposals {
             queued_bytes: 0,
             in_flight: VecDeque::new(),
             in_flight_bytes: 0,
+            in_flight_commands: 0,
+            window: Window::new(),
+            is_applying: false,
+            forward_again_from: None,
             forwarded: Vec::new(),
             seen: BTreeMap::new(),
             seen_term: 0,
@@ -132,6 +143,22 @@ impl Proposals {
         self.queue.push_back(proposal);
     }
 
+    /// Lets a command of the host itself overtake those that wait.
+    pub(crate) fn push_front(&mut self, proposal: Proposal) {
+        self.queued_bytes += proposal.bytes();
+        self.queue.push_front(proposal);
+    }
+
+    pub(crate) const fn in_flight(&self) -> usize {
+        self.in_flight_commands
+    }
+
+    /// How many more commands may be proposed now.
+    const fn room(&self) -> usize {
+        let batches = if self.is_applying { 2 } else { 1 };
+        (self.window.size() * batches).saturating_sub(self.in_flight_commands)
+    }
+
     /// The memory of all commands that wait, here or in flight.
     pub(crate) const fn bytes(&self) -> usize {
         self.queued_bytes + self.in_flight_bytes
@@ -139,6 +166,8 @@ impl Proposals {
 
     fn add_flight(&mut self, flight: InFlight) {
         self.in_flight_bytes += flight.calls.iter().map(Proposal::bytes).sum::<usize>();
+        self.in_flight_commands += flight.calls.len();
+        self.window.on_sent(self.in_flight_commands);
         self.in_flight.push_back(flight);
     }
 
@@ -146,11 +175,16 @@ impl Proposals {
         let place = self.in_flight.binary_search_by_key(&first, |flight| flight.first).ok()?;
         let flight = self.in_flight.remove(place)?;
         self.in_flight_bytes -= flight.calls.iter().map(Proposal::bytes).sum::<usize>();
+        self.in_flight_commands -= flight.calls.len();
         Some(flight)
     }
 
     pub(crate) fn is_waiting(&self) -> bool {
-        self.may_send_next() || !self.forwarded.is_empty()
+        self.may_send() || !self.forwarded.is_empty() || self.forward_again_from.is_some()
+    }
+
+    fn may_send(&self) -> bool {
+        self.room() > 0 && self.may_send_next()
     }
 
     /// Whether the first command in the queue may be proposed. A request about members waits while
@@ -177,14 +211,18 @@ impl Proposals {
     /// because the log keeps this memory.
     fn next_bytes(&self) -> usize {
         let not_written = self.queue.len() * (CALL_BYTES - command::COMMAND_HEADER);
-        (self.queued_bytes - not_written).min(MAX_BATCH_BYTES) + CALL_BYTES
+        let share = self.room().min(self.queue.len()) as f64 / self.queue.len().max(1) as f64;
+        (((self.queued_bytes - not_written) as f64 * share) as usize).min(MAX_BATCH_BYTES)
+            + CALL_BYTES
     }
 
     /// Takes commands off the queue as one part, and appends it to these bytes.
     fn next_part(&mut self, before: Vec<u8>) -> (u64, Vec<u8>, Vec<Proposal>) {
         let mut part = PartWriter::after(before, self.origin, self.next);
-        let mut calls = Vec::with_capacity(self.queue.len().min(1024));
+        let room = self.room();
+        let mut calls = Vec::with_capacity(self.queue.len().min(room).min(1024));
         while part.len() < MAX_BATCH_BYTES
+            && calls.len() < room
             && self.may_send_next()
             && let Some(proposal) = self.queue.pop_front()
         {
@@ -207,11 +245,12 @@ impl Proposals {
 
     /// On the leader: the next entry, with what waits here and what others have forwarded.
     pub(crate) fn next_batch(&mut self, time: u64) -> Option<Batch> {
+        self.forward_again_from = None;
         if !self.is_waiting() {
             return None;
         }
         let entry = command::begin_entry(time, self.next_bytes());
-        let (first, mut entry, calls) = if self.may_send_next() {
+        let (first, mut entry, calls) = if self.may_send() {
             let (first, entry, calls) = self.next_part(entry);
             (Some(first), entry, calls)
         } else {
@@ -244,14 +283,21 @@ impl Proposals {
     /// Puts commands back at the front of the queue.
     fn put_back(&mut self, calls: Vec<Proposal>) {
         for proposal in calls.into_iter().rev().filter(|proposal| proposal.caller.is_some()) {
-            self.queued_bytes += proposal.bytes();
-            self.queue.push_front(proposal);
+            self.push_front(proposal);
         }
     }
 
     /// On a follower: the next part for the leader of this term.
     pub(crate) fn next_to_forward(&mut self, term: u64, since: Duration) -> Option<Bytes> {
-        if !self.may_send_next() {
+        if let Some(from) = self.forward_again_from.take() {
+            let later =
+                self.in_flight.range(self.in_flight.partition_point(|it| it.first < from)..);
+            if let Some(flight) = later.into_iter().find(|flight| flight.term == term) {
+                self.forward_again_from = Some(flight.first + 1);
+                return Some(flight.part.clone());
+            }
+        }
+        if !self.may_send() {
             return None;
         }
         let (first, part, calls) = self.next_part(Vec::with_capacity(self.next_bytes()));
@@ -261,11 +307,9 @@ impl Proposals {
         Some(part)
     }
 
-    /// What was forwarded to the leader of this term and is not decided: to be sent again, in this
-    /// order, when there is a new connection to it.
-    pub(crate) fn to_send_again(&self, term: u64) -> impl Iterator<Item = Bytes> + '_ {
-        let undecided = self.in_flight.iter().filter(move |flight| flight.term == term);
-        undecided.map(|flight| flight.part.clone())
+    /// There is a new connection to the leader. What was forwarded and is not decided goes first.
+    pub(crate) fn forward_again(&mut self) {
+        self.forward_again_from = self.in_flight.front().map(|flight| flight.first);
     }
 
     /// Another host wants a part proposed by the leader of this term, which is this host.
@@ -378,7 +422,31 @@ impl Proposals {
                 out.answer(proposal.caller.take(), Err(explain(ErrorKind::OutcomeUnknown)));
             }
         }
-        self.take_in_flight(|flight| flight.calls.iter().all(|proposal| proposal.deadline <= now));
+    }
+
+    /// Forgets the commands in flight whose callers have had their answer. While entries wait for
+    /// the state machine these may be among them, and must keep their place in the window.
+    pub(crate) fn forget_late(&mut self, now: Duration) {
+        let is_late = |it: &Proposal| it.deadline <= now && it.caller.is_none();
+        self.take_in_flight(|flight| flight.calls.iter().all(is_late));
+    }
+
+    /// Called with each tick: refuses the program's commands that would not be applied in time.
+    pub(crate) fn refuse_excess(&mut self, now: Duration, out: &mut Outbox) {
+        const REASON: &str = "commands come faster than the state machine applies them, and this \
+                              one would be late: repeat it after a pause";
+        self.window.tick(self.in_flight_commands, self.queue.is_empty());
+        let mut ahead = self.in_flight_commands;
+        self.queue.retain(|proposal| {
+            let is_refused = matches!(proposal.kind, Kind::Plain | Kind::InSession | Kind::Once)
+                && self.window.is_too_late(ahead, proposal.deadline.saturating_sub(now));
+            if is_refused {
+                self.queued_bytes -= proposal.bytes();
+                proposal.answer(Err(Error::new(ErrorKind::NotAccepted, REASON)), out);
+            }
+            ahead += usize::from(!is_refused);
+            !is_refused
+        });
     }
 
     /// Frees the buffers if no command waits.
@@ -483,10 +551,12 @@ mod tests {
         let (mut follower, mut leader) = (with_calls(1..4), Proposals::new(Origin(8)));
         let part = follower.next_to_forward(5, Duration::ZERO).unwrap();
         leader.on_forward(SENDER, 5, part);
-        let again: Vec<Bytes> = follower.to_send_again(5).collect();
-        again.into_iter().for_each(|part| leader.on_forward(SENDER, 5, part));
+        follower.forward_again();
+        leader.on_forward(SENDER, 5, follower.next_to_forward(5, Duration::ZERO).unwrap());
+        assert_eq!(follower.next_to_forward(5, Duration::ZERO), None);
         assert_eq!(leader.forwarded.len(), 1);
-        assert_eq!(follower.to_send_again(6).count(), 0);
+        follower.forward_again();
+        assert_eq!(follower.next_to_forward(6, Duration::ZERO), None);
     }
 
     #[test]

@@ -71,7 +71,7 @@ impl Decision {
         match from.u8()? {
             RAISE_VERSION => {
                 let version = Version(from.u32()?);
-                let is_known = (Version::TWO..=Version::LATEST).contains(&version);
+                let is_known = (Version::TWO..=Version::LATEST_REPLICATED).contains(&version);
                 is_known.then_some(Self::RaiseVersion(version))
             }
             SETTLE => Some(Self::Settle),
@@ -107,7 +107,7 @@ mod tests {
 
     #[test]
     fn a_version_of_a_later_release_is_not_read() {
-        let later = Decision::RaiseVersion(Version(Version::LATEST.0 + 1));
+        let later = Decision::RaiseVersion(Version(Version::LATEST_REPLICATED.0 + 1));
         assert_eq!(Decision::decode(&later.encode()), None);
     }
 }

@@ -14,6 +14,7 @@ use super::founding::Answer;
 use super::hello::Hello;
 use super::records::Incarnation;
 use super::report::{History, Report};
+use super::vitals::Vitals;
 use super::{put_text, take_text};
 use crate::codec::{Put, Take};
 use crate::engine::ids::{GroupId, GroupTag, MemberId};
@@ -150,6 +151,15 @@ pub(crate) enum GroupFrame {
         history: History,
         is_answer: bool,
     },
+    /// A member tells its leader how it is.
+    Vitals {
+        member: MemberId,
+        vitals: Vitals,
+    },
+    /// The leader's commit index, ahead of a heartbeat that must name a lower one.
+    Committed {
+        index: u64,
+    },
 }
 
 const HELLO: u8 = 1;
@@ -180,6 +190,8 @@ const APPLIED: u8 = 25;
 const INQUIRY: u8 = 26;
 const REPORT: u8 = 27;
 const SKIPS: u8 = 28;
+const VITALS: u8 = 29;
+const COMMITTED: u8 = 30;
 
 /// Appends a frame with the body that `put` writes.
 fn put_frame(out: &mut BytesMut, kind: u8, put: impl FnOnce(&mut BytesMut)) {
@@ -296,7 +308,7 @@ impl Frame {
                 Self::SnapshotChunk { offset, bytes: rest(body, from) }
             }
             SNAPSHOT_DONE => Self::SnapshotDone { is_stored: from.u8()? == 1 },
-            RAFT..=NOT_PROPOSED | REMOVED | SNAPSHOT | INVITE..=SKIPS => {
+            RAFT..=NOT_PROPOSED | REMOVED | SNAPSHOT | INVITE..=COMMITTED => {
                 let tag = GroupTag::take(&mut from)?;
                 Self::Group(tag, GroupFrame::decode(kind, body, from)?)
             }
@@ -326,6 +338,8 @@ impl GroupFrame {
             Self::Inquiry { .. } => INQUIRY,
             Self::Report(_) => REPORT,
             Self::Skips { .. } => SKIPS,
+            Self::Vitals { .. } => VITALS,
+            Self::Committed { .. } => COMMITTED,
         }
     }
 
@@ -354,13 +368,19 @@ impl GroupFrame {
                 out.put_u64(*number);
                 out.put_u64(*index);
             }
-            Self::AppliedQuery { asked: number } | Self::Inquiry { nonce: number } => {
+            Self::AppliedQuery { asked: number }
+            | Self::Inquiry { nonce: number }
+            | Self::Committed { index: number } => {
                 out.put_u64(*number);
             }
             Self::Report(report) => report.put(out),
             Self::Skips { history, is_answer } => {
                 history.put(out);
                 out.put_u8((*is_answer).into());
+            }
+            Self::Vitals { member, vitals } => {
+                out.put_u64(member.0);
+                vitals.put(out);
             }
             Self::DialForSnapshot | Self::SnapshotWanted | Self::Wake => {}
         }
@@ -391,6 +411,10 @@ impl GroupFrame {
             INQUIRY => Self::Inquiry { nonce: from.u64()? },
             REPORT => Self::Report(Box::new(Report::take(&mut from)?)),
             SKIPS => Self::Skips { history: History::take(&mut from)?, is_answer: from.u8()? == 1 },
+            VITALS => {
+                Self::Vitals { member: MemberId(from.u64()?), vitals: Vitals::take(&mut from)? }
+            }
+            COMMITTED => Self::Committed { index: from.u64()? },
             _ => return None,
         })
     }
@@ -432,7 +456,11 @@ mod tests {
             digest: Some(Digest { entry: 23, commands: 24, value: Some(25) }),
             history: history.clone(),
         };
+        let vitals =
+            Vitals { applied: raftcore::Index(26), has_backlog: true, ..Vitals::default() };
         let of_group = [
+            GroupFrame::Vitals { member, vitals },
+            GroupFrame::Committed { index: 27 },
             GroupFrame::Inquiry { nonce: 21 },
             GroupFrame::Report(Box::new(report)),
             GroupFrame::Skips { history, is_answer: true },

@@ -9,6 +9,7 @@ pub(crate) mod hello;
 pub(crate) mod records;
 pub(crate) mod repairs;
 pub(crate) mod report;
+pub(crate) mod vitals;
 
 use super::ids::{FolderId, GroupId, GroupIdentity, GroupTag};
 use crate::codec::{Put, Take};
@@ -25,7 +26,11 @@ impl Version {
     pub(crate) const ONE: Self = Self(1);
     /// Adds invitations, the leader's decisions, settled changes of members, and clocks.
     pub(crate) const TWO: Self = Self(2);
-    pub(crate) const LATEST: Self = Self::TWO;
+    /// Adds the members' reports about their health. It has only new frames, so no group needs it.
+    pub(crate) const THREE: Self = Self(3);
+    /// The version that a host announces, and the one that a group is raised to.
+    pub(crate) const LATEST: Self = Self::THREE;
+    pub(crate) const LATEST_REPLICATED: Self = Self::TWO;
 }
 
 impl GroupTag {

@@ -359,7 +359,7 @@ impl Group {
         (status.leader, status.waits_for, status.stopped) =
             (None, Vec::new(), Some(reason.clone()));
         (status.is_ready, status.is_resting) = (false, false);
-        status.members.iter_mut().for_each(|member| member.lag = None);
+        status.members.iter_mut().for_each(|member| (member.lag, member.health) = (None, None));
         context.publish(status);
         context.saves.end(self.id);
         context.restores.end(self.id);

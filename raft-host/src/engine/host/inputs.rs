@@ -103,8 +103,8 @@ impl Engine {
         self.incoming.on_closed(connection, clocks.now);
         if let Some(endpoint) = peers.on_closed(connection, reason, clocks.now, out) {
             for id in self.groups.ticked_ids() {
-                self.with_running(id, |group, context| {
-                    group.on_connected(endpoint, context);
+                self.with_running(id, |group, _| {
+                    group.on_connected(endpoint);
                     group.on_disconnected(endpoint)
                 });
             }
@@ -162,8 +162,8 @@ impl Engine {
         let link = self.context.peers.directory.link(sender.endpoint.into());
         if link.is_some_and(|link| link.connection == Some(sender.connection)) {
             for id in self.groups.ticked_ids() {
-                self.with_running(id, |group, context| {
-                    group.on_connected(sender.endpoint, context);
+                self.with_running(id, |group, _| {
+                    group.on_connected(sender.endpoint);
                     Ok(())
                 });
             }

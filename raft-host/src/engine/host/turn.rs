@@ -30,7 +30,7 @@ impl Engine {
 
     /// How long the last sync took.
     pub(crate) const fn last_sync(&self) -> Duration {
-        self.last_sync
+        self.context.disk.sync_times.last
     }
 
     /// Processes all inputs since the last turn.
@@ -155,8 +155,9 @@ impl Engine {
                 self.on_log_error(error);
                 return false;
             }
-            self.last_sync = env.now().saturating_sub(began);
-            self.context.out.metrics.sync_times.observe(self.last_sync);
+            self.context.out.stopwatch = env.now();
+            self.context.disk.sync_times.note(began, self.context.out.stopwatch);
+            self.context.out.metrics.sync_times.observe(self.last_sync());
             let Context { peers, disk, after_sync, .. } = &mut self.context;
             peers.on_synced(disk.incarnation());
             // The list is long only while many groups are founded, so its memory is not kept.
@@ -204,10 +205,12 @@ impl Engine {
     fn tick(&mut self, env: &mut dyn Environment) {
         // Missed ticks are not repeated: the messages that arrived meanwhile come first.
         let now = self.context.now();
-        self.deadlines.tick = now + self.context.tick();
-        for connection in self.context.peers.tick(self.context.clocks, self.leads()) {
-            let limit = self.context.peers.silence_limit();
-            self.close(connection, &format!("no response within {limit:?}"), env);
+        let due = std::mem::replace(&mut self.deadlines.tick, now + self.context.tick());
+        if !due.is_zero() && now > due + self.context.election_timeout() {
+            self.context.resumed = Some(now);
+        }
+        for (connection, reason) in self.context.peers.tick(self.context.clocks, self.leads()) {
+            self.close(connection, &reason, env);
         }
         if std::mem::take(&mut self.context.peers.directory.has_changed) {
             self.groups.tick_all();

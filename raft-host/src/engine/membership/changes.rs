@@ -1,6 +1,6 @@
 //! The leader's next step towards the members that the table wants.
 //!
-//! A new member is bound to a folder, becomes a learner, and votes when it has caught up. A leaving
+//! A new member is bound to a folder, becomes a learner, and votes when it is ready. A leaving
 //! one is removed from the core's configuration, and from the table when that is settled. The
 //! leader takes one step, and plans the next when it has applied it.
 
@@ -10,14 +10,14 @@ use crate::engine::formats::Version;
 use crate::engine::formats::decision::Decision;
 use crate::engine::ids::{FolderId, MemberId};
 use crate::engine::state::members::{Member, Members};
+use crate::status::Health;
 
-/// What the leader has observed of a member.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Health {
-    /// It has answered lately, and has the log up to the last request or step.
-    pub(crate) is_live: bool,
-    /// A learner has received the log fast enough to vote (thesis, section 4.2.1).
-    pub(crate) is_caught_up: bool,
+/// What the leader knows of a member.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Facts {
+    pub(crate) health: Health,
+    /// It runs, and has the log up to the last request or step. So it was alive after that.
+    pub(crate) has_last_step: bool,
     /// Whether its host is connected on the member's folder.
     pub(crate) is_connected: bool,
     /// Its folder, from the table or from the first start, and the version that it supports.
@@ -44,7 +44,7 @@ pub(crate) struct Situation<'a> {
     pub(crate) version: Version,
     pub(crate) members: &'a Members,
     pub(crate) configuration: &'a Membership,
-    pub(crate) health: &'a dyn Fn(&Member) -> Health,
+    pub(crate) facts: &'a dyn Fn(&Member) -> Facts,
     /// Whether the first pending removal has waited long enough for a live majority.
     pub(crate) is_removal_overdue: bool,
 }
@@ -59,7 +59,7 @@ impl Situation<'_> {
 
     /// The version rises once every member supports the latest one.
     pub(crate) fn raise_version(&self) -> Option<Step> {
-        if self.version >= Version::LATEST {
+        if self.version >= Version::LATEST_REPLICATED {
             return None;
         }
         let mut unbound = Vec::new();
@@ -67,8 +67,9 @@ impl Situation<'_> {
         let has_begun =
             |member: &&Member| member.folder.is_some() || member.is_in(self.configuration);
         for member in self.members.iter().filter(has_begun) {
-            let supports = (self.health)(member).supports;
-            let (folder, _) = supports.filter(|(_, version)| *version >= Version::LATEST)?;
+            let supports = (self.facts)(member).supports;
+            let (folder, _) =
+                supports.filter(|(_, version)| *version >= Version::LATEST_REPLICATED)?;
             unbound.extend(member.folder.is_none().then_some((member.id, folder)));
         }
         Some(Step::RaiseVersion(unbound))
@@ -103,15 +104,19 @@ impl Situation<'_> {
         None
     }
 
-    /// Checks that a majority of the other voters is live. The error is for the caller.
+    /// Checks that a majority of the other voters is live. If the leaving one is ready, they must
+    /// be so too. The error is for the caller.
     fn check_majority_without(&self, leaving: &Member) -> Result<(), String> {
         if !leaving.votes_in(self.configuration) {
             return Ok(());
         }
+        let is_ready = |member: &Member| (self.facts)(member).health.is_ready();
+        let is_live = |member: &&Member| {
+            (self.facts)(member).has_last_step && (is_ready(member) || !is_ready(leaving))
+        };
         let others = self.members.iter().filter(|member| member.id != leaving.id);
-        let (live, down): (Vec<_>, Vec<_>) = others
-            .filter(|member| member.votes_in(self.configuration))
-            .partition(|member| (self.health)(member).is_live);
+        let (live, down): (Vec<_>, Vec<_>) =
+            others.filter(|member| member.votes_in(self.configuration)).partition(is_live);
         if live.len() > down.len() {
             return Ok(());
         }
@@ -132,30 +137,30 @@ impl Situation<'_> {
         if member.leaving.is_some() || self.members.has_predecessor(member) {
             return None;
         }
-        let health = (self.health)(member);
-        if member.may_be_replaced && health.is_live {
+        let facts = (self.facts)(member);
+        if member.may_be_replaced && facts.has_last_step {
             return Some(Step::Decide(Decision::Keep(member.id)));
         }
-        if member.may_be_replaced && !health.is_connected && health.volunteer.is_some() {
+        if member.may_be_replaced && !facts.is_connected && facts.volunteer.is_some() {
             return Some(Step::Decide(Decision::Replace(member.id)));
         }
         if member.votes_in(self.configuration) {
             return None;
         }
         if member.folder.is_none() {
-            return health.volunteer.map(|folder| Step::Bind(vec![(member.id, folder)]));
+            return facts.volunteer.map(|folder| Step::Bind(vec![(member.id, folder)]));
         }
         if !member.is_in(self.configuration) {
             return Some(Step::Change(ConfChangeKind::AddLearner, member.id));
         }
-        (health.is_caught_up && !member.never_votes)
+        (facts.health.is_ready() && facts.has_last_step && !member.never_votes)
             .then_some(Step::Change(ConfChangeKind::AddVoter, member.id))
     }
 
     /// Whether the leader looks for a folder that would join for this member.
     pub(crate) fn needs_volunteer(&self, member: &Member) -> bool {
         let is_unbound = member.folder.is_none() && !member.votes_in(self.configuration);
-        (is_unbound || member.may_be_replaced && !(self.health)(member).is_connected)
+        (is_unbound || member.may_be_replaced && !(self.facts)(member).is_connected)
             && member.leaving.is_none()
             && !self.members.has_predecessor(member)
     }
@@ -175,17 +180,24 @@ mod tests {
         for host in removals {
             members.remove(version, HostId(*host)).unwrap();
         }
-        let health = |member: &Member| Health {
-            is_live: !down.contains(&member.host.0),
-            ..Health::default()
+        let facts = |member: &Member| {
+            let is_up = !down.contains(&member.host.0);
+            let health = if is_up { Health::Healthy } else { Health::Down };
+            Facts {
+                health,
+                has_last_step: is_up,
+                is_connected: is_up,
+                supports: None,
+                volunteer: None,
+            }
         };
-        let (members, configuration, health) = (&members, &configuration, &health);
+        let (members, configuration, facts) = (&members, &configuration, &facts);
         Situation {
             leader: MemberId(1),
             version,
             members,
             configuration,
-            health,
+            facts,
             is_removal_overdue,
         }
         .next_step()

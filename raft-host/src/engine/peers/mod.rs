@@ -33,8 +33,11 @@ use handshake::Local;
 use known::Known;
 pub(crate) use receive::{Received, Sender};
 
-/// Limit for the unsent bytes of a connection. Further frames are dropped.
-const MAX_UNSENT_BYTES: usize = 64 << 20;
+/// Limits for the unsent bytes of a connection: at which forwarded commands wait, at which entries
+/// do, and at which it is closed. So a frame is lost only together with its connection.
+pub(crate) const MAX_UNSENT_BEFORE_COMMANDS: usize = 8 << 20;
+pub(crate) const MAX_UNSENT_BEFORE_ENTRIES: usize = 64 << 20;
+const MAX_UNSENT_BYTES: usize = 128 << 20;
 /// The longest pause between two dials, unless the election timeout is shorter.
 const MAX_DIAL_PAUSE: Duration = Duration::from_secs(2);
 /// Pings in an election timeout. A host that misses all of them counts as silent.
@@ -133,12 +136,12 @@ impl Peers {
         Some(self.add(Connection::new(Some((route.host, address)), true, now)))
     }
 
-    /// Dials, and sends pings with `leads`. Returns the connections that are silent or spare.
+    /// Dials, and sends pings with `leads`. Returns the connections to close, with the reasons.
     pub(crate) fn tick(
         &mut self,
         Clocks { now, time }: Clocks,
         leads: Option<u64>,
-    ) -> Vec<ConnectionId> {
+    ) -> Vec<(ConnectionId, String)> {
         self.directory.forget_unused();
         self.directory.find_silent(now, self.election_timeout);
         self.dial(now);
@@ -158,11 +161,15 @@ impl Peers {
                 Frame::Ping { time: Some(time), leads }.put(&mut connection.output);
             }
         }
-        let unwanted = self.connections.iter().filter(|(id, connection)| {
-            now > connection.last_heard + self.silence_limit()
-                || self.is_spare(**id, connection, now)
+        let limit = self.silence_limit();
+        let unwanted = self.connections.iter().filter_map(|(&id, connection)| {
+            if connection.output.len() > MAX_UNSENT_BYTES {
+                return Some((id, "it does not read what it is sent".to_owned()));
+            }
+            (now > connection.last_heard + limit || self.is_spare(id, connection, now))
+                .then(|| (id, format!("no response within {limit:?}")))
         });
-        unwanted.map(|(&id, _)| id).collect()
+        unwanted.collect()
     }
 
     /// Whether this host is to close a connection, because another one has worked for a while.
@@ -229,13 +236,16 @@ impl Peers {
         self.known.on_synced();
     }
 
-    /// The buffer for frames on a route, if it is connected and has room.
+    /// Whether a route is connected, and has fewer unsent bytes than this.
+    pub(crate) fn has_room(&self, route: Route, limit: usize) -> bool {
+        let id = self.directory.link(route).and_then(|link| link.connection);
+        id.and_then(|id| self.connections.get(&id)).is_some_and(|it| it.output.len() < limit)
+    }
+
+    /// The buffer for frames on a route, if it is connected.
     fn output(&mut self, route: Route) -> Option<&mut BytesMut> {
         let link = self.directory.link(route)?;
         let connection = self.connections.get_mut(&link.connection?)?;
-        if connection.output.len() >= MAX_UNSENT_BYTES {
-            return None;
-        }
         if link.version >= Version::TWO {
             tell_epoch(connection, self.local.incarnation);
         }
@@ -263,14 +273,6 @@ impl Peers {
         frame: GroupFrame,
     ) {
         self.send(route, &Frame::Group(tag, frame));
-    }
-
-    /// Sends [`GroupFrame::Wake`], also if the connection is full. It may be the group's last
-    /// frame, so it must only be lost together with the connection, which the other side notices.
-    pub(crate) fn send_wake(&mut self, route: Route, tag: GroupTag) {
-        if let Some(connection) = self.directory.link(route).and_then(|link| link.connection) {
-            self.send_on(connection, &Frame::Group(tag, GroupFrame::Wake));
-        }
     }
 
     /// Sends a frame on a certain connection.

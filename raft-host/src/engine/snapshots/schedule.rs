@@ -9,7 +9,7 @@ use crate::engine::ids::MemberId;
 use crate::options::Options;
 
 /// What an entry takes in the log besides its data.
-const ENTRY_BYTES: u64 = 32;
+pub(crate) const ENTRY_BYTES: u64 = 32;
 
 #[derive(Debug, Default)]
 pub(crate) struct Schedule {
@@ -82,8 +82,13 @@ impl Schedule {
         self.last.0 > 0 || self.is_saving
     }
 
+    /// By how much the log grows between two snapshots.
+    pub(crate) fn interval_bytes(&self, options: &Options) -> u64 {
+        options.snapshot_bytes.max(self.last_bytes)
+    }
+
     pub(crate) fn is_due(&self, options: &Options, is_space_short: bool, now: Duration) -> bool {
-        let is_due = self.bytes >= options.snapshot_bytes.max(self.last_bytes)
+        let is_due = self.bytes >= self.interval_bytes(options)
             || self.entries >= options.snapshot_entries
             || self.is_wanted
             || is_space_short;
@@ -138,7 +143,12 @@ impl Schedule {
 
     /// A member is being sent the snapshot with this last entry.
     pub(crate) fn hold(&mut self, member: MemberId, index: Index) {
-        self.held.retain(|(held, _)| *held != member);
+        self.release(member);
         self.held.push((member, index));
+    }
+
+    /// The log is no longer kept for this member.
+    pub(crate) fn release(&mut self, member: MemberId) {
+        self.held.retain(|(held, _)| *held != member);
     }
 }

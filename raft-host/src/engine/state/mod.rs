@@ -60,7 +60,7 @@ impl State {
 
     pub(crate) fn decode(from: &mut Take<'_>) -> Option<Self> {
         let version = Version(from.u8()?.into());
-        if !(Version::ONE..=Version::LATEST).contains(&version) {
+        if !(Version::ONE..=Version::LATEST_REPLICATED).contains(&version) {
             return None;
         }
         let (commands, time) = (from.u64()?, from.u64()?);

@@ -1,12 +1,15 @@
 //! Applying committed entries to the members and the configuration, and answering their callers.
 //! A job has given their commands to the state machine before, in `machine::apply`.
 
+use std::time::Duration;
+
 use raftcore::{Entry, EntryKind, Index};
 
 use super::Running;
 use super::log::configuration_after;
 use crate::calls::Answer;
 use crate::engine::commands::proposals::Proposal;
+use crate::engine::commands::window::Sample;
 use crate::engine::commands::{Until, Wait};
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
@@ -26,6 +29,12 @@ struct Results {
     unknown: Option<Error>,
 }
 
+/// How long one batch of this host's commands may keep the state machine busy. One more waits
+/// meanwhile, so the member stays ready, and a read waits for a small part of its timeout.
+fn apply_budget(context: &Context) -> Duration {
+    (context.election_timeout() / 3).min(context.settings.options.timeout / 10)
+}
+
 impl Running {
     /// A job has given these entries to the state machine.
     pub(super) fn on_applied(
@@ -38,6 +47,7 @@ impl Running {
         self.note_failure(&application, context)?;
         let (last, to_digest) = application.to_digest.take().unwrap_or((Index(u64::MAX), vec![]));
         let Application { batches, results, has_member_requests, mut failure, .. } = application;
+        let (commands, in_flight) = (results.len(), self.calls.proposals.in_flight());
         let unknown =
             |(_, it): &(_, Failure)| Error::new(ErrorKind::OutcomeUnknown, it.to_string());
         let unknown = failure.as_ref().map(unknown);
@@ -64,6 +74,12 @@ impl Running {
                 unfinished.push(batch);
             }
         }
+        let sample = Sample {
+            commands,
+            own_commands: in_flight - self.calls.proposals.in_flight(),
+            took: context.out.stopwatch.saturating_sub(self.work.apply_began),
+        };
+        self.calls.proposals.window.on_applied(&sample, apply_budget(context));
         self.to_apply.splice(..0, unfinished);
         self.work.to_digest = to_digest;
         self.drop_lost_skips(context)?;
@@ -94,6 +110,7 @@ impl Running {
         let is_new_term = entry.term > self.applied.position.term;
         self.applied.position = entry.position();
         self.snapshots.on_applied(entry.data.len());
+        self.backlog.on_applied(entry.data.len(), context);
         if is_new_term {
             self.calls.proposals.on_term_applied(entry.term.0);
             self.report_leader(context);
@@ -192,6 +209,9 @@ impl Running {
 
     /// Answers a caller. A removal is answered when it is settled.
     fn answer(&mut self, proposal: &Proposal, result: Answer, context: &mut Context) {
+        if proposal.kind == Kind::Timer {
+            self.on_timer_applied(context);
+        }
         if proposal.kind == Kind::RemoveMember
             && self.applied.state.version >= Version::TWO
             && let Ok(Ok(number)) = result.as_deref().map(<[u8; 8]>::try_from)

@@ -14,8 +14,8 @@ use crate::engine::machine::{Machine, Output, Task, Versions};
 
 #[derive(Default)]
 pub(super) struct MachineWork {
-    /// Set while a job applies: its last entry.
-    pub(super) applying: Option<Index>,
+    /// When the last job that applies began.
+    pub(super) apply_began: Duration,
     pub(super) is_restoring: bool,
     /// Reads and commands take turns.
     has_read_last: bool,
@@ -95,8 +95,8 @@ impl Running {
             return None;
         }
         let (batches, after) = (std::mem::take(&mut self.to_apply), self.applied.position.index);
-        let last = batches.last().and_then(|batch| batch.entries.last()).map(|entry| entry.index);
-        (self.work.applying, self.work.has_read_last) = (last, false);
+        (self.work.apply_began, self.work.has_read_last) = (context.out.stopwatch, false);
+        self.calls.proposals.is_applying = true;
         let mut application = Box::new(Application::new(batches, after, &mut self.applied.state));
         let skipped = self.skips.commands();
         let done = skipped.partition_point(|command| *command <= self.applied.state.commands);
@@ -126,7 +126,7 @@ impl Running {
             Output::Recalled => {}
             Output::Read => self.calls.reads.on_batch_done(&mut context.out),
             Output::Applied(application) => {
-                self.work.applying = None;
+                self.calls.proposals.is_applying = false;
                 self.on_applied(*application, context)?;
                 let interval = context.settings.options.persist_interval;
                 if let Some(interval) = interval.filter(|_| !self.work.is_volatile) {

@@ -9,22 +9,28 @@
 //! | `machine` | the next task of the state machine |
 //! | `apply` | committed entries |
 //! | `timer` | the state machine's deadline |
-//! | `lead` | the leader's own work: members, handing over, the agreed time |
+//! | `lead` | the leader's own work: members and the agreed time |
+//! | `hand_over` | when a leader hands over, and to whom |
 //! | `resign` | ending a term whose leader task has ended |
 //! | `invitations` | the leader's search for the folders of new and lost members |
 //! | `snapshots` | saving, restoring and sending the state |
 //! | `rest` | resting and waking |
-//! | `progress` | how far the members have applied |
+//! | `health` | what a member knows of itself, and a leader of all |
+//! | `backlog` | the bound for entries that wait for the state machine |
+//! | `confirmations` | asking the other voters whether they are ready |
 //! | `repairs` | upgrading, verifying and skipping |
 //! | `report` | status and events |
 //! | `waits` | calls that wait for a state of the group |
 
 mod apply;
+mod backlog;
+mod confirmations;
+mod hand_over;
+mod health;
 mod invitations;
 mod lead;
 mod log;
 mod machine;
-mod progress;
 mod propose;
 mod ready;
 mod receive;
@@ -57,10 +63,12 @@ use crate::engine::peers::directory::Listing;
 use crate::engine::snapshots::schedule::Schedule;
 use crate::engine::state::State;
 use crate::engine::state::members::Member;
+use backlog::Backlog;
+use confirmations::Confirmation;
+use health::OwnHealth;
 use lead::Leadership;
 use log::NodeLog;
 use machine::MachineWork;
-use progress::{Readiness, Report};
 use ready::Replication;
 use report::Reported;
 use resign::Resignation;
@@ -89,8 +97,9 @@ pub(crate) struct Running {
     timers: Timers,
     timer: Timer,
     rest: Rest,
-    readiness: Readiness,
-    reports: Vec<Report>,
+    health: OwnHealth,
+    backlog: Backlog,
+    confirmations: Vec<Confirmation>,
     reported: Reported,
     skips: Skips,
     /// The command at which an earlier run has stopped, until this one is past it.
@@ -158,7 +167,7 @@ impl Running {
             || self.calls.needs_ticks()
             || self.snapshots.is_pending()
             || !self.timers.is_registered
-            || !self.readiness.is_caught_up
+            || self.health.needs_ticks()
             || self.applied.position.index < self.node.hard_state().commit
     }
 
@@ -166,8 +175,9 @@ impl Running {
         // A tick ends the calls that are late. Their alarm only makes the ticks begin again.
         let first_deadline = if is_ticked { None } else { self.calls.first_deadline() };
         // A state machine that is busy persists when it is back.
+        let next_probe = self.rest.next_probe.filter(|_| !is_ticked);
         let persist = self.work.persist_at.filter(|_| self.machine.is_some());
-        [self.timer.alarm, persist, first_deadline].into_iter().flatten().min()
+        [self.timer.alarm, persist, first_deadline, next_probe].into_iter().flatten().min()
     }
 
     pub(crate) fn is_leader(&self) -> bool {
@@ -245,18 +255,19 @@ impl Running {
 
     pub(super) fn tick(&mut self, context: &mut Context) -> Result<(), Failure> {
         self.check_own_member(context)?;
-        self.tick_readiness(context);
+        self.tick_health(context);
+        self.tick_hand_over(context);
         self.register(context);
         if self.calls.needs_leader() || self.is_leader() && self.is_handing_over(context) {
             self.wake(context);
         }
-        if !self.tick_rest(context) {
+        if !self.tick_rest(context)? {
             self.node.tick()?;
             self.call_first_election(context)?;
             self.ask_whether_removed(context);
             self.compare_skips(context);
             self.tick_resignation(context)?;
-            self.tick_leader(context)?;
+            self.tick_leader(context);
         }
         self.tick_calls(context);
         let needless = self.publish_again(context);
@@ -334,6 +345,8 @@ impl Running {
         context: &mut Context,
     ) -> (Calls, Option<Machine>) {
         context.led.remove(&self.tag.group);
+        self.backlog.clear(context);
+        self.send_last_vitals(context);
         self.wake_others(context);
         if is_removed {
             let (own, host) = (self.own, context.host().0.to_le_bytes());

@@ -10,9 +10,9 @@ use crate::engine::formats::Version;
 use crate::engine::formats::command::{Kind, register};
 use crate::engine::formats::frame::GroupFrame;
 use crate::engine::ids::Endpoint;
+use crate::engine::peers::MAX_UNSENT_BEFORE_COMMANDS;
+use crate::engine::state::members::Member;
 use crate::error::{Error, ErrorKind};
-
-const DISK_IS_FULL: &str = "the disk of the leader is full";
 
 impl Running {
     /// Appends or forwards the commands that wait, and asks for a read index.
@@ -35,9 +35,10 @@ impl Running {
             self.append_commands(context);
         } else if self.calls.proposals.is_waiting()
             && let Some(leader) = self.leader()
-            && context.peers.directory.is_connected(leader)
         {
-            while let Some(part) = self.calls.proposals.next_to_forward(term, context.out.stopwatch)
+            while context.peers.has_room(leader, MAX_UNSENT_BEFORE_COMMANDS)
+                && let Some(part) =
+                    self.calls.proposals.next_to_forward(term, context.out.stopwatch)
             {
                 context.peers.send_to_group(leader, self.tag, GroupFrame::Forward { term, part });
             }
@@ -53,7 +54,7 @@ impl Running {
 
     /// Whether version 1 is in force in the group now, and not only in its first entries.
     pub(super) fn is_staying_in_version_one(&self) -> bool {
-        self.readiness.is_caught_up && !self.awaits_first_version()
+        self.health.keeps_up() && !self.awaits_first_version()
     }
 
     /// On the leader: appends what waits here and what others have forwarded.
@@ -63,10 +64,13 @@ impl Running {
         }
         self.wake(context);
         let (term, time) = (self.term(), self.next_time(context));
-        let refusal = context.disk.is_space_short.then_some(DISK_IS_FULL);
+        let refusal = self.refusal(context);
+        // A learner may apply faster than the leader, and would fill its log.
+        let is_overloaded = self.backlog.is_too_long && !self.health.keeps_up();
+        let may_append = refusal.is_none() && !context.disk.is_space_short && !is_overloaded;
         let proposals = &mut self.calls.proposals;
         while let Some(batch) = proposals.next_batch(time) {
-            if refusal.is_none() && self.node.propose(batch.entry.clone()).is_ok() {
+            if may_append && self.node.propose(batch.entry.clone()).is_ok() {
                 proposals.on_appended(batch, term, context.out.stopwatch);
                 continue;
             }
@@ -82,6 +86,22 @@ impl Running {
                 None => self.timers.propose_after = context.now() + context.tick(),
             }
             return;
+        }
+    }
+
+    /// On the leader: why no command can be committed, whoever leads. If only this member's disk is
+    /// full, commands wait for its successor.
+    fn refusal(&self, context: &Context) -> Option<&'static str> {
+        let is_full =
+            |voter: &Member| self.contact(voter.id).is_some_and(|it| it.vitals.is_disk_full);
+        if !context.disk.is_space_short && !self.voters().any(is_full)
+            || self.is_majority(|voter| self.health_of(voter, context).can_store())
+        {
+            None
+        } else if context.disk.is_space_short {
+            Some("the disk of the leader is full")
+        } else {
+            Some("the disks of too many voters are full")
         }
     }
 

@@ -8,8 +8,9 @@ use crate::engine::buffers::move_all;
 use crate::engine::commands::Until;
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
-use crate::engine::ids::MemberId;
+use crate::engine::ids::{MemberId, Route};
 use crate::engine::jobs::Work;
+use crate::engine::peers::MAX_UNSENT_BEFORE_ENTRIES;
 
 /// The work between a Ready and its completion.
 #[derive(Default)]
@@ -123,7 +124,11 @@ impl Running {
         }
         let Some(mut append) = ready.append.take() else { return Ok(()) };
         self.storage.write_append(&append)?;
-        self.replication.has_new_snapshot |= append.snapshot.is_some();
+        if append.snapshot.is_some() {
+            self.replication.has_new_snapshot = true;
+            self.backlog.clear(context);
+        }
+        self.backlog.on_stored(&append.entries, context);
         move_all(&mut append.replies, &mut self.replication.replies);
         if append.must_sync {
             self.request_sync(context);
@@ -164,18 +169,35 @@ impl Running {
         Ok(())
     }
 
-    fn send(&mut self, message: &Message, context: &mut Context) -> Result<(), Failure> {
+    pub(super) fn send(&mut self, message: &Message, context: &mut Context) -> Result<(), Failure> {
         let route = self.route_to(message.to.into()).filter(|_| !self.is_muted(context));
         // Only a founder may be sent its messages before its folder is known.
         let route = route.filter(|route| {
             route.folder.is_some() || !self.applied.configuration.is_learner(message.to)
         });
         let route = route.filter(|route| self.may_send(message, *route, context));
-        match (&message.body, route) {
-            (Body::Snapshot(_), _) => self.order_snapshot(route, message.to, context)?,
-            (_, Some(route)) => context.peers.send_raft(route, self.tag, message),
-            (_, None) => {}
+        if let Body::Snapshot(_) = message.body {
+            return self.order_snapshot(route, message.to, context);
         }
+        let Some(route) = route else { return Ok(()) };
+        match &message.body {
+            Body::Append(append)
+                if !append.entries.is_empty()
+                    && !self.takes_entries(message.to.into(), route, context) =>
+            {
+                // The node then offers the entries again after each heartbeat.
+                return Ok(self.node.report_unreachable(message.to)?);
+            }
+            Body::Heartbeat(heartbeat) => self.tell_commit(heartbeat, route, context),
+            Body::HeartbeatResponse { .. } => self.send_vitals_if_due(context),
+            _ => {}
+        }
+        context.peers.send_raft(route, self.tag, message);
         Ok(())
+    }
+
+    fn takes_entries(&self, member: MemberId, route: Route, context: &Context) -> bool {
+        context.peers.has_room(route, MAX_UNSENT_BEFORE_ENTRIES)
+            && self.contact(member).is_none_or(|contact| !contact.vitals.has_backlog)
     }
 }

@@ -1,6 +1,6 @@
 //! Frames and messages from other hosts: who may speak for a member, and who has been removed.
 
-use raftcore::{Body, Message};
+use raftcore::{Body, Index, Message};
 
 use super::Running;
 use crate::engine::context::Context;
@@ -49,8 +49,14 @@ impl Running {
                 self.on_applied_query(sender.endpoint, asked, context);
             }
             GroupFrame::Applied { asked, index } => {
-                self.on_report(sender.endpoint, asked, index);
+                self.on_confirmation(sender.endpoint, asked, index);
                 self.finish_waits(context);
+            }
+            GroupFrame::Vitals { member, vitals } => {
+                self.on_vitals(sender.endpoint, member, vitals);
+            }
+            GroupFrame::Committed { index } => {
+                self.health.leader_commit = self.health.leader_commit.max(Index(index));
             }
             GroupFrame::Removed { member: Some(member) } if member == self.own => {
                 return Err(Failure::Removed);
@@ -153,7 +159,7 @@ impl Running {
         }
         self.wake_for(from, &message.body, context);
         if let Body::Append(append) = &message.body {
-            self.readiness.leader_commit = self.readiness.leader_commit.max(append.commit);
+            self.health.leader_commit = self.health.leader_commit.max(append.commit);
         }
         // The node counts what it refuses. That needs no answer.
         match self.node.step(message) {
@@ -194,12 +200,9 @@ impl Running {
     }
 
     /// Frames for an endpoint leave by another connection than before.
-    pub(crate) fn on_connected(&mut self, endpoint: Endpoint, context: &mut Context) {
+    pub(crate) fn on_connected(&mut self, endpoint: Endpoint) {
         if self.leader().is_some_and(|leader| leader.leads_to(endpoint)) {
-            let term = self.term();
-            for part in self.calls.proposals.to_send_again(term) {
-                context.peers.send_to_group(endpoint, self.tag, GroupFrame::Forward { term, part });
-            }
+            self.calls.proposals.forward_again();
         }
     }
 

@@ -21,8 +21,8 @@ impl Running {
         self.applied.state.machine_version
     }
 
-    pub(in crate::engine::group) const fn is_caught_up(&self) -> bool {
-        self.readiness.is_caught_up
+    pub(in crate::engine::group) fn is_caught_up(&self) -> bool {
+        self.health.keeps_up()
     }
 
     /// Whether a member runs a release that does not know these calls.

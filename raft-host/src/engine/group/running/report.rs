@@ -5,7 +5,7 @@ use raftcore::{Index, Term};
 use super::Running;
 use crate::engine::context::Context;
 use crate::engine::formats::Version;
-use crate::engine::ids::{HostId, MemberId, Route};
+use crate::engine::ids::{HostId, MemberId};
 use crate::engine::state::members::Member;
 use crate::event::Event;
 use crate::status::{MemberStatus, Status};
@@ -60,6 +60,7 @@ impl Running {
                 last_contact: link.map(|link| context.now().saturating_sub(link.last_heard)),
                 never_votes: member.never_votes,
                 metadata: member.metadata.to_vec(),
+                health: self.is_leader().then(|| self.health_of(member, context)),
             };
         }
         Status {
@@ -73,9 +74,7 @@ impl Running {
             last: last.0,
             commands: self.applied.state.commands,
             members,
-            is_ready: self.readiness.is_caught_up
-                && self.leader().is_some()
-                && !self.work.is_restoring,
+            is_ready: self.own_health(context).is_ready(),
             is_resting: self.rest.is_resting,
             machine_version: self.applied.state.machine_version,
             skipped_commands: self.skips.commands().to_vec(),
@@ -85,15 +84,6 @@ impl Running {
 
     fn is_shown_as_voter(&self, member: &Member) -> bool {
         self.applied.state.members.is_shown_as_voter(member, &self.applied.configuration)
-    }
-
-    /// Whether the member's host runs, but without the member's data.
-    pub(super) fn is_lost(&self, member: &Member, context: &Context) -> bool {
-        let (route, directory) = (self.route_of(member), &context.peers.directory);
-        self.is_emptied(member.id)
-            || route.folder.is_some()
-                && !directory.is_connected(route)
-                && directory.is_connected(Route { folder: None, ..route })
     }
 
     /// Tells the program who leads: on the leader itself once its state is current.

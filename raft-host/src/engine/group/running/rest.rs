@@ -9,23 +9,29 @@
 //! * If only the leader's group ends or steps down, it sends `Wake`. That frame is lost only
 //!   together with its connection.
 //! * A follower that is awake and hears nothing sends `Wake` with each tick, so it may miss `Rest`.
+//! * A member that starts may not know the leader. So the leader sends a heartbeat now and then to
+//!   each member whose host is live, and that does not answer.
 
 use std::time::Duration;
 
-use raftcore::progress::State as ProgressState;
-use raftcore::{Body, Index, Status};
+use raftcore::{Body, Heartbeat, Index, Message, Status, Term};
 
 use super::Running;
+use super::lead::progress_of;
 use crate::engine::context::{Context, TICKS_PER_ELECTION};
+use crate::engine::failure::Failure;
 use crate::engine::formats::Version;
 use crate::engine::formats::frame::GroupFrame;
 use crate::engine::ids::{Endpoint, MemberId, Route, mix};
 use crate::engine::state::members::Member;
+use crate::status::Health;
 
 /// A leader rests after this many ticks without work. A follower asks for heartbeats after as many.
 const QUIET_TICKS: u32 = 3;
 /// The ticks between the election timeouts of followers that have lost their leader together.
 const TICKS_BETWEEN_CANDIDATES: u32 = 4;
+/// The pause between a resting leader's heartbeats to a member that does not run.
+const PROBE_ELECTION_TIMEOUTS: u32 = 5;
 
 #[derive(Default)]
 pub(super) struct Rest {
@@ -34,6 +40,8 @@ pub(super) struct Rest {
     pub(super) since: Duration,
     /// On a follower: the ticks since it last heard the leader.
     silent_ticks: u32,
+    /// On a resting leader: when it sends the next of those heartbeats.
+    pub(super) next_probe: Option<Duration>,
 }
 
 impl Rest {
@@ -87,7 +95,8 @@ impl Running {
 
     /// Tells the other members that this one no longer leads, or no longer takes part.
     pub(super) fn wake_others(&self, context: &mut Context) {
-        self.others().for_each(|(route, _)| context.peers.send_wake(route, self.tag));
+        self.others()
+            .for_each(|(route, _)| context.peers.send_to_group(route, self.tag, GroupFrame::Wake));
     }
 
     pub(super) fn on_rest(&mut self, sender: Endpoint, term: u64, index: u64, context: &Context) {
@@ -97,19 +106,44 @@ impl Running {
             && node.last_index == Index(index);
         let is_from_leader = self.member_at(sender).is_some_and(|member| self.is_led_by(member));
         if agrees && is_from_leader && !self.is_leader() && !self.rest.is_resting {
-            self.rest = Rest { is_resting: true, since: context.now(), silent_ticks: 0 };
+            self.rest = Rest { is_resting: true, since: context.now(), ..Rest::default() };
         }
     }
 
     /// Wakes if a connection calls for it, or begins to rest. Returns whether the group rests.
-    pub(super) fn tick_rest(&mut self, context: &mut Context) -> bool {
+    pub(super) fn tick_rest(&mut self, context: &mut Context) -> Result<bool, Failure> {
         match (self.rest.is_resting, self.is_leader()) {
             (true, true) => self.check_followers(context),
             (true, false) => self.check_leader(context),
             (false, true) => self.rest_if_idle(context),
             (false, false) => self.miss_leader(context),
         }
-        self.rest.is_resting
+        self.probe(context)?;
+        Ok(self.rest.is_resting)
+    }
+
+    /// On a resting leader: lets the members that do not run know who leads, in case they have
+    /// started. Such a member then sends `Wake`. The others go on resting.
+    fn probe(&mut self, context: &mut Context) -> Result<(), Failure> {
+        let due = self.rest.next_probe.take();
+        if !self.rest.is_resting || !self.is_leader() {
+            return Ok(());
+        }
+        let members = self.applied.state.members.iter();
+        let absent = members.filter(|member| self.health_of(member, context) == Health::NotRunning);
+        let absent: Vec<_> = absent.filter_map(|member| member.id.node()).collect();
+        let next = context.now() + context.election_timeout() * PROBE_ELECTION_TIMEOUTS;
+        let is_due = due.is_some_and(|at| at <= context.now());
+        self.rest.next_probe = absent.first().map(|_| due.filter(|_| !is_due).unwrap_or(next));
+        for to in absent.into_iter().filter(|_| is_due) {
+            let body =
+                Body::Heartbeat(Heartbeat { commit: Index::ZERO, context: Default::default() });
+            self.send(
+                &Message { to, from: self.node.id(), term: Term(self.term()), body },
+                context,
+            )?;
+        }
+        Ok(())
     }
 
     /// A follower that is awake asks a quiet leader for heartbeats. A learner calls no election, so
@@ -134,21 +168,10 @@ impl Running {
         let has_returned = |(route, _): (Route, _)| {
             directory.has_changed_since(route.host, self.rest.since) && is_host_live(route, context)
         };
-        // A host may be live, although its member has not answered since before the rest.
-        let is_recent = |last| last + context.election_timeout() > self.rest.since;
-        let is_live = |member: &Member| {
-            directory.is_live(self.route_of(member))
-                && self.last_response(member.id).is_some_and(is_recent)
-        };
-        if self.others().any(has_returned) || !self.is_majority_with_others(is_live) {
+        let is_running = |member: &Member| self.health_of(member, context).is_running();
+        if self.others().any(has_returned) || !self.is_majority(is_running) {
             self.wake(context);
         }
-    }
-
-    /// Whether this member and the other voters that pass the test are a majority.
-    fn is_majority_with_others(&self, counts: impl Fn(&Member) -> bool) -> bool {
-        let voters = self.voters().filter(|member| member.id == self.own || counts(member));
-        voters.count() > self.applied.configuration.voters().len() / 2
     }
 
     /// A resting follower wakes when the connection to its leader changes.
@@ -188,15 +211,14 @@ impl Running {
             && status.transferring_to.is_none()
             && status.pending_reads == 0
             && !self.node.has_ready();
-        let is_live = |member: &Member| context.peers.directory.is_live(self.route_of(member));
-        let agrees = |member: &Member| is_live(member) && self.has_whole_log(member, &status);
+        let agrees = |member: &Member| self.may_rest_with(member, &status, context);
         let is_done = |member: &Member| {
             !self.needs_step(member, context)
-                && (member.id == self.own || agrees(member) || self.is_down(member, context))
+                && (agrees(member) || !self.health_of(member, context).is_running())
         };
         if !is_idle
             || !self.applied.state.members.iter().all(is_done)
-            || !self.is_majority_with_others(agrees)
+            || !self.is_majority(agrees)
             || self.with_situation(&status, context, |situation| situation.next_step()).is_some()
         {
             return;
@@ -205,27 +227,19 @@ impl Running {
         for (route, _) in self.others() {
             context.peers.send_to_group(route, self.tag, rest.clone());
         }
-        self.rest = Rest { is_resting: true, since: context.now(), silent_ticks: 0 };
+        self.rest = Rest { is_resting: true, since: context.now(), ..Rest::default() };
         self.forget_agreed_time();
     }
 
-    /// Whether the member has answered since the leader last had work, and has its log.
-    fn has_whole_log(&self, member: &Member, status: &Status) -> bool {
-        let peer = status.progress.iter().find(|peer| MemberId::from(peer.id) == member.id);
-        self.last_response(member.id).is_some_and(|at| at > self.rest.since)
+    /// Whether the member has answered since the leader last had work, and has its log. It must
+    /// have applied that, or be known to be behind: a resting leader measures no lag.
+    fn may_rest_with(&self, member: &Member, status: &Status, context: &Context) -> bool {
+        let Some(contact) = self.contact(member.id) else { return member.id == self.own };
+        let (health, peer) = (self.health_of(member, context), progress_of(status, member.id));
+        health.is_running()
+            && contact.answered.is_some_and(|at| at > self.rest.since)
             && peer.is_some_and(|peer| peer.progress.match_index() == status.last_index)
-    }
-
-    /// Whether the member's host is down, or does not run the group. It wakes the leader when it
-    /// is back.
-    fn is_down(&self, member: &Member, context: &Context) -> bool {
-        let last = self.last_response(member.id).unwrap_or_default().max(self.rest.since);
-        let is_loading = self.node.status().progress.iter().any(|peer| {
-            MemberId::from(peer.id) == member.id
-                && matches!(peer.progress.state(), ProgressState::Snapshot { .. })
-        });
-        !context.peers.directory.is_live(self.route_of(member))
-            || context.now() >= last + context.election_timeout() && !is_loading
+            && (contact.vitals.applied == status.last_index || !health.is_ready())
     }
 
     /// Whether the leader must keep looking at the member, to invite, promote or remove it.

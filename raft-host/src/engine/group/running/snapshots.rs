@@ -77,7 +77,7 @@ impl Running {
     /// nothing, and the old version may store the state less exactly.
     pub(super) fn awaits_first_version(&self) -> bool {
         let Applied { position, state, .. } = &self.applied;
-        state.version < Version::LATEST
+        state.version < Version::LATEST_REPLICATED
             && state.commands == 0
             && position.index.0 < NEW_GROUP_ENTRIES
     }

@@ -19,7 +19,7 @@ pub(super) struct Timer {
     deadline: Option<u64>,
     /// The entry for a deadline that has not moved is not repeated before this moment.
     repeat_after: Duration,
-    /// How many entries were proposed for this deadline.
+    /// How many entries were applied for this deadline.
     attempts: u32,
     /// When the leader must look again.
     pub(super) alarm: Option<Duration>,
@@ -33,6 +33,15 @@ impl Running {
             let now = Duration::ZERO;
             self.timer =
                 Timer { deadline, repeat_after: now, attempts: 0, alarm: deadline.and(Some(now)) };
+        }
+    }
+
+    pub(super) fn on_timer_applied(&mut self, context: &mut Context) {
+        self.timer.attempts = self.timer.attempts.saturating_add(1);
+        if self.timer.attempts == STUCK_ATTEMPTS {
+            let reason = "the state machine's deadline does not move, so each tick writes an \
+                          entry: let on_deadline deal with all that is due";
+            context.warn(self.tag.group, reason.to_owned());
         }
     }
 
@@ -50,13 +59,8 @@ impl Running {
             self.timer.repeat_after = now + context.tick();
             if !self.calls.proposals.has(Kind::Timer) {
                 let timeout = now.saturating_add(context.settings.options.timeout);
-                self.calls.proposals.push(Proposal::new(None, Kind::Timer, Vec::new(), timeout));
-                self.timer.attempts = self.timer.attempts.saturating_add(1);
-                if self.timer.attempts == STUCK_ATTEMPTS {
-                    let reason = "the state machine's deadline does not move, so each tick writes \
-                                  an entry: let on_deadline deal with all that is due";
-                    context.warn(self.tag.group, reason.to_owned());
-                }
+                let entry = Proposal::new(None, Kind::Timer, Vec::new(), timeout);
+                self.calls.proposals.push_front(entry);
             }
         }
         self.timer.alarm = Some(self.timer.repeat_after);

@@ -62,7 +62,7 @@ impl Running {
 
     /// The last entry that is known to be committed, and the last that is applied.
     pub(crate) fn indexes(&self) -> (Index, Index) {
-        let commit = self.node.hard_state().commit.max(self.readiness.leader_commit);
+        let commit = self.node.hard_state().commit.max(self.health.leader_commit);
         (commit, self.applied.position.index)
     }
 
@@ -71,7 +71,8 @@ impl Running {
         self.finish_waits(context);
         self.ask_for_transfer(context);
         if self.calls.waits.iter().any(|wait| matches!(wait.until, Until::OthersHave(..))) {
-            self.ask_for_reports(context);
+            let others = self.voters().filter(|voter| voter.id != self.own);
+            others.for_each(|voter| self.ask_for_confirmation(voter, context));
         }
     }
 
@@ -106,10 +107,7 @@ impl Running {
                 && !lost.contains(&member.id)
         };
         let leading_term = self.watched_term();
-        let have_others = |awaited| {
-            let current = self.voters().filter(|voter| self.has_applied(voter, awaited, context));
-            current.count() > applied.configuration.voters().len() / 2
-        };
+        let have_others = |awaited| self.is_majority(|it| self.has_confirmed(it, awaited, context));
         let answer = |until| match until {
             Until::Restored => None,
             Until::AnotherLeads => (leader.is_some() && !self.is_leader()).then(|| Ok(Vec::new())),
@@ -173,6 +171,7 @@ impl Running {
     /// Answers the calls that have what they waited for, and those whose time is over.
     pub(super) fn tick_calls(&mut self, context: &mut Context) {
         self.pursue_waits(context);
+        self.calls.proposals.refuse_excess(context.now(), &mut context.out);
         if self.calls.is_empty() {
             return;
         }
@@ -189,9 +188,19 @@ impl Running {
         self.expire_waits_for_lost(context);
         let (has_leader, is_quorum_lost) = (self.leader().is_some(), self.is_quorum_lost(context));
         let has_disagreement = self.has_disagreement();
+        let is_applying = self.applied.position.index < self.node.hard_state().commit;
+        if !is_applying {
+            self.calls.proposals.forget_late(context.now());
+        }
+        let is_disk_full = context.disk.is_space_short;
+        let is_machine_late = is_applying && self.backlog.is_late;
         let Context { peers, out, clocks, .. } = context;
         self.calls.expire(clocks.now, peers, out, |kind| {
             let reason = match kind {
+                _ if has_leader && is_disk_full => "not done in time: this host's disk is full",
+                _ if has_leader && is_machine_late => {
+                    "not done in time: earlier commands wait for this member's state machine"
+                }
                 ErrorKind::OutcomeUnknown => "not confirmed in time",
                 _ if has_leader => "the leader did not answer in time",
                 _ if is_quorum_lost => {

@@ -1,0 +1,40 @@
+//! What a member tells its leader about itself.
+
+use std::time::Duration;
+
+use raftcore::Index;
+
+use crate::codec::{Put, Take};
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) struct Vitals {
+    /// The last entry that its state contains.
+    pub(crate) applied: Index,
+    /// How long its syncs take at present; zero if that is less than a tick.
+    pub(crate) sync_time: Duration,
+    pub(crate) is_disk_full: bool,
+    /// So many entries wait for its state machine that it wants no more.
+    pub(crate) has_backlog: bool,
+    /// It has stopped, or its group was closed. This is its last report.
+    pub(crate) has_ended: bool,
+}
+
+impl Vitals {
+    pub(super) fn put(&self, out: &mut impl Put) {
+        out.put_u64(self.applied.0);
+        out.put_u32(self.sync_time.as_millis().try_into().unwrap_or(u32::MAX));
+        for flag in [self.is_disk_full, self.has_backlog, self.has_ended] {
+            out.put_u8(flag.into());
+        }
+    }
+
+    pub(super) fn take(from: &mut Take<'_>) -> Option<Self> {
+        Some(Self {
+            applied: Index(from.u64()?),
+            sync_time: Duration::from_millis(from.u32()?.into()),
+            is_disk_full: from.u8()? == 1,
+            has_backlog: from.u8()? == 1,
+            has_ended: from.u8()? == 1,
+        })
+    }
+}

@@ -1,0 +1,62 @@
+//! The entries that are stored and not applied. No snapshot can drop them, so a member whose state
+//! machine is slower than the group asks the leader to send no more. It then falls behind as a
+//! member that is down does, and catches up from a snapshot.
+
+use raftcore::{Entries, Index};
+
+use super::Running;
+use crate::engine::context::Context;
+use crate::engine::snapshots::schedule::ENTRY_BYTES;
+
+#[derive(Default)]
+pub(super) struct Backlog {
+    /// The size of those that were stored since the start. The context has the sum of all groups.
+    bytes: u64,
+    /// The commit index at the last tick.
+    commit: Index,
+    /// Whether entries that were committed then still wait.
+    pub(super) is_late: bool,
+    pub(super) is_too_long: bool,
+}
+
+impl Backlog {
+    fn set(&mut self, bytes: u64, context: &mut Context) {
+        context.backlog_bytes = context.backlog_bytes - self.bytes + bytes;
+        self.bytes = bytes;
+    }
+
+    pub(super) fn on_stored(&mut self, entries: &Entries, context: &mut Context) {
+        let bytes = entries.payload_bytes() + entries.len() as u64 * ENTRY_BYTES;
+        self.set(self.bytes + bytes, context);
+    }
+
+    pub(super) fn on_applied(&mut self, payload_bytes: usize, context: &mut Context) {
+        self.set(self.bytes.saturating_sub(payload_bytes as u64 + ENTRY_BYTES), context);
+    }
+
+    pub(super) fn clear(&mut self, context: &mut Context) {
+        self.set(0, context);
+    }
+}
+
+impl Running {
+    /// The limit is for the whole host, but only groups whose state machine is late must stop.
+    pub(super) fn tick_backlog(&mut self, context: &mut Context) {
+        let applied = self.applied.position.index;
+        if applied >= self.node.last_position().index {
+            // Entries that a new leader has overwritten were never applied.
+            self.backlog.clear(context);
+        }
+        let commit = std::mem::replace(&mut self.backlog.commit, self.node.hard_state().commit);
+        let limit = self.snapshots.interval_bytes(&context.settings.options);
+        self.backlog.is_late = applied < commit;
+        self.backlog.is_too_long = self.backlog.is_late && context.backlog_bytes > limit;
+        if self.backlog.is_too_long
+            && self.observe_self(context).lag.delay() > context.election_timeout()
+        {
+            let reason = "the state machine is too slow for the group's commands: this member \
+                          takes no more entries until it has applied those that wait";
+            context.warn(self.tag.group, reason.to_owned());
+        }
+    }
+}

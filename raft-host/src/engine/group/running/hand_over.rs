@@ -1,0 +1,194 @@
+//! Handing leadership over: because the program wants it, because this member cannot work, or for
+//! the balance between hosts.
+
+use std::cmp::Reverse;
+use std::time::Duration;
+
+use raftcore::progress::State as ProgressState;
+use raftcore::{Index, PeerStatus};
+
+use super::Running;
+use super::health::reports_vitals;
+use super::lead::progress_of;
+use crate::engine::commands::Until;
+use crate::engine::context::Context;
+use crate::engine::ids::{MemberId, mix};
+use crate::engine::state::members::Member;
+use crate::status::Health;
+
+/// How long a leader is unwell before it hands over, in election timeouts. The fault may pass.
+const UNWELL_ELECTION_TIMEOUTS: u32 = 2;
+/// Limit for the time that another voter must have been better, in election timeouts.
+const MAX_BETTER_ELECTION_TIMEOUTS: u32 = 5;
+
+#[derive(Default)]
+pub(super) struct HandOver {
+    /// A transfer blocks commands for up to an election timeout. The next one waits until this
+    /// moment, so that they get through in between.
+    not_before: Duration,
+    /// Since when the leader is not healthy, and since when another voter would lead better.
+    unwell_since: Option<Duration>,
+    better_since: Option<Duration>,
+    /// The voter that may take over when it has applied this entry, and until when.
+    offer: Option<(MemberId, Index, Duration)>,
+}
+
+impl Running {
+    /// Whether the program wants another member to lead, whichever that is.
+    pub(super) fn must_hand_over(&self, context: &Context) -> bool {
+        self.is_closing
+            || context.is_closing
+            || self.calls.waits.iter().any(|wait| wait.until == Until::AnotherLeads)
+    }
+
+    /// Whether a transfer of leadership is wanted. It needs fresh answers, and so heartbeats.
+    pub(super) fn is_handing_over(&self, context: &Context) -> bool {
+        let is_planned = |it: &HandOver| it.offer.is_some() || it.better_since.is_some();
+        self.must_hand_over(context)
+            || self.has_resigned()
+            || self.calls.waits.iter().any(|wait| matches!(wait.until, Until::Leads(_)))
+            || self.leadership.as_ref().is_some_and(|leadership| is_planned(&leadership.hand_over))
+    }
+
+    pub(super) fn tick_hand_over(&mut self, context: &mut Context) {
+        let Some(leadership) = &mut self.leadership else { return };
+        if self.node.basic_status().transferring_to.is_some() {
+            leadership.hand_over.not_before = context.now() + context.election_timeout();
+        }
+        leadership.hand_over.offer.take_if(|(.., until)| context.now() > *until);
+        if let Some((offered, commit, _)) = leadership.hand_over.offer {
+            let offered = self.successors(context).filter(|voter| voter.id == offered).collect();
+            let taker = self.having_applied(offered, commit, context);
+            self.hand_over_among(|member| taker.contains(&member), context);
+        }
+        self.hand_over_if_unwell(context);
+    }
+
+    /// A command that is slow on all members ends at about the same time on all. So another voter
+    /// must have been better for a good part of the time.
+    fn hand_over_if_unwell(&mut self, context: &mut Context) {
+        let (now, timeout, health) =
+            (context.now(), context.election_timeout(), self.own_health(context));
+        let better =
+            if health == Health::Healthy { Vec::new() } else { self.better_voters(context) };
+        let Some(state) = self.leadership.as_mut().map(|it| &mut it.hand_over) else { return };
+        state.unwell_since = (health != Health::Healthy).then(|| state.unwell_since.unwrap_or(now));
+        state.better_since = (!better.is_empty()).then(|| state.better_since.unwrap_or(now));
+        let (Some(unwell), Some(overtaken)) = (state.unwell_since, state.better_since) else {
+            return;
+        };
+        let lead =
+            ((overtaken - unwell) / 2).clamp(timeout, timeout * MAX_BETTER_ELECTION_TIMEOUTS);
+        if now >= unwell + timeout * UNWELL_ELECTION_TIMEOUTS && now >= overtaken + lead {
+            let cause = match health {
+                Health::DiskFull => "its disk is full",
+                Health::SlowDisk => "its disk is slow",
+                _ => "committed entries wait for its state machine",
+            };
+            context.warn(self.tag.group, format!("this member hands over, because {cause}"));
+            self.hand_over_among(|member| better.contains(&member), context);
+        }
+    }
+
+    /// The voters that would lead better than this member.
+    fn better_voters(&self, context: &mut Context) -> Vec<MemberId> {
+        // Without room this member may fail to store its vote, and then nobody would lead.
+        if !self.is_majority(|voter| self.health_of(voter, context).can_store()) {
+            return Vec::new();
+        }
+        let (own, timeout) = (self.observe_self(context), context.election_timeout());
+        let is_better = |voter: &&Member| {
+            voter.leaving.is_none() && self.observe(voter, context).is_better_than(&own, timeout)
+        };
+        self.having_applied(self.voters().filter(is_better).collect(), Index::ZERO, context)
+    }
+
+    /// Those of the voters that have applied this entry. A host before version 3 must say so, and
+    /// that it is ready, because its log shows neither.
+    fn having_applied(
+        &self,
+        voters: Vec<&Member>,
+        index: Index,
+        context: &mut Context,
+    ) -> Vec<MemberId> {
+        let lately = context.now().saturating_sub(context.election_timeout());
+        let has_applied = |voter: &&Member| {
+            if reports_vitals(self.route_of(voter), context) {
+                return self.observe(voter, context).vitals.applied >= index;
+            }
+            self.ask_for_confirmation(voter, context);
+            self.has_confirmed(voter, (index, lately), context)
+        };
+        voters.into_iter().filter(has_applied).map(|voter| voter.id).collect()
+    }
+
+    /// On the leader: the voters that may take over for the balance.
+    pub(crate) fn successors(&self, context: &Context) -> impl Iterator<Item = &Member> {
+        self.voters().filter(|voter| {
+            voter.id != self.own
+                && voter.leaving.is_none()
+                && self.health_of(voter, context) == Health::Healthy
+        })
+    }
+
+    /// On the leader: hands over to this voter within the next election timeout, if it is healthy.
+    pub(crate) fn offer_leadership(&mut self, member: MemberId, context: &Context) {
+        if let Some(leadership) = &mut self.leadership {
+            let until = context.now() + context.election_timeout();
+            leadership.hand_over.offer = Some((member, self.node.hard_state().commit, until));
+            self.wake(context);
+        }
+    }
+
+    pub(super) fn hand_over(&mut self, context: &Context) {
+        self.hand_over_among(|_| true, context);
+    }
+
+    /// On the leader: hands over to the healthiest voter, if possible one that stays. Among equals,
+    /// different groups choose different ones.
+    fn hand_over_among(&mut self, is_eligible: impl Fn(MemberId) -> bool, context: &Context) {
+        let Some(leadership) = &self.leadership else { return };
+        if self.node.basic_status().transferring_to.is_some() {
+            return;
+        }
+        let timeout = context.election_timeout();
+        let others = self.voters().filter(|voter| voter.id != self.own && is_eligible(voter.id));
+        let ranked = others.filter_map(|voter| {
+            let seen = self.observe(voter, context);
+            let health = Some(seen.health(timeout)).filter(|health| health.is_running())?;
+            let rank = (
+                voter.leaving.is_none(),
+                Reverse(health),
+                self.may_transfer_to(voter.id, context),
+                seen.vitals.applied,
+                mix(self.tag.group.0 ^ mix(voter.id.0)),
+            );
+            Some((rank, voter.id))
+        });
+        let Some(((_, Reverse(health), true, ..), successor)) = ranked.max() else { return };
+        // A new leader has not heard yet who is better.
+        if let Some(successor) = successor.node()
+            && (health.is_ready() || leadership.clock >= timeout)
+        {
+            // If the node refuses, the caller tries again with the next tick.
+            let _ = self.node.transfer_leader(successor);
+        }
+    }
+
+    /// A transfer blocks commands, so it begins only for a voter that can take over soon.
+    pub(super) fn may_transfer_to(&self, id: MemberId, context: &Context) -> bool {
+        let (Some(leadership), Some(member)) =
+            (&self.leadership, self.applied.state.members.get(id))
+        else {
+            return false;
+        };
+        let answered = self.contact(id).and_then(|contact| contact.answered);
+        let is_replicating = |peer: &PeerStatus| {
+            !peer.is_learner && matches!(peer.progress.state(), ProgressState::Replicate(_))
+        };
+        context.now() >= leadership.hand_over.not_before
+            && answered.is_some_and(|at| context.now() < at + context.election_timeout())
+            && self.health_of(member, context).is_running()
+            && progress_of(&self.node.status(), id).is_some_and(is_replicating)
+    }
+}

@@ -1,0 +1,237 @@
+//! The health of the members. Each member observes itself, and reports to its leader. The leader
+//! observes all. `engine::health` draws the conclusion.
+
+use std::time::Duration;
+
+use raftcore::{Heartbeat, Index};
+
+use super::Running;
+use crate::engine::context::{Context, TICKS_PER_ELECTION};
+use crate::engine::formats::Version;
+use crate::engine::formats::frame::GroupFrame;
+use crate::engine::formats::vitals::Vitals;
+use crate::engine::health::{Lag, Observation};
+use crate::engine::ids::{Endpoint, MemberId, Route};
+use crate::engine::state::members::Member;
+use crate::status::Health;
+
+/// What a member knows of itself.
+#[derive(Default)]
+pub(super) struct OwnHealth {
+    /// The highest commit index that the leader has named. The node's may be lower.
+    pub(super) leader_commit: Index,
+    /// `None` until the member has had a leader for a tick.
+    lag: Option<Lag>,
+    /// Its last report, and whether the next one goes with the next answer to a heartbeat.
+    reported: Vitals,
+    is_report_due: bool,
+}
+
+impl OwnHealth {
+    pub(super) fn keeps_up(&self) -> bool {
+        self.lag.is_some_and(|lag| lag.keeps_up())
+    }
+
+    /// Whether only a tick can show a change: for the better, or of the disk's speed.
+    pub(super) fn needs_ticks(&self) -> bool {
+        !self.keeps_up() || !self.reported.sync_time.is_zero()
+    }
+}
+
+/// What the leader knows of another member.
+#[derive(Default)]
+pub(super) struct Contact {
+    /// When it last answered.
+    pub(super) answered: Option<Duration>,
+    /// The heartbeats that it has not answered. There are none at rest.
+    missed_heartbeats: u32,
+    lag: Lag,
+    pub(super) vitals: Vitals,
+}
+
+impl Running {
+    pub(super) fn tick_health(&mut self, context: &mut Context) {
+        self.tick_backlog(context);
+        self.tick_own_lag(context);
+        self.tick_contacts(context);
+        self.health.is_report_due = true;
+        if self.rest.is_resting && self.vitals(context) != self.health.reported {
+            self.send_vitals(context);
+        }
+    }
+
+    fn tick_own_lag(&mut self, context: &Context) {
+        if self.leader().is_none() || self.work.is_restoring {
+            (self.health.lag, self.health.leader_commit) = (None, Index::ZERO);
+            return;
+        }
+        let (commit, applied) = self.indexes();
+        // A new leader's first entry shows how much is committed.
+        let is_current = self.applied.position.term.0 == self.term();
+        let latest = if is_current { commit } else { commit.max(applied.next()) };
+        match &mut self.health.lag {
+            // The heartbeats of a leader before version 3 name no more than is here.
+            None => self.health.lag = Some(Lag::default()),
+            // The entries may have been waiting for as long as this host stood still.
+            Some(lag) if context.has_just_resumed() && lag.keeps_up() && applied < latest => {
+                *lag = Lag::default();
+            }
+            Some(lag) => lag.update(applied, latest, context.now(), context.election_timeout()),
+        }
+    }
+
+    /// The clock of the rounds counts ticks. If the leader's own turns are slow, it hears late what
+    /// the members have applied, and that is not their fault.
+    fn tick_contacts(&mut self, context: &Context) {
+        let Some(mut leadership) = self.leadership.take() else { return };
+        leadership.clock += context.tick();
+        let (commit, members) = (self.node.hard_state().commit, &self.applied.state.members);
+        leadership.contacts.retain(|(member, _)| members.get(*member).is_some());
+        for member in members.iter().filter(|member| member.id != self.own) {
+            let (clock, route) = (leadership.clock, self.route_of(member));
+            let contact = leadership.contact_mut(member.id);
+            let missed = contact.missed_heartbeats.saturating_add((!self.rest.is_resting).into());
+            contact.missed_heartbeats = missed;
+            if !reports_vitals(route, context) {
+                let applied = self.match_index(member.id);
+                contact.vitals = Vitals { applied, ..Vitals::default() };
+            }
+            contact.lag.update(contact.vitals.applied, commit, clock, context.election_timeout());
+            if missed > TICKS_PER_ELECTION || !context.peers.directory.is_live(route) {
+                contact.lag = Lag::default();
+            }
+        }
+        self.leadership = Some(leadership);
+    }
+
+    fn vitals(&self, context: &Context) -> Vitals {
+        let sync_time = context.disk.sync_times.current(context.now(), context.election_timeout());
+        Vitals {
+            applied: if self.work.is_restoring { Index::ZERO } else { self.applied.position.index },
+            sync_time: if sync_time < context.tick() { Duration::ZERO } else { sync_time },
+            is_disk_full: context.disk.is_space_short,
+            has_backlog: self.backlog.is_too_long,
+            has_ended: false,
+        }
+    }
+
+    /// Called with each answer to a heartbeat, so that a report needs no packet of its own.
+    pub(super) fn send_vitals_if_due(&mut self, context: &mut Context) {
+        if self.health.is_report_due {
+            self.send_vitals(context);
+        }
+    }
+
+    fn send_vitals(&mut self, context: &mut Context) {
+        (self.health.reported, self.health.is_report_due) = (self.vitals(context), false);
+        self.tell_leader(self.health.reported, context);
+    }
+
+    pub(super) fn send_last_vitals(&self, context: &mut Context) {
+        self.tell_leader(Vitals { has_ended: true, ..Vitals::default() }, context);
+    }
+
+    fn tell_leader(&self, vitals: Vitals, context: &mut Context) {
+        if let Some(leader) = self.leader().filter(|leader| reports_vitals(*leader, context)) {
+            let frame = GroupFrame::Vitals { member: self.own, vitals };
+            context.peers.send_to_group(leader, self.tag, frame);
+        }
+    }
+
+    /// A heartbeat names no entry that the member lacks, so it does not show a lag.
+    pub(super) fn tell_commit(&self, heartbeat: &Heartbeat, route: Route, context: &mut Context) {
+        let index = self.node.hard_state().commit;
+        if heartbeat.commit < index && reports_vitals(route, context) {
+            context.peers.send_to_group(route, self.tag, GroupFrame::Committed { index: index.0 });
+        }
+    }
+
+    pub(super) fn on_vitals(&mut self, sender: Endpoint, id: MemberId, vitals: Vitals) {
+        let member = self.applied.state.members.get(id);
+        let is_sender = member.is_some_and(|member| self.route_of(member).leads_to(sender));
+        let Some(leadership) = self.leadership.as_mut().filter(|_| is_sender) else { return };
+        let contact = leadership.contact_mut(id);
+        if vitals.applied < contact.vitals.applied {
+            // It has restarted, or restores a snapshot.
+            contact.lag = Lag::default();
+        }
+        contact.vitals = vitals;
+        if vitals.has_ended {
+            contact.missed_heartbeats = u32::MAX;
+        }
+        if vitals.has_backlog {
+            // It may never catch up, and this log would grow without end.
+            self.snapshots.release(id);
+        }
+    }
+
+    pub(super) fn on_response(&mut self, member: MemberId, now: Duration) {
+        if let Some(leadership) = &mut self.leadership
+            && self.applied.state.members.get(member).is_some()
+        {
+            let contact = leadership.contact_mut(member);
+            (contact.answered, contact.missed_heartbeats) = (Some(now), 0);
+        }
+    }
+
+    /// `None` unless this host leads, and for a tick after that.
+    pub(super) fn contact(&self, member: MemberId) -> Option<&Contact> {
+        let contacts = &self.leadership.as_ref()?.contacts;
+        contacts.iter().find(|(known, _)| *known == member).map(|(_, contact)| contact)
+    }
+
+    pub(super) fn observe_self(&self, context: &Context) -> Observation {
+        let is_following = self.leader().is_some() && !self.work.is_restoring;
+        Observation {
+            is_lost: false,
+            is_host_live: true,
+            is_running: true,
+            lag: self.health.lag.filter(|_| is_following).unwrap_or_default(),
+            vitals: self.vitals(context),
+        }
+    }
+
+    /// On the leader: what it knows of a member.
+    pub(super) fn observe(&self, member: &Member, context: &Context) -> Observation {
+        if member.id == self.own {
+            return self.observe_self(context);
+        }
+        let unknown = Contact::default();
+        let contact = self.contact(member.id).unwrap_or(&unknown);
+        Observation {
+            is_lost: self.is_lost(member, context),
+            is_host_live: context.peers.directory.is_live(self.route_of(member)),
+            is_running: contact.missed_heartbeats <= TICKS_PER_ELECTION,
+            lag: contact.lag,
+            vitals: contact.vitals,
+        }
+    }
+
+    pub(super) fn own_health(&self, context: &Context) -> Health {
+        self.observe_self(context).health(context.election_timeout())
+    }
+
+    /// On the leader: the health of a member.
+    pub(super) fn health_of(&self, member: &Member, context: &Context) -> Health {
+        self.observe(member, context).health(context.election_timeout())
+    }
+
+    /// Whether the member's host runs, but without the member's data.
+    pub(super) fn is_lost(&self, member: &Member, context: &Context) -> bool {
+        let (route, directory) = (self.route_of(member), &context.peers.directory);
+        self.is_emptied(member.id)
+            || route.folder.is_some()
+                && !directory.is_connected(route)
+                && directory.is_connected(Route { folder: None, ..route })
+    }
+
+    /// On the leader: whether the voters that pass the test are a majority.
+    pub(super) fn is_majority(&self, counts: impl Fn(&Member) -> bool) -> bool {
+        let voters = self.voters().filter(|member| counts(member));
+        voters.count() > self.applied.configuration.voters().len() / 2
+    }
+}
+
+pub(super) fn reports_vitals(route: Route, context: &Context) -> bool {
+    context.peers.directory.link(route).is_some_and(|link| link.version >= Version::THREE)
+}

@@ -1,0 +1,83 @@
+//! Whether a member keeps up with a log that grows. It does so in rounds: each has to apply what
+//! was committed when it began (as in the thesis, section 4.2.1).
+
+use std::time::Duration;
+
+use raftcore::Index;
+
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Lag {
+    /// `None` while everything is applied.
+    round: Option<Round>,
+    delay: Duration,
+    keeps_up: bool,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Round {
+    from: Index,
+    to: Index,
+    began: Duration,
+}
+
+impl Lag {
+    /// Notes what is applied and what is committed. A round may take up to `limit`.
+    pub(crate) fn update(&mut self, applied: Index, latest: Index, now: Duration, limit: Duration) {
+        if applied >= latest {
+            *self = Self { round: None, delay: Duration::ZERO, keeps_up: true };
+            return;
+        }
+        if let Some(Round { from, to, began }) = self.round {
+            let took = now.saturating_sub(began);
+            if applied < to {
+                (self.delay, self.keeps_up) = (self.delay.max(took), self.keeps_up && took < limit);
+                return;
+            }
+            (self.delay, self.keeps_up) = (took, self.keeps_up && took <= limit);
+            // A short round proves nothing if much more is committed by now.
+            let (done, left) = (applied.since(from) as f64, latest.since(applied) as f64);
+            self.keeps_up |= took.as_secs_f64() * left.max(done) <= limit.as_secs_f64() * done;
+        }
+        self.round = Some(Round { from: applied, to: latest, began: now });
+    }
+
+    pub(crate) const fn keeps_up(&self) -> bool {
+        self.keeps_up
+    }
+
+    /// About how long a committed entry waits.
+    pub(crate) const fn delay(&self) -> Duration {
+        self.delay
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Whether a member keeps up after each tick. The limit is three ticks.
+    fn verdicts<const N: usize>(applied_and_latest: [(u64, u64); N]) -> [bool; N] {
+        let (mut lag, mut now, tick) = (Lag::default(), Duration::ZERO, Duration::from_secs(1));
+        applied_and_latest.map(|(applied, latest)| {
+            now += tick;
+            lag.update(Index(applied), Index(latest), now, 3 * tick);
+            lag.keeps_up()
+        })
+    }
+
+    #[test]
+    fn a_member_that_is_always_a_little_behind_keeps_up() {
+        assert_eq!(verdicts([(90, 100), (190, 200), (290, 300)]), [false, true, true]);
+    }
+
+    #[test]
+    fn a_member_falls_behind_only_after_the_limit() {
+        let ticks = [(1, 1), (1, 9), (2, 9), (3, 9), (4, 9), (5, 9), (9, 9)];
+        assert_eq!(verdicts(ticks), [true, true, true, true, false, false, true]);
+    }
+
+    #[test]
+    fn a_member_that_learns_late_how_far_it_is_behind_does_not_keep_up() {
+        assert_eq!(verdicts([(1, 3), (3, 150), (6, 150)]), [false; 3]);
+    }
+}

@@ -1,0 +1,130 @@
+//! The one answer to "how is that member?". A member uses the same function for itself as its
+//! leader does. Everything here is pure.
+
+mod lag;
+
+use std::time::Duration;
+
+use super::formats::vitals::Vitals;
+use crate::status::Health;
+pub(crate) use lag::Lag;
+
+/// A disk is slow if fewer than this many syncs fit into an election timeout.
+const SYNCS_PER_ELECTION: u32 = 3;
+
+/// What is known of a member.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Observation {
+    /// Its host runs, but without its data.
+    pub(crate) is_lost: bool,
+    /// Its host is connected, and was heard within an election timeout.
+    pub(crate) is_host_live: bool,
+    /// The member itself has answered within an election timeout.
+    pub(crate) is_running: bool,
+    /// How it keeps up with the committed entries.
+    pub(crate) lag: Lag,
+    /// What it has reported last. A host before version 3 reports nothing: the end of its log
+    /// stands for what it has applied.
+    pub(crate) vitals: Vitals,
+}
+
+impl Observation {
+    pub(crate) fn health(&self, election_timeout: Duration) -> Health {
+        if self.is_lost {
+            Health::Lost
+        } else if !self.is_host_live {
+            Health::Down
+        } else if !self.is_running {
+            Health::NotRunning
+        } else if self.vitals.is_disk_full {
+            Health::DiskFull
+        } else if !self.lag.keeps_up() {
+            Health::Behind
+        } else if self.vitals.sync_time * SYNCS_PER_ELECTION > election_timeout {
+            Health::SlowDisk
+        } else {
+            Health::Healthy
+        }
+    }
+
+    /// Whether this member would clearly lead better. Two members on different sides of a limit may
+    /// be nearly alike, and leadership would then go back and forth.
+    pub(crate) fn is_better_than(&self, leader: &Self, election_timeout: Duration) -> bool {
+        let health = self.health(election_timeout);
+        match leader.health(election_timeout) {
+            Health::DiskFull => health.can_store(),
+            Health::Behind => {
+                health.is_ready()
+                    && self.vitals.applied > leader.vitals.applied
+                    && self.lag.delay() * 2 <= leader.lag.delay()
+            }
+            Health::SlowDisk => {
+                health == Health::Healthy && self.vitals.sync_time * 2 <= leader.vitals.sync_time
+            }
+            _ => false,
+        }
+    }
+}
+
+impl Health {
+    /// Whether the member applies commands as they are committed, and so can answer calls.
+    pub(crate) fn is_ready(self) -> bool {
+        self <= Self::SlowDisk
+    }
+
+    /// Whether the member can add entries to its log.
+    pub(crate) fn can_store(self) -> bool {
+        self <= Self::Behind
+    }
+
+    pub(crate) fn is_running(self) -> bool {
+        self <= Self::DiskFull
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use raftcore::Index;
+
+    use super::*;
+
+    const TIMEOUT: Duration = Duration::from_secs(1);
+
+    /// A running member whose syncs take so long, and for which entries have waited so long.
+    fn member(sync_millis: u64, wait_millis: u64) -> Observation {
+        let (mut lag, wait) = (Lag::default(), Duration::from_millis(wait_millis));
+        for (latest, now) in [(0, Duration::ZERO), (9, Duration::ZERO), (9, wait)] {
+            lag.update(Index(0), Index(latest), now, TIMEOUT);
+        }
+        let (applied, sync_time) = (Index(9999 - wait_millis), Duration::from_millis(sync_millis));
+        let vitals = Vitals { applied, sync_time, ..Vitals::default() };
+        Observation { is_lost: false, is_host_live: true, is_running: true, lag, vitals }
+    }
+
+    #[test]
+    fn the_worst_fault_decides_the_health() {
+        type Fault = fn(&mut Observation);
+        let mut seen = member(0, 0);
+        let faults: [(Fault, Health); 7] = [
+            (|_| {}, Health::Healthy),
+            (|it| *it = member(400, 0), Health::SlowDisk),
+            (|it| *it = member(400, 1100), Health::Behind),
+            (|it| it.vitals.is_disk_full = true, Health::DiskFull),
+            (|it| it.is_running = false, Health::NotRunning),
+            (|it| it.is_host_live = false, Health::Down),
+            (|it| it.is_lost = true, Health::Lost),
+        ];
+        for (add_fault, health) in faults {
+            add_fault(&mut seen);
+            assert_eq!(seen.health(TIMEOUT), health);
+        }
+    }
+
+    #[test]
+    fn a_member_just_within_a_limit_is_not_better_than_a_leader_just_beyond_it() {
+        assert!(!member(300, 0).is_better_than(&member(400, 0), TIMEOUT));
+        assert!(member(100, 0).is_better_than(&member(400, 0), TIMEOUT));
+        assert!(!member(0, 900).is_better_than(&member(0, 1100), TIMEOUT));
+        assert!(member(0, 300).is_better_than(&member(0, 1100), TIMEOUT));
+    }
+}

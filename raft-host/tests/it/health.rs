@@ -1,0 +1,180 @@
+//! Members that run, but are not well: who leads, who votes, and who is ready.
+
+use std::time::Duration;
+
+use raftcore_host::Health::{Behind, DiskFull, Down, Healthy, NotRunning};
+use raftcore_host::engine::{Ask, CommandKind, OperationKind};
+use raftcore_host::{ErrorKind, Health};
+
+use crate::engines::{Engines, TICK};
+use crate::pair::ELECTION_TIMEOUT;
+use crate::probe::kind;
+
+/// The health of the members, as a leader sees it.
+fn health(engines: &Engines, leader: u64) -> Vec<Health> {
+    engines.status(leader).members.iter().map(|member| member.health.unwrap()).collect()
+}
+
+/// Fills the disks of these hosts, and writes until they have noticed.
+fn fill_disks(engines: &mut Engines, hosts: &[u64]) {
+    hosts.iter().for_each(|host| engines.fill_disk(*host, true));
+    while !hosts.iter().all(|host| engines.sides[host].outside.metrics.is_space_short) {
+        engines.propose(1, &"x".repeat(20_000));
+        engines.run(TICK);
+    }
+}
+
+#[test]
+fn the_leader_shows_how_each_member_is() {
+    let mut engines = Engines::founded(7);
+    assert_eq!(health(&engines, 1), [Healthy; 7]);
+    assert_eq!(engines.status(2).members[0].health, None);
+    fill_disks(&mut engines, &[3]);
+    engines.hang(2, true);
+    engines.write(1, "x");
+    [4, 5].into_iter().for_each(|host| engines.stop(host));
+    engines.start_without_groups(4);
+    engines.run(3 * ELECTION_TIMEOUT);
+    assert_eq!(
+        health(&engines, 1),
+        [Healthy, Behind, DiskFull, NotRunning, Down, Healthy, Healthy]
+    );
+    assert_eq!([2, 3, 6].map(|host| engines.status(host).is_ready), [false, false, true]);
+    let metrics = engines.sides[&1].outside.metrics.to_string();
+    assert!(metrics.contains("member_health{group=\"1\",host=\"4\",state=\"not_running\"} 1"));
+    assert!(engines.status(1).to_json().contains("\"disk_full\""));
+
+    // The group rests, and the leader still learns of a change.
+    assert!(engines.status(1).is_resting);
+    engines.hang(2, false);
+    engines.run(3 * TICK);
+    assert_eq!(health(&engines, 1)[1], Healthy);
+}
+
+#[test]
+fn a_leader_with_a_full_disk_hands_over_and_its_commands_wait_for_that() {
+    let mut engines = Engines::founded(3);
+    engines.write(1, "timer:1000");
+    fill_disks(&mut engines, &[1]);
+    let command = engines.propose(2, "x");
+    let took = engines.run_until(|engines| engines.answer(command).is_some());
+    assert!(engines.wait(command).is_ok() && took <= 3 * ELECTION_TIMEOUT, "{took:?}");
+    assert_ne!(engines.status(2).leader, Some(1));
+    let warnings = engines.warnings(1);
+    assert!(warnings.contains("hands over, because its disk is full"), "{warnings}");
+}
+
+#[test]
+fn commands_are_refused_while_a_majority_has_no_room_and_nobody_hands_over() {
+    for full in [&[1, 2, 3][..], &[1, 2], &[2, 3]] {
+        let mut engines = Engines::founded(3);
+        engines.write(1, "timer:5000");
+        let term = engines.status(1).term;
+        fill_disks(&mut engines, full);
+        engines.run(30 * ELECTION_TIMEOUT);
+        let command = engines.propose(3, "x");
+        let error = engines.answer(command).unwrap().clone().unwrap_err();
+        assert!(error.kind == ErrorKind::NotAccepted && error.reason.contains("full"), "{error}");
+        assert_eq!(engines.status(1).term, term, "{full:?}");
+        assert!(!engines.warnings(1).contains("deadline"), "the timer is not the cause");
+
+        full.iter().for_each(|host| engines.fill_disk(*host, false));
+        engines.run(3 * ELECTION_TIMEOUT);
+        engines.write(3, "y");
+    }
+}
+
+#[test]
+fn a_slow_leader_hands_over_to_a_member_that_is_current() {
+    let mut engines = Engines::founded(3);
+    engines.set_apply_time(1, Duration::from_millis(50));
+    engines.propose_many(2, "x", 1000);
+    let took = engines.run_until(|engines| matches!(engines.status(2).leader, Some(2 | 3)));
+    assert!(took <= 4 * ELECTION_TIMEOUT, "{took:?}");
+}
+
+#[test]
+fn no_hand_over_chooses_a_member_with_a_backlog() {
+    for slow in [2, 3] {
+        let mut engines = Engines::founded(3);
+        engines.set_apply_time(slow, Duration::from_secs(1));
+        engines.propose_many(1, "x", 100);
+        engines.run(3 * TICK);
+        let mut leader = 1;
+        // Each new leader hands over at once, before it has heard from the others.
+        for _ in 0..4 {
+            let call = engines.operate(leader, OperationKind::HandOver);
+            engines.wait(call).unwrap();
+            leader = engines.status(leader).leader.unwrap();
+            assert_ne!(leader, slow);
+        }
+    }
+}
+
+#[test]
+fn the_balance_gives_no_group_to_a_full_disk() {
+    let mut engines = Engines::founded_with(3, 6, |options| options.balance_leaders = true);
+    let led = |engines: &Engines| {
+        let groups = engines.sides[&3].outside.metrics.groups.iter();
+        groups.filter(|status| status.leader == Some(3)).count()
+    };
+    engines.run_until(|engines| led(engines) == 2);
+    fill_disks(&mut engines, &[3]);
+    engines.run_until(|engines| led(engines) == 0);
+    for _ in 0..200 {
+        engines.run(TICK);
+        assert_eq!(led(&engines), 0);
+    }
+}
+
+#[test]
+fn a_joiner_votes_only_when_it_applies_commands() {
+    let mut engines = Engines::founded(1);
+    engines.write(1, "a");
+    engines.start(2);
+    engines.hang(2, true);
+    engines.add_member(1, 2);
+    engines.run(10 * ELECTION_TIMEOUT);
+    let joiner = &engines.status(1).members[1];
+    assert_eq!((joiner.lag, joiner.is_voter), (Some(0), false));
+    engines.hang(2, false);
+    engines.run_until(|engines| engines.status(1).members[1].is_voter);
+}
+
+#[test]
+fn a_ready_voter_is_not_removed_while_the_others_need_it() {
+    let remove = |host: u64| Ask::Propose(CommandKind::RemoveMember, host.to_le_bytes().into());
+    let mut engines = Engines::founded(3);
+    engines.hang(3, true);
+    engines.write(1, "a");
+    engines.run(2 * ELECTION_TIMEOUT);
+    let call = engines.ask(1, remove(2));
+    assert_eq!(kind(engines.wait(call)), ErrorKind::Rejected);
+
+    // Without a dead member the group is no worse off.
+    engines.stop(2);
+    let call = engines.ask(1, remove(2));
+    engines.wait(call).unwrap();
+}
+
+#[test]
+fn stopping_is_not_safe_while_another_voter_has_a_full_disk() {
+    let mut engines = Engines::founded(3);
+    fill_disks(&mut engines, &[3]);
+    let call = engines.operate(2, OperationKind::WaitUntilSafeToStop);
+    assert_eq!(kind(engines.wait(call)), ErrorKind::NotAccepted);
+}
+
+#[test]
+fn a_member_that_waits_for_a_snapshot_is_never_ready() {
+    let mut engines = Engines::founded_with(3, 1, |options| {
+        (options.snapshot_entries, options.snapshot_bytes_per_second) = (5, 1 << 20);
+    });
+    engines.stop(3);
+    (0..20).for_each(|_| engines.write(1, &"x".repeat(200_000)));
+    let commands = engines.status(1).commands;
+    engines.start(3);
+    let took = engines.run_until(|engines| engines.status(3).is_ready);
+    assert!(took > 2 * ELECTION_TIMEOUT, "the snapshot takes a while: {took:?}");
+    assert_eq!(engines.status(3).commands, commands);
+}

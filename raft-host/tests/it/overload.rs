@@ -1,0 +1,115 @@
+//! More commands than a state machine or a connection can take.
+
+use std::time::Duration;
+
+use raftcore_host::ErrorKind;
+use raftcore_host::engine::{Ask, CommandKind};
+
+use crate::engines::{CALL_TIMEOUT, Call, Engines, TICK};
+use crate::pair::ELECTION_TIMEOUT;
+
+/// Three members that apply 200 commands in a second.
+fn slow_group() -> Engines {
+    let mut engines = Engines::founded(3);
+    (1..=3).for_each(|host| engines.set_apply_time(host, Duration::from_millis(5)));
+    engines
+}
+
+/// How many calls have succeeded, were not accepted, and have another outcome or none yet.
+fn outcomes(engines: &Engines, calls: &[Call]) -> [usize; 3] {
+    let mut counts = [0; 3];
+    for call in calls {
+        match engines.answer(*call) {
+            Some(Ok(_)) => counts[0] += 1,
+            Some(Err(error)) if error.kind == ErrorKind::NotAccepted => counts[1] += 1,
+            _ => counts[2] += 1,
+        }
+    }
+    counts
+}
+
+#[test]
+fn the_excess_of_an_overload_is_refused_at_once_and_reads_go_on() {
+    for caller in [1, 2] {
+        let mut engines = slow_group();
+        let (term, mut calls) = (engines.status(1).term, Vec::new());
+        for _ in 0..100 {
+            calls.extend(engines.propose_many(caller, "x", 100));
+            engines.run(TICK);
+        }
+        let [_, refused, _] = outcomes(&engines, &calls[calls.len() - 100..]);
+        assert!(refused >= 50, "{refused} of the last 100 are refused within a tick");
+        let read = engines.ask(3, Ask::Read(Vec::new()));
+        assert!(engines.run_until(|engines| engines.answer(read).is_some()) <= ELECTION_TIMEOUT);
+
+        engines.run(CALL_TIMEOUT);
+        let [applied, _, unknown] = outcomes(&engines, &calls);
+        assert_eq!((applied as u64, unknown), (engines.status(1).commands, 0));
+        assert!(applied >= 5500, "{applied} of the 6,000 that fit into 30 s");
+        assert_eq!(engines.status(1).term, term, "equally slow members do not take turns");
+    }
+}
+
+#[test]
+fn a_burst_that_fits_into_its_timeout_succeeds() {
+    let mut engines = slow_group();
+    let calls = engines.propose_many(2, "x", 3800);
+    engines.run(CALL_TIMEOUT);
+    assert_eq!(outcomes(&engines, &calls), [3800, 0, 0]);
+}
+
+#[test]
+fn a_burst_that_begins_with_slow_commands_succeeds() {
+    let mut engines = slow_group();
+    let calls = engines.propose_many(1, "x", 20_000);
+    engines.run(2 * ELECTION_TIMEOUT);
+    (1..=3).for_each(|host| engines.set_apply_time(host, Duration::from_micros(10)));
+    engines.run(2 * ELECTION_TIMEOUT);
+    assert_eq!(outcomes(&engines, &calls), [20_000, 0, 0]);
+}
+
+#[test]
+fn commands_for_a_state_machine_that_hangs_stay_out_of_the_log() {
+    let mut engines = Engines::founded(1);
+    engines.hang(1, true);
+    for _ in 0..5 {
+        engines.propose_many(1, "x", 1000);
+        engines.run(CALL_TIMEOUT + TICK);
+    }
+    engines.hang(1, false);
+    assert_eq!(engines.status(1).commands, 128);
+}
+
+#[test]
+fn a_slow_follower_takes_no_more_entries_and_catches_up_from_a_snapshot() {
+    let mut engines = Engines::founded_with(3, 1, |options| options.snapshot_bytes = 100_000);
+    engines.hang(3, true);
+    let command = "x".repeat(10_000);
+    for _ in 0..200 {
+        // The state stays small.
+        let call =
+            engines.ask(1, Ask::Propose(CommandKind::Plain, format!("reject{command}").into()));
+        assert!(engines.wait(call).is_err());
+        engines.run(TICK);
+    }
+    let files = |host| engines.sides[&host].outside.metrics.log.segments;
+    assert!(files(3) <= files(2) + 1, "{} files, and {} on a healthy member", files(3), files(2));
+    assert!(engines.warnings(3).contains("the state machine is too slow"));
+    engines.hang(3, false);
+    engines.run_until(|engines| engines.status(3).commands == 200);
+    assert!(engines.controls[&3].apply.passed() < 50);
+}
+
+#[test]
+fn forwarded_commands_wait_while_the_connection_is_full() {
+    let mut engines = Engines::founded_with(2, 3, |options| options.log.segment_bytes = 8 << 20);
+    engines.sides.get_mut(&2).unwrap().outside.is_congested = true;
+    let command =
+        || Ask::Propose(CommandKind::Plain, format!("reject{}", "x".repeat(1 << 20)).into());
+    let calls: Vec<Call> = (0..90).map(|n| engines.ask_in(n % 3 + 1, 2, command())).collect();
+    engines.run(TICK);
+    engines.sides.get_mut(&2).unwrap().outside.is_congested = false;
+    for call in calls {
+        assert_eq!(engines.wait(call).unwrap_err().kind, ErrorKind::Rejected);
+    }
+}
