@@ -1372,6 +1372,25 @@ raftcore_status raftcore_group_delete_async(raftcore_group *group,
  * Looking at a group.
  * --------------------------------------------------------------------------------------------- */
 
+/// How a member is. The worst state that applies counts.
+typedef int32_t raftcore_health;
+/// Only the leader knows the health of the members.
+#define RAFTCORE_HEALTH_UNKNOWN 0
+/// It applies what is committed within an election timeout.
+#define RAFTCORE_HEALTH_HEALTHY 1
+/// It does so too, but a sync takes more than a third of an election timeout.
+#define RAFTCORE_HEALTH_SLOW_DISK 2
+/// It lacks entries, or they wait for its state machine.
+#define RAFTCORE_HEALTH_BEHIND 3
+/// Only the reserve is left of its disk.
+#define RAFTCORE_HEALTH_DISK_FULL 4
+/// Its host is connected, but has not opened the group, or has stopped in it.
+#define RAFTCORE_HEALTH_NOT_RUNNING 5
+/// Its host is not connected, or is silent.
+#define RAFTCORE_HEALTH_DOWN 6
+/// Its host runs without its data.
+#define RAFTCORE_HEALTH_LOST 7
+
 /// A member of a group.
 typedef struct raftcore_member {
     /// Its host.
@@ -1399,6 +1418,10 @@ typedef struct raftcore_member {
     uint32_t never_votes;
     /// Zero.
     uint32_t reserved3;
+    /// On the leader: how it is.
+    raftcore_health health;
+    /// Zero.
+    uint32_t reserved4;
 } raftcore_member;
 
 /// The members of a group, by their number.

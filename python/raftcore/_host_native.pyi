@@ -118,6 +118,7 @@ class MemberStatus:
             Literal["is_lost"],
             Literal["never_votes"],
             Literal["metadata"],
+            Literal["health"],
         ]
     ]
     def __new__(
@@ -131,6 +132,7 @@ class MemberStatus:
         is_lost: bool = ...,
         never_votes: bool = ...,
         metadata: bytes = ...,
+        health: str | None = ...,
     ) -> Self: ...
     @property
     def host(self) -> int: ...
@@ -150,6 +152,8 @@ class MemberStatus:
     def never_votes(self) -> bool: ...
     @property
     def metadata(self) -> bytes: ...
+    @property
+    def health(self) -> str | None: ...
     def __eq__(self, other: object, /) -> bool: ...
     def __hash__(self) -> int: ...
 

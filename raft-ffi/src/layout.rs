@@ -189,7 +189,7 @@ fn host_layouts() -> Vec<Layout> {
         raftcore_answer { struct_size, status, reserved, data, message, silent }
         raftcore_member {
             host, number, address, lag, last_contact_ms, is_voter, reserved, is_lost, reserved2,
-            metadata, never_votes, reserved3,
+            metadata, never_votes, reserved3, health, reserved4,
         }
         raftcore_members { items, count, stride }
         raftcore_group_state {

@@ -20,6 +20,9 @@ type Member struct {
 	Metadata string
 	// NeverVotes says that [Group.AddLearner] has added it.
 	NeverVotes bool
+	// Health is how it is, as the leader knows: "healthy", "slow_disk", "behind", "disk_full",
+	// "not_running", "down" or "lost". It is empty elsewhere.
+	Health string
 }
 
 // Status is the state of a group as this host sees it, a tick old at most.

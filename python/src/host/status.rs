@@ -14,7 +14,7 @@ value! {
     /// The state of a member of a group.
     MemberStatus (
         host, member, address, is_voter, lag=None, last_contact=None, is_lost=false,
-        never_votes=false, metadata=Vec::new()
+        never_votes=false, metadata=Vec::new(), health=None
     ) {
         /// Its host.
         host: u64,
@@ -34,6 +34,9 @@ value! {
         never_votes: bool,
         /// The option `metadata` of its host.
         metadata: Vec<u8>,
+        /// On the leader: "healthy", "slow_disk", "behind", "disk_full", "not_running", "down" or
+        /// "lost".
+        health: Option<String>,
     }
 }
 value! {
@@ -217,6 +220,7 @@ impl From<raftcore_host::Status> for GroupStatus {
             is_lost: member.is_lost,
             never_votes: member.never_votes,
             metadata: member.metadata,
+            health: member.health.map(|health| health.name().to_owned()),
         };
         Self {
             group: status.group,
@@ -251,8 +255,13 @@ macro_rules! copied {
 
 impl From<MemberStatus> for raftcore_host::MemberStatus {
     fn from(ours: MemberStatus) -> Self {
-        copied!(ours: host, member, address, is_voter, lag, last_contact, is_lost, never_votes,
-            metadata)
+        use raftcore_host::Health::{Behind, DiskFull, Down, Healthy, Lost, NotRunning, SlowDisk};
+        let mut all = [Healthy, SlowDisk, Behind, DiskFull, NotRunning, Down, Lost].into_iter();
+        let health = all.find(|health| Some(health.name()) == ours.health.as_deref());
+        let mut status = copied!(ours: host, member, address, is_voter, lag, last_contact, is_lost,
+            never_votes, metadata);
+        status.health = health;
+        status
     }
 }
 

@@ -16,8 +16,9 @@ pub(crate) fn list(arguments: &Arguments<'_>) -> Result<Output> {
     let entry = |group: &Value| json!({ "group": group["group"], "members": group["members"] });
     let groups: Value = running.groups().iter().map(entry).collect();
     let unknown = running.groups().iter().filter(|group| items(&group["members"]).is_empty());
-    let remark =
-        |it: &Value| format!("Group {} has no members here yet: {}.", it["group"], state(it));
+    let remark = |it: &Value| {
+        format!("Group {} has no members here yet: {}.", it["group"], state(it, &running.status))
+    };
     let remarks: Vec<String> = unknown.map(remark).collect();
     let has_rows = remarks.len() < running.groups().len();
     let rows = if has_rows { member_table(running.groups()) } else { Vec::new() };
@@ -28,18 +29,18 @@ pub(super) fn member_table(groups: &[Value]) -> Vec<String> {
     let mut rows = Vec::new();
     for group in groups {
         for member in items(&group["members"]) {
-            let [host, address, lag, metadata] =
-                ["host", "address", "lag", "metadata"].map(|field| cell(&member[field]));
+            let [host, address, health, lag, metadata] =
+                ["host", "address", "health", "lag", "metadata"].map(|field| cell(&member[field]));
             let heard = match member["last_contact"].as_f64() {
                 Some(seconds) => format!("{seconds:.1} s ago"),
                 None if member["host"] == group["host"] => "this host".to_owned(),
                 None => "never".to_owned(),
             };
             let role = role(group, member).to_owned();
-            rows.push([cell(&group["group"]), host, address, role, lag, heard, metadata]);
+            rows.push([cell(&group["group"]), host, address, role, health, lag, heard, metadata]);
         }
     }
-    table(["group", "host", "address", "role", "lag", "heard", "metadata"], rows)
+    table(["group", "host", "address", "role", "health", "lag", "heard", "metadata"], rows)
 }
 
 fn role(group: &Value, member: &Value) -> &'static str {

@@ -35,7 +35,7 @@ fn check_ready(running: &Running) -> Result<()> {
     };
     let all = named("group", &running.ids_where(|group| group["is_ready"] != true));
     let reason = first["stopped"].as_str().map(|reason| format!(": {reason}")).unwrap_or_default();
-    Err(Failure::failed(format!("not ready: {all}: {}{reason}", state(first))))
+    Err(Failure::failed(format!("not ready: {all}: {}{reason}", state(first, &running.status))))
 }
 
 pub(crate) fn alive(arguments: &Arguments<'_>) -> Result<Output> {

@@ -68,7 +68,16 @@ fn of_running(running: &Running) -> Output {
     let row = |group: &Value| {
         let fields = ["group", "leader", "term", "commit", "applied", "commands"];
         let [id, leader, term, commit, applied, commands] = fields.map(|it| cell(&group[it]));
-        [id, state(group), leader, term, commit, applied, commands, cell(&group["machine_version"])]
+        [
+            id,
+            state(group, status),
+            leader,
+            term,
+            commit,
+            applied,
+            commands,
+            cell(&group["machine_version"]),
+        ]
     };
     let header = ["group", "state", "leader", "term", "commit", "applied", "commands", "version"];
     let mut output = Output::new(status.clone())
@@ -117,12 +126,14 @@ fn troubles(status: &Value) -> Vec<String> {
 }
 
 /// A few words on what keeps a group from being ready.
-pub(super) fn state(group: &Value) -> String {
+pub(super) fn state(group: &Value, host: &Value) -> String {
     let waits_for = items(&group["waits_for"]);
     if !group["stopped"].is_null() {
         "stopped".to_owned()
     } else if group["is_ready"] == true {
         "ready".to_owned()
+    } else if host["is_space_short"] == true {
+        "disk full".to_owned()
     } else if !waits_for.is_empty() {
         format!("waits for {}", named("host", waits_for))
     } else if group["member"] == 0 {

@@ -4,7 +4,7 @@
 
 use std::ffi::{CString, c_char};
 
-use ::raftcore_host::{MemberStatus, Status};
+use ::raftcore_host::{Health, MemberStatus, Status};
 
 use crate::abi::error::raftcore_error;
 use crate::abi::owned;
@@ -12,6 +12,25 @@ use crate::abi::slice::{Out, raftcore_buffer, raftcore_ids, raftcore_slice};
 use crate::abi::status::raftcore_status;
 use crate::host::answer::to_c;
 use crate::host::group::{self, raftcore_group};
+
+/// How a member is. The worst state that applies counts.
+pub type raftcore_health = i32;
+/// Only the leader knows the health of the members.
+pub const RAFTCORE_HEALTH_UNKNOWN: raftcore_health = 0;
+/// It applies what is committed within an election timeout.
+pub const RAFTCORE_HEALTH_HEALTHY: raftcore_health = 1;
+/// It does so too, but a sync takes more than a third of an election timeout.
+pub const RAFTCORE_HEALTH_SLOW_DISK: raftcore_health = 2;
+/// It lacks entries, or they wait for its state machine.
+pub const RAFTCORE_HEALTH_BEHIND: raftcore_health = 3;
+/// Only the reserve is left of its disk.
+pub const RAFTCORE_HEALTH_DISK_FULL: raftcore_health = 4;
+/// Its host is connected, but has not opened the group, or has stopped in it.
+pub const RAFTCORE_HEALTH_NOT_RUNNING: raftcore_health = 5;
+/// Its host is not connected, or is silent.
+pub const RAFTCORE_HEALTH_DOWN: raftcore_health = 6;
+/// Its host runs without its data.
+pub const RAFTCORE_HEALTH_LOST: raftcore_health = 7;
 
 /// A member of a group.
 #[repr(C)]
@@ -42,6 +61,10 @@ pub struct raftcore_member {
     pub never_votes: u32,
     /// Zero.
     pub reserved3: u32,
+    /// On the leader: how it is.
+    pub health: raftcore_health,
+    /// Zero.
+    pub reserved4: u32,
 }
 
 /// The members of a group, by their number.
@@ -206,6 +229,17 @@ impl raftcore_member {
             metadata: raftcore_slice::of(&member.metadata),
             never_votes: member.never_votes.into(),
             reserved3: 0,
+            health: match member.health {
+                Some(Health::Healthy) => RAFTCORE_HEALTH_HEALTHY,
+                Some(Health::SlowDisk) => RAFTCORE_HEALTH_SLOW_DISK,
+                Some(Health::Behind) => RAFTCORE_HEALTH_BEHIND,
+                Some(Health::DiskFull) => RAFTCORE_HEALTH_DISK_FULL,
+                Some(Health::NotRunning) => RAFTCORE_HEALTH_NOT_RUNNING,
+                Some(Health::Down) => RAFTCORE_HEALTH_DOWN,
+                Some(Health::Lost) => RAFTCORE_HEALTH_LOST,
+                _ => RAFTCORE_HEALTH_UNKNOWN,
+            },
+            reserved4: 0,
         }
     }
 }

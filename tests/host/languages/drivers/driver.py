@@ -89,7 +89,7 @@ def fields(value: Any) -> str:
     for name in value.__match_args__:
         field = getattr(value, name)
         if field is None:
-            field = {"leader": 0, "failed_command": 0, "stopped": ""}.get(name, -1)
+            field = {"leader": 0, "failed_command": 0, "stopped": "", "health": ""}.get(name, -1)
         elif isinstance(field, tuple):
             field = ",".join(str(getattr(item, "host", item)) for item in field)
         elif isinstance(field, bytes):

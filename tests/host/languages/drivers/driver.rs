@@ -151,12 +151,13 @@ fn show_status(status: Status) -> String {
 
 fn show_member(member: &MemberStatus) -> String {
     format!(
-        "{} number={} address={} lag={} last_contact_ms={} metadata={}",
+        "{} number={} address={} lag={} last_contact_ms={} health={} metadata={}",
         fields!(member, "": host is_voter is_lost never_votes),
         member.member,
         member.address,
         member.lag.map_or(-1, i128::from),
         member.last_contact.map_or(-1, |contact| contact.as_millis() as i128),
+        member.health.map_or("", |health| health.name()),
         String::from_utf8_lossy(&member.metadata),
     )
 }

@@ -49,6 +49,9 @@ static void show_status(const raftcore_group_state *it)
 
 static void show_member(const raftcore_member *it)
 {
+    static const char *const healths[] = {"",          "healthy",     "slow_disk", "behind",
+                                          "disk_full", "not_running", "down",      "lost"};
+    show(" health=%s", healths[it->health]);
     SHOW(it, host), SHOW(it, number), SHOW(it, lag), SHOW(it, last_contact_ms);
     SHOW(it, is_voter), SHOW(it, is_lost), SHOW(it, never_votes);
     show(" address=%s metadata=", it->address);

@@ -20,6 +20,17 @@ type Member struct {
 	IsLost       bool
 	Metadata     string
 	NeverVotes   bool
+	Health       string
+}
+
+var healthNames = map[C.raftcore_health]string{
+	C.RAFTCORE_HEALTH_HEALTHY:     "healthy",
+	C.RAFTCORE_HEALTH_SLOW_DISK:   "slow_disk",
+	C.RAFTCORE_HEALTH_BEHIND:      "behind",
+	C.RAFTCORE_HEALTH_DISK_FULL:   "disk_full",
+	C.RAFTCORE_HEALTH_NOT_RUNNING: "not_running",
+	C.RAFTCORE_HEALTH_DOWN:        "down",
+	C.RAFTCORE_HEALTH_LOST:        "lost",
 }
 
 // Status has the fields of raftcore_group_state.
@@ -66,6 +77,7 @@ func (g *Group) Status() (s Status, err error) {
 				LastContact: time.Duration(m.last_contact_ms) * time.Millisecond,
 				Metadata:    string(unsafe.Slice((*byte)(m.metadata.data), m.metadata.len)),
 				NeverVotes:  m.never_votes != 0,
+				Health:      healthNames[m.health],
 			})
 		}
 		return status
