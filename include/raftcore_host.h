@@ -48,7 +48,8 @@
  * host; Hosts; Answers; Groups; Reads by function, local reads and waits; Sessions; Members of a
  * group; Work that only the leader does; Snapshots on request, and stopping a member; Backups;
  * Upgrades; Comparing states, and skipping a command; A lost quorum across machines; Many groups;
- * Looking at a group; Testing a state machine; Initialisers and arrays of a host.
+ * Looking at a group; Testing a state machine; For bindings only; Initialisers and arrays of a
+ * host.
  */
 
 #ifndef RAFTCORE_HOST_H
@@ -1613,6 +1614,26 @@ raftcore_status raftcore_simulation_crash(raftcore_simulation *simulation,
 raftcore_status raftcore_simulation_restart(raftcore_simulation *simulation,
                                             uint64_t member,
                                             raftcore_error *error);
+
+/* ------------------------------------------------------------------------------------------------
+ * For bindings only.
+ *
+ * The C++ headers and the Go module are built on these. A program in C does not need them.
+ * --------------------------------------------------------------------------------------------- */
+
+/// Returns the number of the call that this thread has just begun with the _async form of read,
+/// read_fn, barrier, wait_for_newer, watch_leadership, wait_until_voter or wait_until_safe_to_stop.
+/// It is returned once; 0 stands for none.
+uint64_t raftcore_binding_take_call(void);
+
+/// Ends the call with this number early, so that it gives its place back. Its callback is still
+/// called once. Does nothing if the call has its answer, or if group is NULL.
+void raftcore_binding_cancel(raftcore_group *group, uint64_t call);
+
+/// Reports that the leader task of this term has failed. The member warns, and hands over or begins
+/// a new term. It never waits. Does nothing if group is NULL.
+void raftcore_binding_report_failed_task(raftcore_group *group,
+                                         uint64_t term);
 
 /* ------------------------------------------------------------------------------------------------
  * Initialisers and arrays of a host.

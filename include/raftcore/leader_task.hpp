@@ -46,7 +46,7 @@ private:
 
 /// The leader's work. It is called once in each term that this member leads, and never twice at the
 /// same time. It may make calls that wait. An exception that leaves it is written to standard
-/// error.
+/// error. The member then hands over or begins a new term, so that the work starts again.
 ///
 /// A member learns late that it leads no more, so two members can work at once for a moment. Pass
 /// the term to other systems as a fencing token.
@@ -61,7 +61,11 @@ public:
     {
         while (const uint64_t term = next_term(group, 0)) {
             stop_signal stop;
-            std::thread worker([&] { notify("the leader's work", [&] { work(term, stop); }); });
+            std::thread worker([&] {
+                bool has_returned = false;
+                notify("the leader's work", [&] { work(term, stop), has_returned = true; });
+                if (!has_returned) raftcore_binding_report_failed_task(group, term);
+            });
             next_term(group, term);
             stop.request_stop();
             worker.join();
@@ -76,7 +80,7 @@ public:
 
 private:
     /// Waits for a term other than `known`. Returns 0 after cancel, and when the group has ended.
-    /// A host that does not answer counts as not leading.
+    /// A host that closes does not lead.
     uint64_t next_term(raftcore_group *group, uint64_t known)
     {
         std::unique_lock lock(mutex_);
@@ -87,9 +91,13 @@ private:
             start<raftcore_group_watch_leadership_async, uint64_t, uint64_t>(
                 [self = shared_from_this()](const result<uint64_t> &got) { self->receive(got); },
                 group, known, uint32_t());
+            const uint64_t call = raftcore_binding_take_call();
             lock.lock();
             changed_.wait(lock, [this] { return is_cancelled_ || answer_.has_value(); });
-            if (is_cancelled_) break;
+            if (is_cancelled_) {
+                raftcore_binding_cancel(group, call);
+                break;
+            }
             if (answer_->ok()) return **answer_;
             const status why = answer_->error().status();
             const bool is_overdue = why == RAFTCORE_ERR_OUTCOME_UNKNOWN;

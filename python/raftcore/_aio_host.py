@@ -155,7 +155,8 @@ class Group(Generic[_Machine_co]):
     """A replicated state machine, as `Host.group` returns it: see `raftcore.Group`.
 
     A call that is cancelled may still take effect, as after OutcomeUnknown. So it is with a
-    time-out from `asyncio.timeout`; the `timeout` of a call says more.
+    time-out from `asyncio.timeout`; the `timeout` of a call says more. A call that only reads or
+    waits gives its place back when it is cancelled.
     """
 
     def __init__(
@@ -164,6 +165,14 @@ class Group(Generic[_Machine_co]):
         self._waiting, self._mailbox, self._loop = native, mailbox, loop
         # The same calls, which return futures.
         self._native = native._with_futures(mailbox, loop.create_future)
+
+    async def _cancelling(self, future: Awaitable[Any]) -> Any:
+        """Await a call that only reads or waits. If it is cancelled, it gives its place back."""
+        try:
+            return await future
+        except asyncio.CancelledError:
+            self._waiting._cancel(future)
+            raise
 
     @property
     def id(self) -> int:
@@ -197,7 +206,7 @@ class Group(Generic[_Machine_co]):
         It runs in a thread of the host. Its exception is raised here, StopIteration as the cause of
         a RuntimeError.
         """
-        result: _Result = await self._native.read(function, timeout=timeout)
+        result: _Result = await self._cancelling(self._native.read(function, timeout=timeout))
         return result
 
     def local(self, min_index: int | None = None) -> Group[_Machine_co]:
@@ -210,25 +219,26 @@ class Group(Generic[_Machine_co]):
 
     async def barrier(self, *, timeout: float | None = None) -> int:
         """Wait until all that was acknowledged anywhere is applied here, and return the index."""
-        answer: int = await self._native.barrier(timeout=timeout)
+        answer: int = await self._cancelling(self._native.barrier(timeout=timeout))
         return answer
 
     async def wait_for_newer(self, index: int, *, timeout: float | None = None) -> int:
         """Return the index once it is above `index`. Raise NotAccepted if it is not in time."""
-        answer: int = await self._native.wait_for_newer(index, timeout=timeout)
+        answer: int = await self._cancelling(self._native.wait_for_newer(index, timeout=timeout))
         return answer
 
     async def watch_leadership(self, known_term: int, *, timeout: float | None = None) -> int:
         """Return the term in which this member leads, or 0, once that is not `known_term`."""
-        answer: int = await self._native.watch_leadership(known_term, timeout=timeout)
+        watch = self._native.watch_leadership(known_term, timeout=timeout)
+        answer: int = await self._cancelling(watch)
         return answer
 
     async def lead(self, work: Callable[[int], Awaitable[object]]) -> None:
         """Run `work(term)` as a task whenever this member begins to lead with a current state.
 
         The task is cancelled when that ends, and has ended before the next one starts. Its
-        exception is logged. This returns when the group is closed or has stopped, so run it as a
-        task of its own.
+        exception is logged, and the member hands over or begins a new term. This returns when the
+        group is closed or has stopped, so run it as a task of its own.
         """
         given: Any = work
         if not callable(given):
@@ -237,7 +247,11 @@ class Group(Generic[_Machine_co]):
         async def run(term: int) -> None:
             try:
                 await work(term)
-            except Exception as error:
+            except (Exception, asyncio.CancelledError) as error:
+                # The work also gets CancelledError from another task that it awaits.
+                if isinstance(error, asyncio.CancelledError) and task.cancelling():
+                    raise
+                self._waiting._report_failed_task(term)
                 log_failure(error, f"group {self.id}: {FAILED}")
 
         while term := await self._next_term(0):
@@ -256,7 +270,7 @@ class Group(Generic[_Machine_co]):
             except NotAccepted:
                 await asyncio.sleep(PAUSE_SECONDS)
             except OutcomeUnknown:
-                # A host that does not answer counts as not leading.
+                # A host that closes does not lead.
                 if known:
                     return 0
             except RaftError:
@@ -282,7 +296,7 @@ class Group(Generic[_Machine_co]):
 
     async def wait_until_voter(self, host: int, *, timeout: float | None = None) -> None:
         """Wait until a host that was added votes."""
-        await self._native.wait_until_voter(host, timeout=timeout)
+        await self._cancelling(self._native.wait_until_voter(host, timeout=timeout))
 
     async def replace_member(
         self, old: int, new: int, address: str, *, timeout: float | None = None
@@ -333,7 +347,7 @@ class Group(Generic[_Machine_co]):
 
     async def wait_until_safe_to_stop(self, *, timeout: float | None = None) -> None:
         """Wait until the other voters are a live, current majority."""
-        await self._native.wait_until_safe_to_stop(timeout=timeout)
+        await self._cancelling(self._native.wait_until_safe_to_stop(timeout=timeout))
 
     async def close(self, *, timeout: float | None = None) -> None:
         """Hand leadership over, persist, and release the state machine."""

@@ -15,14 +15,15 @@ from ._state_machine import check_not_async, log_failure
 # How long one call of `watch_leadership` lasts, and the pause before it is repeated.
 WATCH_SECONDS = 60
 PAUSE_SECONDS = 0.05
-FAILED = "the leader's work failed, and starts again when this member leads in another term"
+FAILED = "the leader's work failed, and starts again in another term, here or on another member"
 
 
 class LeaderWork:
     """What `Group.lead` returns. Use it in a `with` statement, or call `close`.
 
-    One run of the work ends before the next begins. An exception of the work is logged. When the
-    group is closed or has stopped, the work is told to stop and does not start again.
+    One run of the work ends before the next begins. An exception of the work is logged, and the
+    member hands over or begins a new term. When the group is closed or has stopped, the work is
+    told to stop and does not start again.
     """
 
     def __init__(self, group: Group[Any], work: Callable[[int, threading.Event], object]) -> None:
@@ -55,13 +56,14 @@ class LeaderWork:
             while not answer.done():
                 self._tasks.get()()
                 if self._is_closed.is_set():
+                    self._group._cancel(answer)
                     return None
             try:
                 return answer.result()
             except NotAccepted:
                 self._is_closed.wait(PAUSE_SECONDS)
             except OutcomeUnknown:
-                # A host that does not answer counts as not leading.
+                # A host that closes does not lead.
                 if known:
                     return 0
             except RaftError:
@@ -71,7 +73,10 @@ class LeaderWork:
     def _run(self, term: int, stop: threading.Event) -> None:
         try:
             self._work(term, stop)
-        except Exception as error:
+        except BaseException as error:
+            self._group._report_failed_task(term)
+            if not isinstance(error, Exception):
+                raise
             log_failure(error, f"group {self._group.id}: {FAILED}")
 
     def close(self) -> None:

@@ -303,6 +303,51 @@ def test_the_task_of_lead_has_ended_when_lead_ends(tmp_path, end):
     asyncio.run(asyncio.wait_for(main(), 60))
 
 
+@pytest.mark.parametrize("failure", [ZeroDivisionError, SystemExit])
+@pytest.mark.filterwarnings("ignore::pytest.PytestUnhandledThreadExceptionWarning")
+def test_the_only_voter_starts_failed_work_again_in_a_later_term(host, failure):
+    terms = queue.SimpleQueue()
+
+    def work(term, stop):
+        terms.put(term)
+        raise failure
+
+    with host.group(Jobs()).lead(work):
+        assert terms.get(timeout=60) < terms.get(timeout=60)
+
+
+@pytest.mark.parametrize("failure", [ZeroDivisionError, asyncio.CancelledError])
+def test_the_only_voter_starts_a_failed_task_again_in_a_later_term(tmp_path, failure):
+    async def main():
+        terms = asyncio.Queue()
+
+        async def work(term):
+            terms.put_nowait(term)
+            raise failure
+
+        async with aio.Host(tmp_path, **ALONE) as host:
+            leading = asyncio.create_task((await host.group(Jobs())).lead(work))
+            assert await terms.get() < await terms.get()
+        await leading
+
+    asyncio.run(asyncio.wait_for(main(), 60))
+
+
+def test_cancelled_reads_give_their_places_back(tmp_path):
+    async def main():
+        async with aio.Host(tmp_path, max_waiting_bytes=1000, **ALONE) as host:
+            group = await host.group(Jobs())
+            reads = [asyncio.create_task(group.local(9).read(id, timeout=600)) for _ in range(99)]
+            with pytest.raises(raft.NotAccepted, match="too many calls"):
+                await reads[-1]
+            for read in reads:
+                read.cancel()
+            await asyncio.gather(*reads, return_exceptions=True)
+            assert await group.propose("a") == 1
+
+    asyncio.run(asyncio.wait_for(main(), 60))
+
+
 class Stalling:
     """A group whose host misses the deadline of a watch, before and during a term."""
 

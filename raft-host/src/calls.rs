@@ -20,6 +20,15 @@ pub type Callback<T = Vec<u8>> = Box<dyn FnOnce(Answer<T>) + Send>;
 thread_local! {
     static IS_HOST_THREAD: Cell<bool> = const { Cell::new(false) };
     static IS_FOR_PENDING: Cell<bool> = const { Cell::new(false) };
+    /// The last call of this thread that is no write.
+    static LAST_CALL: Cell<u64> = const { Cell::new(0) };
+}
+
+/// Returns the number of the one call that `start` makes; zero if it is a write, or has not begun.
+pub fn number_of(start: impl FnOnce()) -> u64 {
+    LAST_CALL.set(0);
+    start();
+    LAST_CALL.take()
 }
 
 /// Marks the calls that `start` makes: their callbacks are the host's own, and only complete a
@@ -204,7 +213,9 @@ impl Calls {
         let call = u64::from(slot.uses) << 32 | u64::from(place);
         let request = request(call);
         slot.kind = request.kind();
-        if slot.kind == Kind::Write && inner.expected_writes > 0 {
+        if slot.kind != Kind::Write {
+            LAST_CALL.set(call);
+        } else if inner.expected_writes > 0 {
             inner.expected_writes -= 1;
             if inner.expected_writes == 0 && inner.waits_for_writes {
                 self.has_writes.notify_one();
@@ -214,6 +225,18 @@ impl Calls {
             Call::Request(request) => inner.requests.push(request),
             Call::Operation(operation) => inner.push(operation),
         }
+        std::mem::take(&mut inner.is_asleep)
+    }
+
+    /// Asks the engine to end a call that is still pending. Returns whether to wake its thread.
+    pub(crate) fn cancel(&self, call: u64) -> bool {
+        let mut inner = lock(&self.inner);
+        let slot = inner.slots.get(call as u32 as usize);
+        let slot = slot.filter(|slot| u64::from(slot.uses) == call >> 32);
+        let Some(&Receiver { group, .. }) = slot.and_then(|slot| slot.receiver.as_ref()) else {
+            return false;
+        };
+        inner.push(Operation::new(group, 0, Duration::MAX, OperationKind::Cancel(call)));
         std::mem::take(&mut inner.is_asleep)
     }
 

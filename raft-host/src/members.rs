@@ -184,7 +184,7 @@ impl Group {
 
     /// As [`wait_until_voter`](Self::wait_until_voter), without waiting.
     pub fn wait_until_voter_async(&self, host: u64) -> Pending<()> {
-        Pending::of(|callback| self.wait_until_voter_with(host, callback))
+        Pending::cancellable(&self.link, |callback| self.wait_until_voter_with(host, callback))
     }
 
     /// As [`wait_until_voter`](Self::wait_until_voter), with a callback for the answer.

@@ -63,7 +63,9 @@ impl Group {
 
     /// As [`watch_leadership`](Self::watch_leadership), without waiting.
     pub fn watch_leadership_async(&self, known_term: u64) -> Pending<u64> {
-        Pending::of(|callback| self.watch_leadership_with(known_term, callback))
+        Pending::cancellable(&self.link, |callback| {
+            self.watch_leadership_with(known_term, callback)
+        })
     }
 
     /// As [`watch_leadership`](Self::watch_leadership), with a callback for the answer.
@@ -84,7 +86,7 @@ impl Group {
 
     /// As [`wait_until_safe_to_stop`](Self::wait_until_safe_to_stop), without waiting.
     pub fn wait_until_safe_to_stop_async(&self) -> Pending<()> {
-        Pending::of(|callback| self.wait_until_safe_to_stop_with(callback))
+        Pending::cancellable(&self.link, |callback| self.wait_until_safe_to_stop_with(callback))
     }
 
     /// As [`wait_until_safe_to_stop`](Self::wait_until_safe_to_stop), with a callback.

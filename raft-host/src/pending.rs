@@ -1,15 +1,39 @@
 //! The future of an answer.
 
+use std::panic::AssertUnwindSafe;
 use std::pin::Pin;
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
-use crate::calls::{Answer, Callback, check_may_wait, for_pending, lock};
+use crate::calls::{Answer, Callback, check_may_wait, for_pending, lock, number_of};
+use crate::runtime::Link;
 
 /// An answer that is still to come: wait for it, or await it.
+///
+/// Dropping it cancels a call that only reads or waits, so that its place is free again. Calls that
+/// change something go on, and so does the function of a linearizable read.
 pub struct Pending<T = Vec<u8>> {
     shared: Arc<Shared<T>>,
+    place: Place,
+}
+
+/// The host and the number of a call that is cancelled when this is dropped.
+struct Place(AssertUnwindSafe<Option<(Arc<Link>, u64)>>);
+
+impl Place {
+    /// The call has its answer.
+    fn forget(&mut self) {
+        *self.0 = None;
+    }
+}
+
+impl Drop for Place {
+    fn drop(&mut self) {
+        if let Some((link, call)) = &*self.0 {
+            link.cancel(*call);
+        }
+    }
 }
 
 struct Shared<T> {
@@ -37,7 +61,7 @@ impl<T: Send + 'static> Pending<T> {
     pub(crate) fn new() -> (Self, Callback<T>) {
         let state = Mutex::new(State { answer: None, waker: None, undo: None });
         let shared = Arc::new(Shared { state, answered: Condvar::new() });
-        let pending = Self { shared: shared.clone() };
+        let pending = Self { shared: shared.clone(), place: Place(AssertUnwindSafe(None)) };
         let callback = move |answer| {
             let mut state = lock(&shared.state);
             state.answer = Some(answer);
@@ -58,6 +82,14 @@ impl<T: Send + 'static> Pending<T> {
         pending
     }
 
+    /// As [`of`](Self::of), for one call that only reads or waits. Dropping the result cancels it.
+    pub(crate) fn cancellable(link: &Arc<Link>, start: impl FnOnce(Callback<T>)) -> Self {
+        let (mut pending, callback) = Self::new();
+        let call = number_of(|| for_pending(|| start(callback)));
+        *pending.place.0 = Some((Arc::clone(link), call));
+        pending
+    }
+
     /// Passes the result to `undo` if the program drops this without having taken it.
     pub(crate) fn undone_by(self, undo: fn(T)) -> Self {
         lock(&self.shared.state).undo = Some(undo);
@@ -69,13 +101,14 @@ impl<T: Send + 'static> Pending<T> {
     /// # Errors
     /// That of the call; [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) inside a state machine or
     /// a callback.
-    pub fn wait(self) -> Answer<T> {
+    pub fn wait(mut self) -> Answer<T> {
         let mut state = lock(&self.shared.state);
         if state.answer.is_none() {
             check_may_wait()?;
         }
         loop {
             if let Some(answer) = state.answer.take() {
+                self.place.forget();
                 return answer;
             }
             state = self.shared.answered.wait(state).unwrap_or_else(PoisonError::into_inner);
@@ -95,9 +128,13 @@ impl<T> Future for Pending<T> {
     type Output = Answer<T>;
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Answer<T>> {
-        let mut state = lock(&self.shared.state);
+        let Self { shared, place } = self.get_mut();
+        let mut state = lock(&shared.state);
         match state.answer.take() {
-            Some(answer) => Poll::Ready(answer),
+            Some(answer) => {
+                place.forget();
+                Poll::Ready(answer)
+            }
             None => {
                 state.waker = Some(context.waker().clone());
                 Poll::Pending

@@ -21,7 +21,7 @@ impl Group {
 
     /// As [`read`](Self::read), without waiting.
     pub fn read_async(&self, query: impl Into<Vec<u8>>) -> Pending {
-        Pending::of(|callback| self.read_with(query, callback))
+        Pending::cancellable(&self.link, |callback| self.read_with(query, callback))
     }
 
     /// As [`read`](Self::read). The answer goes to a callback, on a thread of the host.
@@ -53,7 +53,13 @@ impl Group {
         &self,
         read: impl FnOnce() -> T + Send + 'static,
     ) -> Pending<T> {
-        Pending::of(|callback| self.read_fn_with(read, callback))
+        let start = |callback| self.read_fn_with(read, callback);
+        // A program may drop the answer of a linearizable read, and rely on its function.
+        if self.min_index.is_some() {
+            Pending::cancellable(&self.link, start)
+        } else {
+            Pending::of(start)
+        }
     }
 
     /// As [`read_fn`](Self::read_fn), with a callback for the answer.
@@ -104,7 +110,7 @@ impl Group {
 
     /// As [`barrier`](Self::barrier), without waiting.
     pub fn barrier_async(&self) -> Pending<u64> {
-        Pending::of(|callback| self.barrier_with(callback))
+        Pending::cancellable(&self.link, |callback| self.barrier_with(callback))
     }
 
     /// As [`barrier`](Self::barrier), with a callback for the answer.
@@ -126,7 +132,7 @@ impl Group {
 
     /// As [`wait_for_newer`](Self::wait_for_newer), without waiting.
     pub fn wait_for_newer_async(&self, index: u64) -> Pending<u64> {
-        Pending::of(|callback| self.wait_for_newer_with(index, callback))
+        Pending::cancellable(&self.link, |callback| self.wait_for_newer_with(index, callback))
     }
 
     /// As [`wait_for_newer`](Self::wait_for_newer), with a callback for the answer.

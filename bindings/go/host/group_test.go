@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -86,6 +87,39 @@ func TestLeadReturnsAfterItsTaskWhenTheContextOrTheHostEnds(t *testing.T) {
 		if !errors.Is(err, wanted) || len(terms) != 1 || terms[0] == 0 {
 			t.Errorf("%v, tasks in the terms %v; wanted %v and one task", err, terms, wanted)
 		}
+	}
+}
+
+func TestLeadStartsATaskThatHasFailedAgainInALaterTerm(t *testing.T) {
+	_, group := open(t, t.TempDir(), alone(), &list{})
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var terms []uint64
+	err := group.Lead(ctx, func(_ context.Context, term uint64) {
+		if terms = append(terms, term); len(terms) == 1 {
+			runtime.Goexit()
+		}
+		cancel()
+	})
+	if !errors.Is(err, context.Canceled) || len(terms) != 2 || terms[1] <= terms[0] {
+		t.Errorf("%v, tasks in the terms %v; wanted two rising terms", err, terms)
+	}
+}
+
+func TestCancelledReadsGiveTheirPlacesBack(t *testing.T) {
+	options := alone()
+	options.MaxWaitingBytes = 1000
+	_, group := open(t, t.TempDir(), options, &list{})
+	for range 10 {
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(time.Millisecond, cancel)
+		_, err := group.Local(9).Read(ctx, make([]byte, 500))
+		if !errors.Is(err, context.Canceled) {
+			t.Fatal(err)
+		}
+	}
+	if _, err := group.Propose(t.Context(), []byte("x")); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -8,8 +8,7 @@ import (
 )
 
 const (
-	// watchTimeout is long so that a group at rest costs nothing, and finite because the library
-	// keeps a cancelled watch until then.
+	// watchTimeout is long so that a group at rest costs nothing.
 	watchTimeout = time.Minute
 	// watchInterval is the least time between two watches that are not accepted.
 	watchInterval = 10 * time.Millisecond
@@ -18,6 +17,9 @@ const (
 // Lead runs work that only the leader does. It starts task in a goroutine whenever this member
 // leads with a current state, and cancels the task's context when that ends. A task starts once in
 // a term at most, and only after the previous one has returned.
+//
+// A task that cannot go on here calls [runtime.Goexit]. The member then warns, and hands over or
+// begins a new term, so that the task starts again. A panic ends the process, as in any goroutine.
 //
 // A member learns late that it no longer leads, so tasks of two members can overlap. Pass term to
 // other systems as a fencing token: a later leader has a higher one.
@@ -35,7 +37,16 @@ func (g *Group) Lead(ctx context.Context, task func(ctx context.Context, term ui
 		}
 		taskCtx, cancel := context.WithCancel(ctx)
 		var running sync.WaitGroup
-		running.Go(func() { task(taskCtx, term) })
+		running.Go(func() {
+			hasReturned := false
+			defer func() {
+				if !hasReturned {
+					g.group.ReportFailedTask(term)
+				}
+			}()
+			task(taskCtx, term)
+			hasReturned = true
+		})
 		_, err = g.nextLeadership(ctx, term)
 		cancel()
 		running.Wait()

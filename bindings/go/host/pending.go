@@ -87,7 +87,9 @@ func wait[T any](ctx context.Context, h *capi.Host, start func() *Pending[T]) (T
 		}
 	}
 	result, err := pending.result(ctx, isInTime || pending.call().IsDone())
-	if err == nil && isInTime {
+	if !isInTime {
+		pending.call().Cancel()
+	} else if err == nil {
 		pending.call().Recycle()
 	}
 	if isOverdue {

@@ -102,7 +102,7 @@ func (g *Group) BarrierAsync(ctx context.Context) *Pending[uint64] {
 
 // WaitForNewer waits until this member has applied a command above index, and returns
 // [Group.Index]. The error is [ErrNotAccepted] if nothing newer came in time, or if 65,536 such
-// calls wait in the group already. A cancelled call counts among them until its deadline.
+// calls wait in the group already. A cancelled call gives its place back.
 func (g *Group) WaitForNewer(ctx context.Context, index uint64) (uint64, error) {
 	return wait(ctx, g.host, func() *Pending[uint64] { return g.WaitForNewerAsync(ctx, index) })
 }

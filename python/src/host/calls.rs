@@ -6,7 +6,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use pyo3::prelude::*;
-use raftcore_host::{Callback, Error, ErrorKind};
+use raftcore_host::{Callback, Error, ErrorKind, Group, binding};
 
 use super::check_process;
 use super::mailbox::_Mailbox;
@@ -164,6 +164,24 @@ impl Caller {
 
     pub(super) fn check_process(&self) -> PyResult<()> {
         check_process(self.process)
+    }
+
+    /// As [`call`](Self::call), for a call that only reads or waits. Ctrl-C cancels it. A future
+    /// has the call's number as `_call`, for `Group._cancel`.
+    pub(super) fn call_cancellable<T: Send + 'static>(
+        &self,
+        (py, group): (Python<'_>, &Group),
+        start: impl FnOnce(Callback<T>),
+        finish: impl FnOnce(Python<'_>, PyResult<T>) -> Returned + Send + 'static,
+    ) -> Returned {
+        let mut call = 0;
+        let start = |callback| call = binding::number_of(|| start(callback));
+        let returned =
+            self.call(py, start, finish).inspect_err(|_| binding::cancel(group, call))?;
+        if self.futures.is_some() {
+            returned.setattr(py, pyo3::intern!(py, "_call"), call)?;
+        }
+        Ok(returned)
     }
 
     /// Makes a call. `start` gives the callback to the host, and `finish` makes the result from the

@@ -7,6 +7,7 @@ use pyo3::IntoPyObjectExt;
 use pyo3::exceptions::PyException;
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;
+use raftcore_host::binding;
 
 use super::calls::{Caller, Returned};
 use super::mailbox::_Mailbox;
@@ -110,7 +111,8 @@ impl Group {
         let finish = move |py: Python<'_>, answer: PyResult<PyResult<Vec<u8>>>| {
             Ok(shared.values.decode(py, &answer??)?.unbind())
         };
-        self.caller.call(py, |callback| group.read_fn_with(read, callback), finish)
+        let start = |callback| group.read_fn_with(read, callback);
+        self.caller.call_cancellable((py, &group), start, finish)
     }
 
     /// Returns a handle whose `read` needs no quorum, and may be stale. It waits until this member
@@ -133,7 +135,8 @@ impl Group {
     #[pyo3(signature = (*, timeout=None))]
     fn barrier(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
         let group = self.handle(timeout)?;
-        self.caller.call(py, |callback| group.barrier_with(callback), integer)
+        let start = |callback| group.barrier_with(callback);
+        self.caller.call_cancellable((py, &group), start, integer)
     }
 
     /// Waits until this member has applied a command after `index`, and returns the new index.
@@ -141,7 +144,8 @@ impl Group {
     #[pyo3(signature = (index, *, timeout=None))]
     fn wait_for_newer(&self, index: &Bound<'_, PyAny>, timeout: Timeout<'_, '_>) -> Returned {
         let (group, known) = (self.handle(timeout)?, arguments::number("index", index)?);
-        self.caller.call(index.py(), |callback| group.wait_for_newer_with(known, callback), integer)
+        let start = |callback| group.wait_for_newer_with(known, callback);
+        self.caller.call_cancellable((index.py(), &group), start, integer)
     }
 
     /// Returns the term in which this member leads with a current state, or 0, as soon as that
@@ -154,7 +158,7 @@ impl Group {
     ) -> Returned {
         let (group, term) = (self.handle(timeout)?, arguments::number("known_term", known_term)?);
         let start = |callback| group.watch_leadership_with(term, callback);
-        self.caller.call(known_term.py(), start, integer)
+        self.caller.call_cancellable((known_term.py(), &group), start, integer)
     }
 
     /// Runs `work(term, stop)` in a new thread whenever this member begins to lead with a current
@@ -220,7 +224,8 @@ impl Group {
     #[pyo3(signature = (host, *, timeout=None))]
     fn wait_until_voter(&self, host: &Bound<'_, PyAny>, timeout: Timeout<'_, '_>) -> Returned {
         let (group, id) = (self.handle(timeout)?, arguments::number("host", host)?);
-        self.caller.call(host.py(), |callback| group.wait_until_voter_with(id, callback), none)
+        let start = |callback| group.wait_until_voter_with(id, callback);
+        self.caller.call_cancellable((host.py(), &group), start, none)
     }
 
     /// Replaces the member `old` by the host `new`: adds it, waits until it votes, and removes
@@ -335,7 +340,8 @@ impl Group {
     #[pyo3(signature = (*, timeout=None))]
     fn wait_until_safe_to_stop(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
         let group = self.handle(timeout)?;
-        self.caller.call(py, |callback| group.wait_until_safe_to_stop_with(callback), none)
+        let start = |callback| group.wait_until_safe_to_stop_with(callback);
+        self.caller.call_cancellable((py, &group), start, none)
     }
 
     /// Hands leadership over, persists, and releases the state machine. The host can open the
@@ -357,6 +363,17 @@ impl Group {
     fn status(&self, py: Python<'_>) -> PyResult<GroupStatus> {
         self.caller.check_process()?;
         Ok(py.detach(|| self.group.status()).into())
+    }
+
+    /// Gives back the place of the call of a future whose result nobody wants.
+    fn _cancel(&self, future: &Bound<'_, PyAny>) -> PyResult<()> {
+        binding::cancel(&self.group, future.getattr("_call")?.extract()?);
+        Ok(())
+    }
+
+    /// Lets the host warn, and end the term whose leader task has failed.
+    fn _report_failed_task(&self, term: u64) {
+        binding::report_failed_task(&self.group, term);
     }
 
     /// A handle whose calls, and those of its sessions, return futures that the mailbox completes.

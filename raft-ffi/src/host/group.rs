@@ -16,6 +16,7 @@ use crate::abi::live_objects;
 use crate::abi::slice::{self, Out, raftcore_buffer};
 use crate::abi::status::raftcore_status;
 use crate::host::answer::{callback, give, of_read, raftcore_answer_fn, read_callback};
+use crate::host::binding::cancellable;
 use crate::host::lifecycle::{self, raftcore_host};
 use crate::host::machine::{Machine, raftcore_state_machine};
 use crate::host::threads::check_not_in_callback;
@@ -242,7 +243,7 @@ pub unsafe extern "C" fn raftcore_group_read_async(
         let (group, query) =
             unsafe { (of(group)?, slice::array(query.cast::<u8>(), len, "query")?) };
         let callback = read_callback(callback, user_data)?;
-        group.within(timeout_ms).read_with(query, callback);
+        cancellable(|| group.within(timeout_ms).read_with(query, callback));
         Ok(())
     })
 }

@@ -23,6 +23,7 @@ use crate::abi::status::raftcore_status;
 use crate::host::answer::{
     callback_without_data, number_callback, raftcore_answer_fn, raftcore_number_fn,
 };
+use crate::host::binding::cancellable;
 use crate::host::group::{self, raftcore_group};
 
 /// Writes to out the term in which this member leads with a current state, or 0 if it does not, as
@@ -59,7 +60,8 @@ pub unsafe extern "C" fn raftcore_group_watch_leadership_async(
     guard!(error, {
         // SAFETY: the caller's promise for `group`.
         let group = unsafe { group::of(group) }?.within(timeout_ms);
-        group.watch_leadership_with(known_term, number_callback(callback, user_data)?);
+        let callback = number_callback(callback, user_data)?;
+        cancellable(|| group.watch_leadership_with(known_term, callback));
         Ok(())
     })
 }

@@ -8,6 +8,7 @@ use crate::abi::status::raftcore_status;
 use crate::host::answer::{
     callback_without_data, number_callback, raftcore_answer_fn, raftcore_number_fn,
 };
+use crate::host::binding::cancellable;
 use crate::host::group::{self, raftcore_group};
 
 /// Stores a snapshot of this member's state, and writes the index of the last command in it to out,
@@ -75,7 +76,8 @@ pub unsafe extern "C" fn raftcore_group_wait_until_safe_to_stop_async(
     guard!(error, {
         // SAFETY: the caller's promise for `group`.
         let group = unsafe { group::of(group) }?.within(timeout_ms);
-        group.wait_until_safe_to_stop_with(callback_without_data(callback, user_data)?);
+        let callback = callback_without_data(callback, user_data)?;
+        cancellable(|| group.wait_until_safe_to_stop_with(callback));
         Ok(())
     })
 }

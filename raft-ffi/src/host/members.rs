@@ -11,6 +11,7 @@ use crate::abi::status::raftcore_status;
 use crate::host::answer::{
     callback_without_data, number_callback, raftcore_answer, raftcore_answer_fn,
 };
+use crate::host::binding::cancellable;
 use crate::host::group::{self, raftcore_group};
 use crate::host::options;
 
@@ -180,7 +181,8 @@ pub unsafe extern "C" fn raftcore_group_wait_until_voter_async(
     guard!(error, {
         // SAFETY: the caller's promise for `group`.
         let group = unsafe { group::of(group) }?.within(timeout_ms);
-        group.wait_until_voter_with(host, callback_without_data(callback, user_data)?);
+        let callback = callback_without_data(callback, user_data)?;
+        cancellable(|| group.wait_until_voter_with(host, callback));
         Ok(())
     })
 }

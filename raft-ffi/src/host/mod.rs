@@ -2,6 +2,7 @@
 
 pub mod answer;
 pub mod backups;
+pub mod binding;
 pub mod event;
 pub mod failures;
 pub mod group;

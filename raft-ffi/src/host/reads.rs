@@ -14,6 +14,7 @@ use crate::abi::status::raftcore_status;
 use crate::host::answer::{
     give, number_callback, of_read, raftcore_answer_fn, raftcore_number_fn, read_callback,
 };
+use crate::host::binding::cancellable;
 use crate::host::failures::run_read;
 use crate::host::group::{self, raftcore_group};
 use crate::host::streams::raftcore_output;
@@ -70,7 +71,8 @@ pub unsafe extern "C" fn raftcore_group_read_fn_async(
         let read = owning_read(reader, reader_data, finalizer)?;
         // SAFETY: the caller's promise for `group`.
         let group = unsafe { group::of(group) }?.within(timeout_ms);
-        group.read_fn_with(read, read_callback(callback, user_data)?);
+        let callback = read_callback(callback, user_data)?;
+        cancellable(|| group.read_fn_with(read, callback));
         Ok(())
     })
 }
@@ -142,7 +144,8 @@ pub unsafe extern "C" fn raftcore_group_barrier_async(
     guard!(error, {
         // SAFETY: the caller's promise for `group`.
         let group = unsafe { group::of(group) }?.within(timeout_ms);
-        group.barrier_with(number_callback(callback, user_data)?);
+        let callback = number_callback(callback, user_data)?;
+        cancellable(|| group.barrier_with(callback));
         Ok(())
     })
 }
@@ -180,7 +183,8 @@ pub unsafe extern "C" fn raftcore_group_wait_for_newer_async(
     guard!(error, {
         // SAFETY: the caller's promise for `group`.
         let group = unsafe { group::of(group) }?.within(timeout_ms);
-        group.wait_for_newer_with(index, number_callback(callback, user_data)?);
+        let callback = number_callback(callback, user_data)?;
+        cancellable(|| group.wait_for_newer_with(index, callback));
         Ok(())
     })
 }

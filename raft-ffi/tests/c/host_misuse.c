@@ -133,6 +133,9 @@ static void null_is_refused_by_the_calls_of_a_service(raftcore_host *host, raftc
     IS_NULL(raftcore_group_add_learner_async(group, 2, NULL, 0, ignore_number, NULL, &error));
     IS_NULL(raftcore_group_add_learner_async(group, 2, "a:1", 0, NULL, NULL, &error));
     IS_NULL(raftcore_group_hand_over(NULL, 0, &error));
+    raftcore_binding_cancel(NULL, 1);
+    raftcore_binding_cancel(group, UINT64_MAX);
+    raftcore_binding_report_failed_task(NULL, 1);
     IS_NULL(raftcore_group_hand_over_async(NULL, 0, ignore, NULL, &error));
     IS_NULL(raftcore_group_hand_over_async(group, 0, NULL, NULL, &error));
     IS_NULL(raftcore_group_snapshot(NULL, 0, NULL, &error));

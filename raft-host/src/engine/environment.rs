@@ -162,6 +162,8 @@ pub enum OperationKind {
     Verify,
     FailedCommand,
     SkipCommand(u64),
+    /// Nobody wants the answer to the call with this number any more.
+    Cancel(u64),
     /// The last step of a backup.
     OpenSnapshot(BackupSlot),
 }

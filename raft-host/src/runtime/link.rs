@@ -158,6 +158,13 @@ impl Link {
         }
     }
 
+    /// Gives back the place of a call whose answer nobody wants, if it only reads or waits.
+    pub(crate) fn cancel(&self, call: u64) {
+        if self.process == this_process() && self.calls.cancel(call) {
+            self.wake();
+        }
+    }
+
     pub(crate) fn is_closing(&self) -> bool {
         self.closing_since.get().is_some()
     }

@@ -5,6 +5,7 @@ mod alarms;
 mod authority;
 mod backups;
 mod basics;
+mod cancelling;
 mod certificates;
 mod closing;
 mod clusters;

@@ -1,5 +1,8 @@
 <abi-corpus version='2.1' architecture='elf-amd-x86_64' soname='libraftcore.so.0'>
   <elf-function-symbols>
+    <elf-symbol name='raftcore_binding_cancel' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
+    <elf-symbol name='raftcore_binding_report_failed_task' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
+    <elf-symbol name='raftcore_binding_take_call' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_buffer_free' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_conf_change_decode' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_conf_change_describe' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
@@ -3101,6 +3104,19 @@
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-313'/>
       <return type-id='type-id-13'/>
+    </function-decl>
+    <function-decl name='raftcore_binding_take_call' mangled-name='raftcore_binding_take_call' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_binding_take_call'>
+      <return type-id='type-id-9'/>
+    </function-decl>
+    <function-decl name='raftcore_binding_cancel' mangled-name='raftcore_binding_cancel' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_binding_cancel'>
+      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-9'/>
+      <return type-id='type-id-384'/>
+    </function-decl>
+    <function-decl name='raftcore_binding_report_failed_task' mangled-name='raftcore_binding_report_failed_task' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_binding_report_failed_task'>
+      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-9'/>
+      <return type-id='type-id-384'/>
     </function-decl>
     <function-type size-in-bits='64' id='type-id-291'>
       <parameter type-id='type-id-20'/>

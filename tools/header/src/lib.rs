@@ -54,6 +54,7 @@ pub const HOST: Header = Header {
         &["host/many_groups"],
         &["host/group_status"],
         &["host/simulation"],
+        &["host/binding"],
     ],
     overview: "header/host_overview.h",
     inline: "header/host_inline.h",

@@ -5,12 +5,13 @@ pub(crate) mod proposals;
 pub(crate) mod reads;
 pub(crate) mod window;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use raftcore::Index;
 
 use super::formats::command::Origin;
-use super::ids::{Caller, HostId, MemberId};
+use super::ids::{CallId, Caller, HostId, MemberId};
 use super::outbox::Outbox;
 use super::peers::Peers;
 use crate::calls::Answer;
@@ -47,6 +48,11 @@ pub(crate) enum Until {
 }
 
 impl Until {
+    /// Whether the call asks the group for nothing, so that it can be cancelled.
+    const fn only_waits(self) -> bool {
+        matches!(self, Self::Votes(_) | Self::LeadershipChanges(_) | Self::OthersHave(..))
+    }
+
     fn timeout(self, peers: &Peers) -> Error {
         let (kind, reason) = match self {
             Self::Restored => {
@@ -97,11 +103,50 @@ pub(crate) struct Calls {
     pub(crate) proposals: Proposals,
     pub(crate) reads: Reads,
     pub(crate) waits: Vec<Wait>,
+    /// To find a call takes a look at all. So these end together: at a tick, or to make room.
+    cancelled: BTreeSet<CallId>,
 }
 
 impl Calls {
     pub(crate) const fn new(origin: Origin) -> Self {
-        Self { proposals: Proposals::new(origin), reads: Reads::new(origin), waits: Vec::new() }
+        Self {
+            proposals: Proposals::new(origin),
+            reads: Reads::new(origin),
+            waits: Vec::new(),
+            cancelled: BTreeSet::new(),
+        }
+    }
+
+    /// Nobody wants the answer to this call. It ends early if it only reads or waits.
+    pub(crate) fn cancel(&mut self, call: CallId) {
+        self.cancelled.insert(call);
+    }
+
+    fn end_cancelled(&mut self, out: &mut Outbox) {
+        let cancelled = std::mem::take(&mut self.cancelled);
+        if cancelled.is_empty() {
+            return;
+        }
+        let mut ends = |caller: Caller| {
+            let ends = caller.is_some_and(|call| cancelled.contains(&call));
+            if ends {
+                out.answer(
+                    caller,
+                    Err(Error::new(ErrorKind::NotAccepted, "the call was cancelled")),
+                );
+            }
+            ends
+        };
+        self.reads.remove(&mut ends);
+        self.waits.retain(|wait| !(wait.until.only_waits() && ends(wait.caller)));
+    }
+
+    /// Whether a limit is reached, also without the calls that were cancelled.
+    pub(crate) fn is_full(&mut self, out: &mut Outbox, is_full: impl Fn(&Self) -> bool) -> bool {
+        is_full(self) && {
+            self.end_cancelled(out);
+            is_full(self)
+        }
     }
 
     /// The memory of all commands and queries that wait.
@@ -131,6 +176,7 @@ impl Calls {
             && self.reads.watches() == 0
             && !self.needs_ticks()
             && self.waits.is_empty()
+            && self.cancelled.is_empty()
     }
 
     /// Answers the waits for which `answer` has an answer.
@@ -152,6 +198,7 @@ impl Calls {
         out: &mut Outbox,
         explain: impl Fn(ErrorKind) -> Error,
     ) {
+        self.end_cancelled(out);
         self.proposals.expire(now, out, &explain);
         self.reads.expire(now, out, &explain);
         for wait in self.waits.extract_if(.., |wait| wait.deadline <= now) {

@@ -12,6 +12,7 @@ use raftcore::{Context, Index, ReadState};
 use super::CALL_BYTES;
 use crate::engine::buffers::move_all;
 use crate::engine::formats::command::Origin;
+use crate::engine::ids::Caller;
 use crate::engine::machine::read::{Query, ReadBatch, Reader};
 use crate::engine::outbox::Outbox;
 use crate::error::{Error, ErrorKind};
@@ -238,6 +239,22 @@ impl Reads {
                 index => format!("this member has not applied command {index} in time"),
             };
             out.answer(query.caller, Err(late(reason)));
+        }
+    }
+
+    /// Removes the reads whose callers pass a test, except those that a job has.
+    pub(super) fn remove(&mut self, ends: &mut dyn FnMut(Caller) -> bool) {
+        let rounds = self.rounds.iter_mut().map(|round| &mut round.queries);
+        for queries in rounds.chain([&mut self.queue, &mut self.due]) {
+            for query in queries.extract_if(.., |query| ends(query.caller)) {
+                self.bytes -= bytes_of(&query);
+            }
+        }
+        self.rounds.retain(|round| !round.queries.is_empty());
+        let keys = self.local.iter().filter(|(_, query)| ends(query.caller));
+        for key in keys.map(|(key, _)| *key).collect::<Vec<_>>() {
+            let Some(query) = self.local.remove(&key) else { continue };
+            self.on_local_taken(&query);
         }
     }
 

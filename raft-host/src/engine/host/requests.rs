@@ -34,15 +34,6 @@ impl Call {
     }
 }
 
-fn check_room_to_wait(waiting: usize) -> Result<(), Error> {
-    if waiting >= MAX_WAITS {
-        let reason =
-            format!("{MAX_WAITS} calls wait for this group already: let clients share them");
-        return Err(Error::new(ErrorKind::NotAccepted, reason));
-    }
-    Ok(())
-}
-
 impl Engine {
     /// Begins the new calls in the order in which they were made.
     pub(super) fn take_requests(&mut self, env: &mut dyn Environment) {
@@ -119,8 +110,8 @@ impl Engine {
             }
             OperationKind::Read { reader, min_index } => self.add_read(call, reader, min_index),
             OperationKind::WaitForNewer(index) => {
-                let (Call { caller, deadline, .. }, calls) = (call, self.calls(call.group)?);
-                check_room_to_wait(calls.reads.watches())?;
+                let Call { group, caller, deadline } = call;
+                let calls = self.calls_with_place(group, |calls| calls.reads.watches())?;
                 let watch = Query { caller, reader: Reader::Index, deadline };
                 calls.reads.push_local(index.saturating_add(1), watch);
                 Ok(())
@@ -140,6 +131,9 @@ impl Engine {
                 let group = self.groups.touch(call.group).ok_or_else(|| not_open(call.group))?;
                 self.context.out.answer(call.caller, group.failed_command());
                 Ok(())
+            }
+            OperationKind::Cancel(number) => {
+                self.calls(call.group).map(|calls| calls.cancel(CallId(number)))
             }
             OperationKind::OpenSnapshot(slot) => self.open_snapshot(call, &slot),
         }
@@ -177,10 +171,25 @@ impl Engine {
         group.inquire(purpose, (call.caller, call.deadline), &mut self.context)
     }
 
+    /// The calls of a group, if fewer than [`MAX_WAITS`] of one kind wait there.
+    fn calls_with_place(
+        &mut self,
+        id: GroupId,
+        count: fn(&Calls) -> usize,
+    ) -> Result<&mut Calls, Error> {
+        let calls = self.groups.touch(id).ok_or_else(|| not_open(id))?.calls()?;
+        if calls.is_full(&mut self.context.out, |calls| count(calls) >= MAX_WAITS) {
+            let reason =
+                format!("{MAX_WAITS} calls wait for this group already: let clients share them");
+            return Err(Error::new(ErrorKind::NotAccepted, reason));
+        }
+        Ok(calls)
+    }
+
     fn calls_with_room(&mut self, id: GroupId) -> Result<&mut Calls, Error> {
         let limit = self.context.settings.options.max_waiting_bytes;
-        let calls = self.calls(id)?;
-        if calls.bytes() > limit {
+        let calls = self.groups.touch(id).ok_or_else(|| not_open(id))?.calls()?;
+        if calls.is_full(&mut self.context.out, |calls| calls.bytes() > limit) {
             return Err(Error::new(ErrorKind::NotAccepted, "too many calls wait on this host"));
         }
         Ok(calls)
@@ -214,8 +223,7 @@ impl Engine {
     ) -> Result<(), Error> {
         let wait = Wait { caller, deadline, until };
         let is_running = self.groups.get(id).and_then(Group::running).is_some();
-        let calls = self.calls(id)?;
-        check_room_to_wait(calls.waits.len())?;
+        let calls = self.calls_with_place(id, |calls| calls.waits.len())?;
         let mut result = Ok(());
         match until {
             _ if is_running => self.with_running(id, |group, context| {

@@ -19,9 +19,12 @@ type Answer struct {
 // because the public Pending is defined as a Call: so a call needs one allocation.
 type Call struct {
 	answer Answer
-	// converter and isReadOnly belong to the caller. The library's side never touches them.
+	// These four belong to the caller. The library's side never touches them.
 	converter  any
 	isReadOnly bool
+	// group is nil unless the call can be cancelled. number is the library's name for the call.
+	group  *Group
+	number uint64
 	// Whether nobody will take the session. The host's lock guards it.
 	isAbandoned bool
 	// onAnswer, if any, runs before the call is done.
@@ -126,7 +129,7 @@ func (c *Call) WaitAsOwner(cancel <-chan struct{}) bool {
 func (c *Call) Recycle() {
 	c.mu.Lock()
 	c.answer, c.converter, c.isReadOnly, c.onAnswer = Answer{}, nil, false, nil
-	c.isDone, c.hasWaiter = false, false
+	c.isDone, c.hasWaiter, c.group = false, false, nil
 	c.mu.Unlock()
 	unusedCalls.Put(c)
 }

@@ -1,6 +1,7 @@
 package capi
 
 /*
+#cgo nocallback raftcore_binding_take_call
 #cgo nocallback rh_propose
 #cgo nocallback rh_propose_once
 #cgo nocallback rh_read
@@ -13,6 +14,7 @@ import "C"
 
 import (
 	"context"
+	"runtime"
 	"runtime/cgo"
 	"unsafe"
 )
@@ -118,6 +120,41 @@ func (g *Group) start(ctx context.Context, begin func(*C.rh_slot) C.int32_t) *Ca
 	return g.host.start(ctx, nil, g.ifOpen(begin))
 }
 
+// startCancellable is start for a call that only reads or waits, so that [Call.Cancel] can end it.
+func (g *Group) startCancellable(ctx context.Context, begin func(*C.rh_slot) C.int32_t) *Call {
+	if ctx.Done() == nil {
+		return g.start(ctx, begin)
+	}
+	var number C.uint64_t
+	call := g.start(ctx, func(slot *C.rh_slot) C.int32_t {
+		// The library keeps the number for the thread that has begun the call.
+		runtime.LockOSThread()
+		defer runtime.UnlockOSThread()
+		status := begin(slot)
+		number = C.raftcore_binding_take_call()
+		return status
+	})
+	call.group, call.number = g, uint64(number)
+	return call
+}
+
+// Cancel gives back the place of a call that only reads or waits. Other calls go on.
+func (c *Call) Cancel() {
+	if c.group != nil && !c.IsDone() {
+		c.group.notify(func() { C.raftcore_binding_cancel(c.group.pointer, C.uint64_t(c.number)) })
+	}
+}
+
+// ReportFailedTask lets the host warn, and end the term whose leader task has failed.
+func (g *Group) ReportFailedTask(term uint64) {
+	g.notify(func() { C.raftcore_binding_report_failed_task(g.pointer, C.uint64_t(term)) })
+}
+
+// notify calls a function of C that has no result. A closed group needs no such call.
+func (g *Group) notify(act func()) {
+	_ = g.call(func(*C.raftcore_error) C.int32_t { act(); return C.RAFTCORE_OK })
+}
+
 func (g *Group) ifOpen(begin func(*C.rh_slot) C.int32_t) func(*C.rh_slot) C.int32_t {
 	return func(slot *C.rh_slot) C.int32_t {
 		if g.isClosed {
@@ -172,7 +209,7 @@ func (l Locality) toC() C.rh_locality {
 
 // Read asks the state machine.
 func (g *Group) Read(ctx context.Context, locality Locality, query []byte) *Call {
-	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
+	return g.startCancellable(ctx, func(slot *C.rh_slot) C.int32_t {
 		return C.rh_read(g.pointer, locality.toC(), bytes(query), C.size_t(len(query)),
 			milliseconds(ctx), slot)
 	})
@@ -181,7 +218,7 @@ func (g *Group) Read(ctx context.Context, locality Locality, query []byte) *Call
 // ReadFunc runs a function while no method of the state machine runs. If the call succeeds, the
 // function has returned. Otherwise it may still run.
 func (g *Group) ReadFunc(ctx context.Context, locality Locality, read func()) *Call {
-	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
+	return g.startCancellable(ctx, func(slot *C.rh_slot) C.int32_t {
 		return C.rh_read_fn(g.pointer, locality.toC(), C.uint64_t(cgo.NewHandle(read)),
 			milliseconds(ctx), slot)
 	})
@@ -189,7 +226,7 @@ func (g *Group) ReadFunc(ctx context.Context, locality Locality, read func()) *C
 
 // Barrier waits until everything that was acknowledged is applied here.
 func (g *Group) Barrier(ctx context.Context) *Call {
-	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
+	return g.startCancellable(ctx, func(slot *C.rh_slot) C.int32_t {
 		return C.raftcore_group_barrier_async(g.pointer, milliseconds(ctx),
 			onNumber, unsafe.Pointer(slot), &slot.error)
 	})
@@ -197,7 +234,7 @@ func (g *Group) Barrier(ctx context.Context) *Call {
 
 // WaitForNewer waits until a command above index is applied here.
 func (g *Group) WaitForNewer(ctx context.Context, index uint64) *Call {
-	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
+	return g.startCancellable(ctx, func(slot *C.rh_slot) C.int32_t {
 		return C.raftcore_group_wait_for_newer_async(g.pointer, C.uint64_t(index),
 			milliseconds(ctx), onNumber, unsafe.Pointer(slot), &slot.error)
 	})
@@ -229,7 +266,7 @@ func (g *Group) HandOver(ctx context.Context) *Call {
 
 // WatchLeadership waits until the term in which this member leads is another.
 func (g *Group) WatchLeadership(ctx context.Context, knownTerm uint64) *Call {
-	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
+	return g.startCancellable(ctx, func(slot *C.rh_slot) C.int32_t {
 		return C.raftcore_group_watch_leadership_async(g.pointer, C.uint64_t(knownTerm),
 			milliseconds(ctx), onNumber, unsafe.Pointer(slot), &slot.error)
 	})
@@ -245,7 +282,7 @@ func (g *Group) Snapshot(ctx context.Context) *Call {
 
 // WaitUntilSafeToStop waits until the other voters are a live, current majority.
 func (g *Group) WaitUntilSafeToStop(ctx context.Context) *Call {
-	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
+	return g.startCancellable(ctx, func(slot *C.rh_slot) C.int32_t {
 		return C.raftcore_group_wait_until_safe_to_stop_async(g.pointer, milliseconds(ctx),
 			onAnswer, unsafe.Pointer(slot), &slot.error)
 	})

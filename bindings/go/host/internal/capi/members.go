@@ -52,7 +52,7 @@ func (g *Group) RemoveMember(ctx context.Context, host uint64) *Call {
 
 // WaitUntilVoter waits until a host votes.
 func (g *Group) WaitUntilVoter(ctx context.Context, host uint64) *Call {
-	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
+	return g.startCancellable(ctx, func(slot *C.rh_slot) C.int32_t {
 		return C.raftcore_group_wait_until_voter_async(g.pointer, C.uint64_t(host),
 			milliseconds(ctx), onAnswer, unsafe.Pointer(slot), &slot.error)
 	})
