@@ -176,6 +176,36 @@ impl Inner {
         self.operations.push(Operation { requests_before: self.requests.len(), ..operation });
     }
 
+    /// Takes the commands, reads and watches out of the queue whose deadline is before this moment.
+    /// Otherwise the queue would grow for as long as the engine hangs. Returns the operations,
+    /// because they may own functions of the program.
+    fn dequeue_late(&mut self, before: Duration) -> Vec<Operation> {
+        use OperationKind::{Cancel, ProposeOnce, Read, WaitForNewer, WatchLeadership};
+        let (mut kept, mut new_places) = (0, vec![0]);
+        self.requests.retain(|it| {
+            let stays =
+                it.deadline >= before || !matches!(it.what, Ask::Propose(..) | Ask::Read(_));
+            kept += usize::from(stays);
+            new_places.push(kept);
+            stays
+        });
+        // The operations that are due count requests that the engine has already.
+        let due = self.due_operations.min(self.operations.len());
+        let is_late = |it: &mut Operation| {
+            it.requests_before = new_places.get(it.requests_before).copied().unwrap_or(kept);
+            it.deadline < before
+                && matches!(
+                    it.kind,
+                    ProposeOnce { .. }
+                        | Read { .. }
+                        | WaitForNewer(_)
+                        | WatchLeadership(_)
+                        | Cancel(_)
+                )
+        };
+        self.operations.extract_if(due.., is_late).collect()
+    }
+
     /// The numbers and kinds of the pending calls that pass a test.
     fn find(&self, is_wanted: impl Fn(&Slot) -> bool) -> Vec<(u64, Kind)> {
         let slots = (0..).zip(&self.slots);
@@ -233,10 +263,10 @@ impl Calls {
         let mut inner = lock(&self.inner);
         let slot = inner.slots.get(call as u32 as usize);
         let slot = slot.filter(|slot| u64::from(slot.uses) == call >> 32);
-        let Some(&Receiver { group, .. }) = slot.and_then(|slot| slot.receiver.as_ref()) else {
+        let Some(&Slot { deadline, receiver: Some(Receiver { group, .. }), .. }) = slot else {
             return false;
         };
-        inner.push(Operation::new(group, 0, Duration::MAX, OperationKind::Cancel(call)));
+        inner.push(Operation::new(group, 0, deadline, OperationKind::Cancel(call)));
         std::mem::take(&mut inner.is_asleep)
     }
 
@@ -299,7 +329,15 @@ impl Calls {
             let kind = if is_watch { ErrorKind::NotAccepted } else { ErrorKind::OutcomeUnknown };
             Some(Reply(inner.take(call)?, Err(Error::new(kind, reason))))
         };
-        late.into_iter().filter_map(fail).collect()
+        let mut replies: Vec<Reply> = late.into_iter().filter_map(fail).collect();
+        let dequeued = inner.dequeue_late(before);
+        if let Some(&Operation { group, .. }) = dequeued.first() {
+            // The watch thread runs no code of the program, not even destructors.
+            let callback = Box::new(move |_| drop(dequeued));
+            replies
+                .push(Reply(Receiver { group, is_for_pending: false, callback }, Ok(Vec::new())));
+        }
+        replies
     }
 
     /// Tells the watches that know a term that this member does not lead. The engine gives those
@@ -358,5 +396,22 @@ mod tests {
         let kinds = [seen, unseen, start()].map(|pending| pending.wait().unwrap_err().kind);
         use ErrorKind::{CannotContinue, OutcomeUnknown};
         assert_eq!(kinds, [OutcomeUnknown, CannotContinue, CannotContinue]);
+    }
+
+    #[test]
+    fn overdue_calls_leave_the_queue_and_the_others_keep_their_order() {
+        let calls = Calls::default();
+        for deadline in [1, 3, 1, 3].map(Duration::from_secs) {
+            let request = |call| Request { group: 1, call, deadline, what: Ask::Read(Vec::new()) };
+            let watch = |call| Operation::new(1, call, deadline, OperationKind::WaitForNewer(0));
+            calls.start(1, deadline, Box::new(drop), |call| Call::Request(request(call)));
+            calls.start(1, deadline, Box::new(drop), |call| Call::Operation(watch(call)));
+        }
+        calls.expire(Duration::from_secs(2), "late");
+        let (mut requests, mut operations) = (Vec::new(), Vec::new());
+        calls.take_requests(&mut requests);
+        calls.take_operations(&mut operations);
+        let places: Vec<usize> = operations.iter().map(|it| it.requests_before).collect();
+        assert_eq!((requests.len(), places), (2, vec![1, 2]));
     }
 }
