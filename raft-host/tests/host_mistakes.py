@@ -1,7 +1,7 @@
 """Known mistakes of the host. The simulator must find each; files are below src/engine."""
 
 # The mistake, the features of the simulator's operator that show it, the file, what is there, and
-# what is planted.
+# what is planted. For a call that the simulator does not make, a test stands in for the features.
 MISTAKES = [
     ("others are told before the disk has it", "none", "group/running/ready.rs",
      "if append.must_sync {", "if false {"),
@@ -126,4 +126,16 @@ MISTAKES = [
      "[self.timer.alarm, persist,", "[self.timer.alarm.filter(|_| false), persist,"),
     ("a local read does not wait for its index", "service", "commands/reads.rs",
      "it.key().0 <= commands", "it.key().0 <= commands + 1"),
+    ("a task starts again in the term that it has failed in", "leader_tasks::the_only_voter",
+     "group/running/resign.rs", "if self.has_resigned() { 0 }", "if false { 0 }"),
+    ("leadership spins when a task fails everywhere", "leader_tasks::a_task_that_keeps_failing",
+     "group/running/resign.rs", "(now + pause, self.own)", "(now, self.own)"),
+    ("the only voter stays without its task", "leader_tasks::the_only_voter",
+     "group/running/resign.rs", "Ok(self.node.renew_term()?)", "Ok(())"),
+    ("a cancelled call keeps its place", "cancelling::cancelled_reads_and_waits", "commands/mod.rs",
+     "self.cancelled.insert(call);", "let _ = call;"),
+    ("a cancelled transfer is given up", "cancelling::cancelled_reads_and_waits", "commands/mod.rs",
+     "wait.until.only_waits() &&", "(wait.until.only_waits() || true) &&"),
+    ("a removal fails the opening", "groups::a_removal_that_is_heard", "group/mod.rs",
+     "Some(opener) if is_removed =>", "Some(opener) if false =>"),
 ]

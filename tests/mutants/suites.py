@@ -146,6 +146,9 @@ def log_mistakes() -> Iterator[Mistake]:
 # ---- The host
 
 HOST_SIM = Program("sim", "test -p raftcore-host --test sim --release --no-run", "raft-host")
+HOST_TESTS = Trial(
+    Program("it", "test -p raftcore-host --test it --no-run", "raft-host"), seconds=600
+)
 
 
 def host_search(features: str, seconds: int) -> Trial:
@@ -161,7 +164,9 @@ def host_search(features: str, seconds: int) -> Trial:
 def host_mistakes() -> Iterator[Mistake]:
     for number, (title, features, file, find, plant) in table("raft-host/tests/host_mistakes.py"):
         changes = partial(replace_once, Path("raft-host/src/engine", file), find, plant)
-        yield Mistake(str(number), title, changes, (host_search(features, 180),))
+        test = replace(HOST_TESTS, arguments=(features,))
+        trial = test if "::" in features else host_search(features, 180)
+        yield Mistake(str(number), title, changes, (trial,))
 
 
 SUITES = {
