@@ -64,7 +64,7 @@ impl Group {
     /// As [`watch_leadership`](Self::watch_leadership), without waiting.
     pub fn watch_leadership_async(&self, known_term: u64) -> Pending<u64> {
         Pending::cancellable(&self.link, |callback| {
-            self.watch_leadership_with(known_term, callback)
+            self.watch_leadership_with(known_term, callback);
         })
     }
 

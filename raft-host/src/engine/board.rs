@@ -59,7 +59,7 @@ impl Entry {
         }
         if engine.is_stalled || engine.failure.is_some() {
             (status.leader, status.is_ready) = (None, false);
-            status.members.iter_mut().for_each(|member| member.lag = None);
+            status.members.iter_mut().for_each(|member| (member.lag, member.health) = (None, None));
         }
         if let Some(reason) = &engine.failure {
             status.stopped.get_or_insert_with(|| reason.clone());

@@ -66,7 +66,7 @@ impl Running {
         let later = self.voters().filter(|voter| {
             place(voter.id) > place(offered)
                 && voter.leaving.is_none()
-                && context.peers.directory.is_live(self.route_of(voter))
+                && self.health_of(voter, context).is_running()
         });
         let Some(next) = later.map(|voter| voter.id).min_by_key(|id| place(*id)) else {
             return Ok(self.node.renew_term()?);
