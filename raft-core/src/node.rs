@@ -1,6 +1,7 @@
 //! The public API of a node: its calls, the checks on the caller, taking and advancing a Ready, and
 //! the faulted state. The rules of the protocol are in the other modules.
 
+mod backlog;
 mod ready;
 mod recovery;
 mod restart;

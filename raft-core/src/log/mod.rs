@@ -13,6 +13,7 @@ mod memory;
 mod storage;
 mod terms;
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -383,6 +384,24 @@ impl<S: Storage> Log<S> {
     /// Whether there are entries to apply that may be handed out.
     pub(crate) fn has_next_committed(&self) -> bool {
         self.applying < self.max_appliable() && !self.applying_paused && self.snapshot.is_none()
+    }
+
+    /// The entries that may be applied and were not handed out.
+    pub(crate) fn backlog(&self) -> Range<Index> {
+        self.applying.next()..self.max_appliable().next()
+    }
+
+    pub(crate) const fn pause_backlog(&mut self) {
+        self.applying_paused = true;
+    }
+
+    pub(crate) const fn resume_backlog(&mut self) {
+        self.applying_paused &= self.applying_bytes > 0;
+    }
+
+    /// Frees the entries that the storage has.
+    pub(crate) fn release_durable(&mut self) {
+        self.recent.drop_before(self.durable.next());
     }
 
     /// Hands out the next page of entries to apply. If that is not all, the rest waits until they
