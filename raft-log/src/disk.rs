@@ -56,6 +56,12 @@ pub trait Disk: Send + Sync {
         None
     }
 
+    /// How many more bytes the folder can take, if that is known.
+    #[doc(hidden)]
+    fn free_bytes(&self) -> Option<u64> {
+        None
+    }
+
     /// Runs slow work that no sync should wait for. A real disk uses a thread. The default runs it
     /// at once, which keeps a simulated disk deterministic.
     fn spawn(&self, work: Box<dyn FnOnce() + Send>) {

@@ -45,6 +45,9 @@ pub struct Options {
     /// Receives warnings: an unfinished write was cut off, the disk is almost full, or a file
     /// cannot be created or removed.
     pub log: Option<LogLine>,
+    /// Whether the reserve is filled up only if the next snapshot still has room then.
+    #[doc(hidden)]
+    pub keeps_snapshot_room: bool,
 }
 
 impl Default for Options {
@@ -55,6 +58,7 @@ impl Default for Options {
             memory_bytes: 64 << 20,
             blocking_reads: true,
             log: None,
+            keeps_snapshot_room: false,
         }
     }
 }
@@ -159,7 +163,13 @@ pub(crate) struct State {
     pub(crate) requests: BTreeMap<u64, Request>,
     /// What [`GroupStorage::persist`] could not sync yet, by group.
     pub(crate) unsynced: BTreeMap<u64, Unsynced>,
+    /// Whether the reserve lacks a file, and whether a batch waits, because the disk is full.
     pub(crate) is_space_short: bool,
+    pub(crate) is_batch_stuck: bool,
+    /// What the next batch can take without free space.
+    pub(crate) allocated_bytes: u64,
+    /// The memory of entries that the program holds.
+    pub(crate) lent_bytes: u64,
     /// Why the log has stopped, if it has.
     pub(crate) stopped: Option<Error>,
     pub(crate) metrics: Metrics,
@@ -299,7 +309,7 @@ impl State {
     /// Evicts the oldest entries from memory until they are within this limit. Entries that are not
     /// durable yet stay.
     pub(crate) fn shrink_memory(&mut self, max_bytes: u64) {
-        while self.metrics.bytes_in_memory > max_bytes {
+        while self.metrics.bytes_in_memory > max_bytes.saturating_sub(self.lent_bytes) {
             let oldest = self.in_memory.front().filter(|it| it.batch < self.synced_address);
             let Some(&InMemory { group, batch, bytes }) = oldest else { return };
             if let Some(group) = self.groups.get_mut(&group) {
@@ -397,11 +407,13 @@ impl Folder {
         self.shared.sync().map_err(|error| self.shared.locate(error))
     }
 
-    /// Whether the disk is so full that only the reserve is left. Accept no new proposals then;
-    /// take a snapshot and compact the log, or free space elsewhere. Every sync looks again.
+    /// Whether the disk is so full that only the reserve is left, or that a sync has failed. Accept
+    /// no new proposals then; take a snapshot and compact the log, or free space elsewhere. Every
+    /// sync looks again.
     #[must_use]
     pub fn is_space_short(&self) -> bool {
-        lock(&self.shared.state).is_space_short
+        let state = lock(&self.shared.state);
+        state.is_space_short || state.is_batch_stuck
     }
 
     /// Reads the entries that nodes asked for while [`Options::blocking_reads`] is off. Returns the

@@ -162,6 +162,10 @@ impl Group {
         }
     }
 
+    pub(crate) fn release_fetched(&mut self) {
+        self.fetched = Entries::new();
+    }
+
     /// Applies a record of the batch at this address. Returns the file of a snapshot that was
     /// replaced.
     pub(crate) fn apply(&mut self, record: Record, batch: u64) -> Option<u64> {

@@ -49,7 +49,8 @@
 //! writes those into the files of `reserve`, and `reclaim` frees old files. `open` reads the log
 //! back, `identity` says where it must end, and `storage` is what a node and its program see.
 //! `disk` is the trait below all of that, `platform` the real disk with its `buffer`, and `sim` one
-//! that fails. `process` notices forks, and `fork` keeps descriptors out of the child.
+//! that fails. `usage` says what takes the space. `process` notices forks, and `fork` keeps
+//! descriptors out of the child.
 #![deny(unsafe_code)]
 
 mod background;
@@ -73,6 +74,7 @@ mod sector;
 mod sim;
 mod snapshot;
 mod storage;
+mod usage;
 mod writer;
 
 use std::path::Path;
@@ -94,6 +96,8 @@ pub use crate::process::this_process;
 pub use crate::sim::{PowerLoss, SimDisk};
 pub use crate::snapshot::{SnapshotReader, SnapshotWriter, is_reference};
 pub use crate::storage::GroupStorage;
+#[doc(hidden)]
+pub use crate::usage::{GroupUsage, Usage};
 
 /// The storage of a program with one group: group 1 of the folder. The members are those that a new
 /// group has from the start; what is stored already stays.

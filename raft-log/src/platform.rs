@@ -255,6 +255,10 @@ impl Disk for RealDisk {
         Some(&self.shown)
     }
 
+    fn free_bytes(&self) -> Option<u64> {
+        self.directory.free_bytes()
+    }
+
     fn random(&self) -> u64 {
         // Its keys come from the operating system's randomness.
         RandomState::new().hash_one(std::process::id())
@@ -431,6 +435,13 @@ mod system {
         pub(super) fn sync(&self) -> io::Result<()> {
             sync(&self.0, File::sync_all)
         }
+
+        /// Some file systems in user space report no size at all.
+        pub(super) fn free_bytes(&self) -> Option<u64> {
+            let volume = retry(|| rustix::fs::fstatvfs(&self.0)).ok()?;
+            let free = volume.f_bavail.saturating_mul(volume.f_frsize).min(u64::MAX / 4);
+            (volume.f_blocks > 0).then_some(free)
+        }
     }
 
     /// Syncing the folder is enough.
@@ -587,6 +598,11 @@ mod system {
         /// Windows does not rename a folder with open files.
         pub(super) fn is_at(&self, _: &Path) -> io::Result<bool> {
             Ok(true)
+        }
+
+        /// The standard library cannot tell.
+        pub(super) fn free_bytes(&self) -> Option<u64> {
+            None
         }
 
         /// Windows cannot sync a folder. A file's name is durable once the file is synced, and

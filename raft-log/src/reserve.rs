@@ -190,11 +190,14 @@ impl Shared {
     pub(crate) fn fill_reserve(&self, writer: &mut Writer, waits: bool) {
         let mut result = Ok(true);
         while writer.reserve.files.len() < self.options.reserve_files() && result.is_ok() {
-            result = self.add_to_reserve(writer, waits);
+            let is_begun = writer.reserve.creation.is_some();
+            let allowed = if is_begun { Ok(()) } else { self.check_snapshot_room() };
+            result = allowed.and_then(|()| self.add_to_reserve(writer, waits));
             if matches!(result, Ok(false)) {
                 return;
             }
         }
+        self.note_allocated(writer);
         let failure = result.as_ref().err().map(|error| error.kind);
         if failure == std::mem::replace(&mut writer.reserve.failure, failure) {
             return;

@@ -341,6 +341,11 @@ impl Disk for SimDisk {
     fn random(&self) -> u64 {
         self.lock().random(u64::MAX)
     }
+
+    fn free_bytes(&self) -> Option<u64> {
+        let state = self.lock();
+        state.capacity.map(|capacity| capacity.saturating_sub(state.used()))
+    }
 }
 
 struct SimFile {

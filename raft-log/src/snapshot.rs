@@ -64,6 +64,8 @@ pub(crate) struct SnapshotFiles {
     staged: BTreeMap<(u64, u64), (Index, u64)>,
     /// Earlier releases let several groups adopt one file: how many still refer to it.
     shared: BTreeMap<u64, usize>,
+    /// What the files take that are being written.
+    unfinished_bytes: u64,
 }
 
 impl SnapshotFiles {
@@ -75,7 +77,13 @@ impl SnapshotFiles {
             *shared.entry(stored.file).or_default() += 1;
         }
         shared.retain(|_, groups| *groups > 1);
-        Self { next_number: last.map_or(1, |last| last + 1), staged: BTreeMap::new(), shared }
+        let next_number = last.map_or(1, |last| last + 1);
+        Self { next_number, staged: BTreeMap::new(), shared, unfinished_bytes: 0 }
+    }
+
+    /// What the files take that no record refers to yet.
+    pub(crate) fn unadopted_bytes(&self) -> u64 {
+        self.unfinished_bytes + self.staged.values().map(|(_, bytes)| bytes).sum::<u64>()
     }
 
     /// Whether this group has written the file, with this length, and nothing has outdated it.
@@ -162,6 +170,8 @@ pub struct SnapshotWriter {
     /// What is not in the file yet.
     part: Vec<u8>,
     bytes: u64,
+    /// Its part of [`SnapshotFiles::unfinished_bytes`].
+    file_bytes: u64,
     failure: Option<Box<Error>>,
     is_finished: bool,
 }
@@ -191,6 +201,7 @@ impl SnapshotWriter {
             conf_state,
             part: Vec::new(),
             bytes: 0,
+            file_bytes: 0,
             failure: None,
             is_finished: false,
         })
@@ -218,7 +229,10 @@ impl SnapshotWriter {
         let mut sectors = vec![0; sector::sectors_for(self.part.len()) as usize * SECTOR];
         sector::encode(&self.part, self.number, place, &mut sectors);
         self.part.clear();
-        self.file.write(place * SECTOR as u64, &sectors)
+        self.file.write(place * SECTOR as u64, &sectors)?;
+        self.file_bytes += sectors.len() as u64;
+        lock(&self.folder.shared.state).snapshot_files.unfinished_bytes += sectors.len() as u64;
+        Ok(())
     }
 
     /// Makes the file durable and returns a snapshot whose data refers to it: to be put into the
@@ -256,7 +270,7 @@ impl Write for SnapshotWriter {
 
     /// Nothing is durable before [`finish`](Self::finish).
     fn flush(&mut self) -> io::Result<()> {
-        Ok(())
+        self.check_failure().map_err(Error::into_io)
     }
 }
 
@@ -266,6 +280,7 @@ impl Drop for SnapshotWriter {
             // If this fails, the next start removes it.
             let _ = self.folder.shared.disk.remove(&file_name(self.number));
         }
+        lock(&self.folder.shared.state).snapshot_files.unfinished_bytes -= self.file_bytes;
     }
 }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::batch::Batch;
 use crate::buffer::AlignedBytes;
 use crate::disk::DiskFile;
-use crate::error::Error;
+use crate::error::{Error, ErrorKind};
 use crate::folder::{Segment, Shared, lock};
 use crate::identity::{Identity, LastFile};
 use crate::reserve::Reserve;
@@ -52,6 +52,11 @@ impl Writer {
     /// What is left of the file, in sectors.
     pub(crate) const fn room(&self) -> u64 {
         self.capacity.saturating_sub(self.place)
+    }
+
+    /// What a batch can take without free space: the rest of this file, or else the reserve.
+    pub(crate) fn allocated_bytes(&self, segment_bytes: u64) -> u64 {
+        (self.room() * SECTOR as u64).max(self.reserve.files.len() as u64 * segment_bytes)
     }
 
     pub(crate) const fn last_file(&self) -> LastFile {
@@ -127,6 +132,7 @@ impl Shared {
         if let Err(error) = prepared {
             // Nothing was written yet, so the batch can wait.
             writer.unwritten = Some(batch);
+            lock(&self.state).is_batch_stuck = error.kind == ErrorKind::Full;
             return Err(error);
         }
         if let Err(error) = writer.write(&batch.payload, batch.number) {
@@ -143,6 +149,8 @@ impl Shared {
             });
         }
         state.synced_address = batch.address + sectors * PAYLOAD as u64;
+        state.is_batch_stuck = false;
+        state.allocated_bytes = writer.allocated_bytes(self.options.segment_bytes);
         state.metrics.syncs += 1;
         state.metrics.bytes_written += batch.payload.len() as u64;
         state.reclaim.is_due |= batch.oldest_needed.is_some();

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use raftcore::{HardState, Index, Position, Ready, Snapshot, Storage, Term};
-use raftcore_log::{Disk, ErrorKind, Folder, GroupStorage, SimDisk};
+use raftcore_log::{ErrorKind, Folder, GroupStorage, SimDisk};
 
 use crate::support::{Program, entry, open, read_all, small_options};
 
@@ -39,10 +39,8 @@ fn fill_up_at_each_operation(seed: u64) -> Vec<String> {
             assert_eq!(error.kind, ErrorKind::Full, "{context}: {error}");
             // A snapshot does not use the reserve.
             let is_snapshot = error.file.ends_with(".snapshot");
-            // A known gap: it is not said either if a file of the reserve must grow for a batch.
-            let had_to_grow = disk.list().unwrap().contains(&error.file);
             let is_said = program.folder.is_space_short();
-            assert!(is_said || is_snapshot || had_to_grow, "{context}: it was not said");
+            assert!(is_said || is_snapshot, "{context}: it was not said");
             // A restart needs no space.
             let found = read_all(&open(&disk.copy()).unwrap());
             assert!(program.history[program.confirmed..].contains(&found), "{context}");
@@ -94,6 +92,21 @@ fn the_reserve_holds_votes_and_a_compaction_that_frees_the_disk() {
         append(&storage, 300);
     }
     assert_eq!(folder.group(1).unwrap().last_index().unwrap().0, last.0 + 50);
+}
+
+#[test]
+fn the_log_of_a_host_leaves_room_for_a_snapshot_of_all_its_entries() {
+    let disk = SimDisk::new(1);
+    disk.set_capacity(Some(200_000));
+    let mut options = small_options();
+    options.keeps_snapshot_room = true;
+    let folder = Folder::open_on(Arc::new(disk.clone()), &options).unwrap();
+    let storage = folder.create_group(1, Default::default()).unwrap();
+    while !folder.is_space_short() {
+        append(&storage, 2000);
+    }
+    let last = storage.last_index().unwrap();
+    storage.create_snapshot(last, None, vec![1; 2000 * last.0 as usize]).unwrap();
 }
 
 #[test]

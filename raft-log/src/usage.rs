@@ -1,0 +1,151 @@
+//! What takes the space of the disk, and how much must stay free.
+//!
+//! Only a snapshot lets a program drop entries. A log that takes the room for that snapshot fills
+//! its disk for good, so the host's log leaves it free. The public items are for the host.
+
+use std::ops::Range;
+
+use raftcore::{Index, Snapshot};
+
+use crate::error::{Error, ErrorKind};
+use crate::folder::{Folder, Shared, lock};
+use crate::group::Group;
+use crate::sector::{self, SECTOR};
+use crate::snapshot;
+use crate::storage::GroupStorage;
+use crate::writer::Writer;
+
+/// The use of the disk at one moment.
+#[derive(Debug, Default)]
+pub struct Usage {
+    /// What is free, if the disk can tell. Snapshots that are not adopted yet count as free.
+    pub free_bytes: Option<u64>,
+    /// The groups that have entries or a snapshot, sorted by id.
+    pub groups: Vec<GroupUsage>,
+}
+
+/// What one group takes, in bytes.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct GroupUsage {
+    /// The id of the group.
+    pub id: u64,
+    /// Its stored snapshot.
+    pub snapshot: u64,
+    /// The entries that this snapshot covers.
+    pub covered: u64,
+    /// The entries after it.
+    pub uncovered: u64,
+}
+
+impl Usage {
+    /// The room for the largest next snapshot. A state seldom grows by more than its entries.
+    #[must_use]
+    pub fn snapshot_room(&self) -> u64 {
+        let largest = self.groups.iter().map(|group| group.snapshot + group.uncovered).max();
+        sector::sectors_for(largest.unwrap_or(0) as usize) * SECTOR as u64
+    }
+}
+
+impl GroupUsage {
+    fn new(id: u64, group: &Group) -> Self {
+        let snapshot = group.snapshot.as_ref().map_or(0, |stored| stored.bytes);
+        let mut usage = Self { id, snapshot, ..Self::default() };
+        let end = group.snapshot_index().0 + 1;
+        for run in &group.runs {
+            let sum = if run.end() <= end { &mut usage.covered } else { &mut usage.uncovered };
+            *sum += u64::from(run.bytes);
+        }
+        usage
+    }
+}
+
+impl Shared {
+    fn usage(&self) -> Usage {
+        let free_bytes = self.disk.free_bytes();
+        let state = lock(&self.state);
+        let groups = state.groups.iter().map(|(id, group)| GroupUsage::new(*id, group));
+        Usage {
+            free_bytes: free_bytes.map(|free| free + state.snapshot_files.unadopted_bytes()),
+            groups: groups.filter(|it| it.snapshot + it.covered + it.uncovered > 0).collect(),
+        }
+    }
+
+    /// Fails if another file of the log would take the room for the next snapshot.
+    pub(crate) fn check_snapshot_room(&self) -> Result<(), Error> {
+        if !self.options.keeps_snapshot_room {
+            return Ok(());
+        }
+        let usage = self.usage();
+        let room = usage.snapshot_room();
+        if usage.free_bytes.is_none_or(|free| free >= room + self.options.segment_bytes) {
+            return Ok(());
+        }
+        let reason = format!("the next snapshot may need {room} bytes, which are kept free");
+        Err(Error::new(ErrorKind::Full).because(reason))
+    }
+
+    /// Notes how much the files that exist can still take.
+    pub(crate) fn note_allocated(&self, writer: &Writer) {
+        lock(&self.state).allocated_bytes = writer.allocated_bytes(self.options.segment_bytes);
+    }
+}
+
+impl Folder {
+    /// What takes the space of the disk. It visits the whole index of the log.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn usage(&self) -> Usage {
+        self.shared.usage()
+    }
+
+    /// How much the next sync can write without taking free space.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn allocated_bytes(&self) -> u64 {
+        let state = lock(&self.shared.state);
+        if state.is_batch_stuck { 0 } else { state.allocated_bytes }
+    }
+
+    /// Counts so many bytes, which the program holds, towards `memory_bytes`.
+    #[doc(hidden)]
+    pub fn set_lent_bytes(&self, bytes: u64) {
+        let mut state = lock(&self.shared.state);
+        state.lent_bytes = bytes;
+        state.shrink_memory(self.shared.options.memory_bytes);
+    }
+}
+
+impl GroupStorage {
+    /// Removes the file of a finished snapshot, unless it was adopted.
+    #[doc(hidden)]
+    pub fn discard_snapshot(&self, snapshot: &Snapshot) {
+        let shared = &self.folder().shared;
+        let Ok(Some((file, _))) = shared.resolve(&snapshot.data) else { return };
+        if lock(&shared.state).snapshot_files.unstage(self.id(), file) {
+            // If this fails, the next start removes it.
+            let _ = shared.disk.remove(&snapshot::file_name(file));
+        }
+    }
+
+    /// Whether reading these entries takes no more than so many bytes.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn fits(&self, entries: Range<Index>, max_bytes: u64) -> bool {
+        let state = lock(&self.folder().shared.state);
+        let Some(group) = state.groups.get(&self.id()) else { return true };
+        let first = group.runs.partition_point(|run| run.end() <= entries.start.0);
+        let mut bytes = 0;
+        group.runs.range(first..).take_while(|run| run.first < entries.end.0).all(|run| {
+            bytes += u64::from(run.bytes);
+            bytes <= max_bytes
+        })
+    }
+
+    /// Frees the entries that the last [`fetch`](Self::fetch) has read.
+    #[doc(hidden)]
+    pub fn release_fetched(&self) {
+        if let Ok(group) = lock(&self.folder().shared.state).group(self.id()) {
+            group.release_fetched();
+        }
+    }
+}
