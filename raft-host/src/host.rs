@@ -31,7 +31,7 @@ impl Host {
     /// errors for a new folder, and warnings for one that a host has used.
     pub fn open(path: impl AsRef<Path>, options: &Options) -> Result<Self, Error> {
         let mut log = options.log.clone();
-        log.blocking_reads = true;
+        (log.blocking_reads, log.keeps_snapshot_room) = (true, true);
         let warnings = LogWarnings::default();
         log.log.get_or_insert_with(|| warnings.receiver());
         let path = paths::folder(path.as_ref())?;

@@ -53,7 +53,8 @@ pub struct Options {
     /// The minimum time without a leader before an election begins. Default 1 s.
     pub election_timeout: Duration,
     /// A snapshot is made when the log has grown by this size, or by the size of the last snapshot
-    /// if that is larger. Default 64 MiB.
+    /// if that is larger. All groups share this size, and a disk with little room lowers it.
+    /// Default 64 MiB.
     pub snapshot_bytes: u64,
     /// A snapshot is also made after this number of entries. Default 1,000,000.
     pub snapshot_entries: u64,
@@ -97,6 +98,8 @@ pub struct Options {
 impl Options {
     /// The defaults for a host with this id, in groups that begin with these members.
     pub fn new<A: Into<String>>(id: u64, members: impl IntoIterator<Item = (u64, A)>) -> Self {
+        let mut log = raftcore_log::Options::default();
+        log.keeps_snapshot_room = true;
         Self {
             id,
             members: members.into_iter().map(|(id, address)| (id, address.into())).collect(),
@@ -118,7 +121,7 @@ impl Options {
             tls: None,
             allow_unencrypted_network: false,
             control: true,
-            log: raftcore_log::Options::default(),
+            log,
             on_event: Some(crate::stderr::receiver(id)),
         }
     }

@@ -1,7 +1,7 @@
-"""Known mistakes of the host. The simulator must find each; files are below src/engine."""
+"""Known mistakes of the host, which the simulator or a test finds. Files are below src/engine."""
 
-# The mistake, the features of the simulator's operator that show it, the file, what is there, and
-# what is planted. For a call that the simulator does not make, a test stands in for the features.
+# The mistake, the features of the simulator's operator that show it or the path of a test, the
+# file, what is there, and what is planted.
 MISTAKES = [
     ("others are told before the disk has it", "none", "group/running/ready.rs",
      "if append.must_sync {", "if false {"),
@@ -34,6 +34,30 @@ MISTAKES = [
      "entry.index > after", "entry.index > after.min(Index(0))"),
     ("the time of an entry goes back", "transfer", "machine/apply.rs",
      "= self.time.max(time);", "= time;"),
+    ("a full disk keeps the log that its snapshot covers", "space::a_full_disk_drops",
+     "host/space.rs", "budget::to_compact(&usage, pressure, options)",
+     "budget::to_compact(&usage, Pressure::None, options)"),
+    ("a small volume makes no early snapshot", "space::a_volume_of_the_size", "host/space.rs",
+     "pressure_after(covered), options)", "pressure_after(covered).min(Pressure::None), options)"),
+    ("a follower takes entries that have no room", "space::a_follower_on_a_small_volume",
+     "space.rs", "self.admitted + bytes <= room", "self.admitted + bytes <= room.max(u64::MAX)"),
+    ("the log for a loading member fills the leader", "space::the_log_for_a_member",
+     "host/space.rs", "pressure < Pressure::Full", "true"),
+    ("a member that falls behind keeps the log", "space::a_member_that_stalls",
+     "snapshots/schedule.rs", "lag < earlier", "lag < earlier.max(u64::MAX)"),
+    ("an ignored snapshot stays on the disk", "space::a_snapshot_that_is_overtaken", "disk.rs",
+     "storage.discard_snapshot(snapshot);", "let _ = (storage, snapshot);"),
+    ("each group waits for its own snapshot_bytes", "space::the_log_of_many_groups",
+     "snapshots/budget.rs", "Pressure::None => (options.snapshot_bytes,",
+     "Pressure::None => (u64::MAX,"),
+    ("each group keeps the log before its snapshot", "space::groups_that_are_busy",
+     "snapshots/budget.rs", "<= options.snapshot_bytes / 2 {", "<= options.snapshot_bytes << 20 {"),
+    ("all groups replay at once", "backlogs::many_groups_replay", "group/running/paging.rs",
+     "self.node.pause_backlog();", ""),
+    ("a node keeps its backlog in memory", "backlogs::many_groups_whose", "group/running/ready.rs",
+     "self.node.release_durable();", ""),
+    ("hung state machines keep all memory", "space::state_machines_that_hang", "pages.rs",
+     "now >= until", "now >= until.max(Duration::MAX)"),
     ("a full disk keeps a core busy", "none", "host/turn.rs",
      "self.deadlines.retry_sync = self.context.now() + self.context.tick();", ""),
     ("a new member never gets a snapshot that it is in", "add", "group/running/snapshots.rs",

@@ -149,6 +149,10 @@ HOST_SIM = Program("sim", "test -p raftcore-host --test sim --release --no-run",
 HOST_TESTS = Trial(
     Program("it", "test -p raftcore-host --test it --no-run", "raft-host"), seconds=600
 )
+HOST_MEMORY = replace(
+    HOST_TESTS,
+    program=Program("memory", "test -p raftcore-host --test memory --no-run", "raft-host"),
+)
 
 
 def host_search(features: str, seconds: int) -> Trial:
@@ -164,9 +168,9 @@ def host_search(features: str, seconds: int) -> Trial:
 def host_mistakes() -> Iterator[Mistake]:
     for number, (title, features, file, find, plant) in table("raft-host/tests/host_mistakes.py"):
         changes = partial(replace_once, Path("raft-host/src/engine", file), find, plant)
-        test = replace(HOST_TESTS, arguments=(features,))
-        trial = test if "::" in features else host_search(features, 180)
-        yield Mistake(str(number), title, changes, (trial,))
+        tests = tuple(replace(it, arguments=(features,)) for it in (HOST_TESTS, HOST_MEMORY))
+        trials = tests if "::" in features else (host_search(features, 180),)
+        yield Mistake(str(number), title, changes, trials)
 
 
 SUITES = {

@@ -10,6 +10,7 @@ use super::disk::Disk;
 use super::formats::frame::Frame;
 use super::ids::{Endpoint, GroupId, HostId, mix};
 use super::outbox::Outbox;
+use super::pages::Pages;
 use super::peers::{Clocks, Peers};
 use super::snapshots::outgoing::Outgoing;
 use super::turns::Turns;
@@ -39,6 +40,8 @@ pub(crate) struct Context {
     /// The groups that write a snapshot, and those that restore one.
     pub(crate) saves: Turns,
     pub(crate) restores: Turns,
+    /// The committed entries that the groups hold in memory.
+    pub(crate) pages: Pages,
     /// The groups that this host leads.
     pub(crate) led: BTreeSet<GroupId>,
     /// Whether the host hands over all groups, because it is being closed.

@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use raftcore::ConfState;
+use raftcore::{ConfState, Snapshot};
 use raftcore_log::{Error, ErrorKind, Folder, GroupStorage};
 
 use super::failure::Failure;
 use super::formats::records::{GroupRecords, HOST_GROUP, HostRecords, Incarnation};
 use super::ids::{FolderId, GroupId, GroupIdentity, HostId};
+use super::space::Space;
+use crate::options::Options;
 
 #[derive(Debug)]
 pub(crate) struct Disk {
@@ -22,8 +24,9 @@ pub(crate) struct Disk {
     needs_sync: bool,
     /// Whether that includes a promise to another host.
     has_promise: bool,
-    /// Whether only the reserve is left of the disk.
+    /// Whether the host takes no commands for lack of space. It stays set for a while.
     pub(crate) is_space_short: bool,
+    pub(crate) space: Space,
     pub(crate) sync_times: SyncTimes,
 }
 
@@ -58,9 +61,10 @@ impl Disk {
     /// refused stays unchanged.
     pub(crate) fn open(
         folder: Folder,
-        host: HostId,
+        options: &Options,
         nonce: u64,
     ) -> Result<(Self, Stored), Failure> {
+        let host = HostId(options.id);
         let (records, _) = open_group(&folder, HOST_GROUP)?;
         let HostRecords { owner, own, refusal, others } = HostRecords::read(&records)?;
         let id = FolderId(folder.identity());
@@ -88,6 +92,7 @@ impl Disk {
             needs_sync: false,
             has_promise: false,
             is_space_short: false,
+            space: Space::new(options),
             sync_times: SyncTimes::default(),
         };
         if founder.is_some() || identities.is_empty() {
@@ -152,9 +157,18 @@ impl Disk {
             self.incarnation.epoch += 1;
             HostRecords::write_own(&self.records, self.incarnation)?;
         }
-        self.folder.sync()?;
+        let synced = self.folder.sync();
+        self.space.on_sync(&self.folder);
+        synced?;
         self.needs_sync = false;
         Ok(())
+    }
+
+    /// Removes the file of a snapshot that was written or received, unless the log has adopted it.
+    pub(crate) fn discard_snapshot(&self, group: GroupId, snapshot: &Snapshot) {
+        if let Ok(storage) = self.folder.group(group.0) {
+            storage.discard_snapshot(snapshot);
+        }
     }
 }
 

@@ -63,6 +63,18 @@ pub(crate) enum Failure {
     InEntry(Index, Box<Self>),
 }
 
+impl Failure {
+    /// Whether the cause is a lack of space in the host's folder.
+    pub(crate) fn is_disk_full(&self) -> bool {
+        let error = match self {
+            Self::Log(error) => Some(error),
+            Self::Io(error) => error.get_ref().and_then(|source| source.downcast_ref()),
+            _ => None,
+        };
+        error.is_some_and(|error| error.kind == raftcore_log::ErrorKind::Full)
+    }
+}
+
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

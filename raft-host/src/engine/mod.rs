@@ -20,10 +20,13 @@ mod formats;
 
 mod board;
 pub(crate) mod buffers;
-mod disk;
 mod health;
+mod pages;
+mod space;
 mod state;
 mod turns;
+
+mod disk;
 
 mod backups;
 mod machine;

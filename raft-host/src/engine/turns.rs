@@ -33,6 +33,10 @@ impl Turns {
         self.running.remove(&group);
     }
 
+    pub(crate) fn is_running(&self, group: GroupId) -> bool {
+        self.running.contains(&group)
+    }
+
     pub(crate) fn has_next(&self) -> bool {
         self.running.len() < Self::LIMIT && !self.waiting.is_empty()
     }

@@ -40,9 +40,9 @@ pub(crate) struct Engines {
     pub(crate) bytes_sent: usize,
     pub(crate) refused_dials: usize,
     /// All but the id are the same for every host.
-    options: Options,
+    pub(crate) options: Options,
     groups: u64,
-    disks: BTreeMap<u64, SimDisk>,
+    pub(crate) disks: BTreeMap<u64, SimDisk>,
     wires: Vec<Wire>,
     calls: u64,
 }

@@ -44,6 +44,7 @@ mod sessions;
 mod skips;
 mod slow;
 mod snapshots;
+mod space;
 mod support;
 mod survivors;
 mod test_kit;

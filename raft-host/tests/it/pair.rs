@@ -32,7 +32,7 @@ pub(crate) struct Outside {
     pub(crate) requests: Vec<Request>,
     pub(crate) operations: Vec<Operation>,
     pub(crate) answers: BTreeMap<u64, Answer>,
-    jobs: Vec<Job>,
+    pub(crate) jobs: Vec<Job>,
     /// While this is set, no job runs.
     pub(crate) hangs: bool,
     /// Tells how long the call of a state machine that has just run is to take.

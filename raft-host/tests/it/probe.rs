@@ -94,7 +94,8 @@ struct State {
 }
 
 /// Keeps every command, and answers with its index. "timer:MILLISECONDS" sets a deadline, at which
-/// it adds "fired@INDEX".
+/// it adds "fired@INDEX". "set:ROW:…" replaces the earlier one for its row, and "forget:…" is not
+/// kept.
 pub(crate) struct Probe {
     state: State,
     controls: Arc<Controls>,
@@ -116,7 +117,13 @@ impl StateMachine for Probe {
         if let Some(delay) = command.strip_prefix("timer:") {
             self.state.deadline = Some(at.time + Duration::from_millis(delay.parse().unwrap()));
         }
-        self.state.commands.push(command);
+        if let Some((row, _)) = command.strip_prefix("set:").and_then(|it| it.split_once(':')) {
+            let row = format!("set:{row}:");
+            self.state.commands.retain(|old| !old.starts_with(&row));
+        }
+        if !command.starts_with("forget:") {
+            self.state.commands.push(command);
+        }
         Ok(at.index.to_string().into())
     }
 

@@ -2,7 +2,17 @@
 //!
 //! It is a program of its own, because it counts what the whole process allocates.
 
+mod backlogs;
 mod backups;
+#[allow(dead_code, reason = "the other tests use all of it")]
+#[path = "../it/engines.rs"]
+mod engines;
+#[allow(dead_code, reason = "the other tests use all of it")]
+#[path = "../it/pair.rs"]
+mod pair;
+#[allow(dead_code, reason = "the other tests use all of it")]
+#[path = "../it/probe.rs"]
+mod probe;
 mod rest;
 #[allow(dead_code, reason = "the other tests use all of it")]
 #[path = "../it/support.rs"]

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use raftcore::Body;
 use raftcore_log::SnapshotReader;
 
 use super::Engine;
@@ -14,6 +15,7 @@ use crate::engine::formats::frame::{Frame, GroupFrame};
 use crate::engine::group::{Group, answer_from_records};
 use crate::engine::ids::{ConnectionId, GroupId, GroupTag};
 use crate::engine::jobs::{Done, Finished, Written};
+use crate::engine::machine::Output;
 use crate::engine::peers::{Received, Sender};
 use crate::engine::snapshots::incoming::{Arrival, Progress};
 
@@ -215,7 +217,7 @@ impl Engine {
         frame: GroupFrame,
         env: &mut dyn Environment,
     ) -> Result<(), CloseReason> {
-        let Context { peers, snapshots, clocks, .. } = &mut self.context;
+        let Context { peers, snapshots, clocks, disk, .. } = &mut self.context;
         let running = || {
             self.groups.get(tag.group).and_then(Group::running).filter(|group| group.tag() == tag)
         };
@@ -225,6 +227,15 @@ impl Engine {
             }
             GroupFrame::Snapshot { bytes, message } => {
                 let storage = running().ok_or("a snapshot for an unknown group")?.storage();
+                if !self.incoming.has(tag.group) && !disk.space.claim_for_received(bytes) {
+                    peers.send_on(sender.connection, &Frame::SnapshotDone { is_stored: false });
+                    if disk.space.has_snapshot_failed {
+                        let reason =
+                            format!("the disk has no room for a snapshot of {bytes} bytes");
+                        self.context.warn(tag.group, reason);
+                    }
+                    return Ok(());
+                }
                 // The sender of the replaced one may be the leader, and would wait forever.
                 if let Some(replaced) =
                     self.incoming.on_announced(sender, tag, (bytes, message), storage, peers)?
@@ -249,14 +260,21 @@ impl Engine {
         match done.0 {
             Finished::Called { group: id, machine, output } => {
                 self.context.out.on_job_done(id);
+                let written = match &output {
+                    Ok(Output::Saved(Ok((snapshot, _)))) => Some(snapshot.clone()),
+                    _ => None,
+                };
                 let Some(group) = self.groups.touch(id) else { return };
                 if group.on_called(machine, output, &mut self.context) {
                     self.to_open.push_back(id);
                 }
+                written.iter().for_each(|it| self.context.disk.discard_snapshot(id, it));
             }
             Finished::CopySaved { group, saved } => {
                 self.context.out.on_job_done(group);
+                let written = saved.as_ref().ok().map(|(snapshot, _)| snapshot.clone());
                 self.with_running(group, |group, context| group.on_saved(saved, context));
+                written.iter().for_each(|it| self.context.disk.discard_snapshot(group, it));
             }
             Finished::Dropped { group } => {
                 self.context.out.on_job_done(group);
@@ -310,11 +328,19 @@ impl Engine {
         match self.incoming.on_written(group, result, &mut self.context.peers) {
             Progress::Continues => {}
             Progress::Complete(Arrival { sender, tag, message }) => {
+                let body = message.body.clone();
                 self.with_running(group, |group, context| {
-                    group.on_message(sender, tag, message, context)
+                    group.on_message(sender, tag, message, context)?;
+                    group.drain(context)
                 });
+                // The node ignores a snapshot that is outdated, or whose entries it has.
+                if let Body::Snapshot(snapshot) = body {
+                    self.context.disk.discard_snapshot(group, &snapshot);
+                }
+                self.context.disk.space.on_freed();
             }
             Progress::Failed(connection, failure) => {
+                self.context.disk.space.has_snapshot_failed |= failure.is_disk_full();
                 self.context.warn(group, format!("a received snapshot was not stored: {failure}"));
                 self.close(connection, &failure.to_string(), env);
             }

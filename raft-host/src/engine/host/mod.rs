@@ -5,6 +5,7 @@ mod closing;
 mod groups;
 mod inputs;
 mod requests;
+mod space;
 mod turn;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -21,6 +22,7 @@ use super::formats::command::MAX_METADATA_BYTES;
 use super::group::Running;
 use super::ids::{ConnectionId, GroupId, HostId, mix};
 use super::jobs::Done;
+use super::pages::Pages;
 use super::peers::directory::Directory;
 use super::peers::handshake::Local;
 use super::peers::known::Known;
@@ -76,6 +78,8 @@ struct Deadlines {
     next_chunk: Option<Duration>,
     /// After a sync has failed for lack of space, the next one waits until this moment.
     retry_sync: Duration,
+    /// The disk counts as full until this moment.
+    space_is_back: Duration,
     /// How long a first start waits, until the first turn has read the clock.
     founding_wait: Option<Duration>,
 }
@@ -152,7 +156,7 @@ impl Engine {
         check_options(options)?;
         let host = HostId(options.id);
         let (disk, stored) =
-            Disk::open(folder, host, mix(seed)).map_err(|failure| Error::from(&failure))?;
+            Disk::open(folder, options, mix(seed)).map_err(|failure| Error::from(&failure))?;
         let founding_wait = founding_wait(options);
         let given = options.members.iter().filter(|(id, _)| **id != options.id);
         let directory = Directory::new(given.map(|(id, address)| (HostId(*id), address.clone())));
@@ -173,6 +177,7 @@ impl Engine {
             snapshots: Default::default(),
             saves: Default::default(),
             restores: Default::default(),
+            pages: Pages::new(options),
             led: BTreeSet::new(),
             is_closing: false,
             backlog_bytes: 0,

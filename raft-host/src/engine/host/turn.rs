@@ -12,7 +12,6 @@ use crate::engine::environment::Environment;
 use crate::engine::failure::Failure;
 use crate::engine::group::Running;
 use crate::engine::peers::Clocks;
-use crate::event::Event;
 
 /// A snapshot whose sender has not come back is dropped after this many election timeouts.
 const ABANDONED_ELECTION_TIMEOUTS: u32 = 10;
@@ -72,6 +71,9 @@ impl Engine {
         for turns in [&mut self.context.saves, &mut self.context.restores] {
             turns.call_next().iter().for_each(|id| _ = self.groups.touch(*id));
         }
+        while let Some(id) = self.context.pages.call_next(self.context.now()) {
+            self.with_running(id, Running::take_page);
+        }
         self.take_requests(env);
         self.each_active(|group, context| {
             group.drain(context)?;
@@ -97,6 +99,7 @@ impl Engine {
         if self.sync(env) {
             self.context.peers.flush(env);
         }
+        self.free_space(env);
         self.each_active(Running::use_machine);
     }
 
@@ -111,6 +114,7 @@ impl Engine {
         let has_work = may_sync && (context.disk.needs_sync() || groups.has_work())
             || self.inputs.has_late_results
             || !self.to_open.is_empty()
+            || context.pages.has_next(context.now())
             || context.saves.has_next()
             || context.restores.has_next();
         if has_work {
@@ -132,17 +136,6 @@ impl Engine {
         self.take_requests(env);
     }
 
-    /// Notes whether only the reserve is left of the disk, and tells the program of a change.
-    fn check_space(&mut self) {
-        let disk = &mut self.context.disk;
-        let is_short = disk.folder.is_space_short();
-        if is_short != std::mem::replace(&mut disk.is_space_short, is_short) {
-            let reason = if is_short { "the disk is full" } else { "the disk has space again" };
-            self.context.out.event(Event::Warning { group: 0, reason: reason.to_owned() });
-            self.groups.tick_all();
-        }
-    }
-
     /// Makes everything durable that others or callers wait for, and tells the nodes. Returns
     /// whether that was possible.
     pub(super) fn sync(&mut self, env: &mut dyn Environment) -> bool {
@@ -150,6 +143,7 @@ impl Engine {
             return false;
         }
         while self.context.disk.needs_sync() {
+            self.context.disk.folder.set_lent_bytes(self.context.pages.bytes());
             let began = env.now();
             if let Err(error) = self.context.disk.sync() {
                 self.on_log_error(error);

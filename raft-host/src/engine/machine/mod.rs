@@ -102,7 +102,10 @@ impl Save {
     ) -> Saved {
         let mut writer = self.storage.write_snapshot(self.position, self.conf_state)?;
         writer.write_all(&self.header)?;
-        guarded(|| write_state(&mut writer))??;
+        let written = guarded(|| write_state(&mut writer));
+        // If the disk has failed, the program's error is only the consequence.
+        writer.flush()?;
+        written??;
         let bytes = writer.bytes();
         Ok((writer.finish()?, bytes))
     }

@@ -91,6 +91,15 @@ impl Incoming {
         self.streams.retain(|_, stream| stream.abandoned.is_none_or(|at| now < at + patience));
     }
 
+    pub(crate) fn has(&self, group: GroupId) -> bool {
+        self.streams.contains_key(&group)
+    }
+
+    /// The size of all snapshots that are being received.
+    pub(crate) fn bytes(&self) -> u64 {
+        self.streams.values().map(|stream| stream.bytes).fold(0, u64::saturating_add)
+    }
+
     /// Frees the file of a group's stream, and returns its connection.
     pub(crate) fn cancel(&mut self, group: GroupId) -> Option<ConnectionId> {
         self.streams.remove(&group).map(|stream| stream.arrival.sender.connection)

@@ -1,5 +1,6 @@
 //! Snapshots: when one is made, what it begins with, and how it travels.
 
+pub(crate) mod budget;
 pub(crate) mod header;
 pub(crate) mod incoming;
 pub(crate) mod outgoing;

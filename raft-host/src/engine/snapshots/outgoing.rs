@@ -127,6 +127,12 @@ impl Outgoing {
         self.streams.iter().filter(move |(_, it)| it.tag.group == group).map(|(id, _)| *id)
     }
 
+    /// The connections of the snapshots that are older than the stored one of their group.
+    pub(crate) fn outdated(&self, stored: impl Fn(GroupId) -> Option<Index>) -> Vec<ConnectionId> {
+        let outdated = self.streams.iter().filter(|(_, it)| Some(it.index) < stored(it.tag.group));
+        outdated.map(|(connection, _)| *connection).collect()
+    }
+
     pub(crate) fn start(
         &mut self,
         stream: Stream,

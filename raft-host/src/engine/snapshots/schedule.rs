@@ -5,7 +5,8 @@ use std::time::Duration;
 use raftcore::progress::State as ProgressState;
 use raftcore::{Index, PeerStatus};
 
-use crate::engine::ids::MemberId;
+use super::budget::Candidate;
+use crate::engine::ids::{GroupId, MemberId};
 use crate::options::Options;
 
 /// What an entry takes in the log besides its data.
@@ -28,9 +29,7 @@ pub(crate) struct Schedule {
     retry_after: Duration,
     /// An unreadable snapshot is not replaced before this moment: the last one just was.
     replace_after: Duration,
-    /// Members that got a snapshot, and its last entry. What follows it stays in the log until they
-    /// have caught up.
-    held: Vec<(MemberId, Index)>,
+    held: Vec<Hold>,
 }
 
 impl Schedule {
@@ -40,6 +39,17 @@ impl Schedule {
 
     pub(crate) const fn log_bytes(&self) -> u64 {
         self.bytes
+    }
+
+    /// How large the next snapshot may be.
+    pub(crate) const fn expected_bytes(&self) -> u64 {
+        self.last_bytes + self.bytes
+    }
+
+    /// What another snapshot would free, unless one is under way.
+    pub(crate) fn as_candidate(&self, group: GroupId) -> Option<Candidate> {
+        let candidate = Candidate { group, log_bytes: self.bytes, snapshot_bytes: self.last_bytes };
+        (!self.is_saving && !self.is_wanted).then_some(candidate)
     }
 
     /// Notes that the state was loaded from this snapshot, plus these entries and bytes after it.
@@ -116,39 +126,63 @@ impl Schedule {
         self.is_saving = false;
     }
 
+    /// The disk has got room, so a snapshot that has failed is tried again at once.
+    pub(crate) const fn on_room(&mut self) {
+        self.retry_after = Duration::ZERO;
+    }
+
     /// A snapshot is stored. Returns up to which entry the log may be dropped: up to the snapshot
     /// before it, so that a member that is a little behind needs none, and never what a member
-    /// needs after its snapshot.
-    pub(crate) fn on_stored(
-        &mut self,
-        index: Index,
-        bytes: u64,
-        is_space_short: bool,
-        peers: &[PeerStatus],
-    ) -> Index {
+    /// needs after its snapshot while it catches up.
+    pub(crate) fn on_stored(&mut self, index: Index, bytes: u64, peers: &[PeerStatus]) -> Index {
         let before = std::mem::replace(&mut self.last, index);
         (self.is_saving, self.last_bytes) = (false, bytes);
         self.last_command = Some(self.saving_command);
-        self.held.retain_mut(|(member, from)| {
-            let Some(peer) = peers.iter().find(|peer| MemberId::from(peer.id) == *member) else {
-                return false;
-            };
-            *from = peer.progress.match_index().max(*from);
-            let is_loading = matches!(peer.progress.state(), ProgressState::Snapshot { .. });
-            is_loading || *from < index && peer.progress.is_recent_active()
+        self.held.retain_mut(|hold| {
+            let Some(peer) = hold.peer(peers) else { return false };
+            hold.from = peer.progress.match_index().max(hold.from);
+            if matches!(peer.progress.state(), ProgressState::Snapshot { .. }) {
+                return true;
+            }
+            // A member that falls further behind would keep an ever longer log.
+            let lag = index.since(hold.from.min(index));
+            let gains = hold.lag.replace(lag).is_none_or(|earlier| lag < earlier);
+            lag > 0 && gains && peer.progress.is_recent_active()
         });
-        let limit = if is_space_short { index } else { before };
-        self.held.iter().map(|(_, from)| *from).fold(limit, Index::min)
+        self.held.iter().map(|hold| hold.from).fold(before, Index::min)
+    }
+
+    /// The entry after which a member needs the log: one that gets a snapshot, or gets entries.
+    pub(crate) fn needed_after(&self, peers: &[PeerStatus]) -> Option<Index> {
+        let from = |hold: &Hold| Some(hold.peer(peers)?.progress.match_index().max(hold.from));
+        let progress = peers.iter().map(|peer| &peer.progress);
+        let following = progress.filter(|it| matches!(it.state(), ProgressState::Replicate { .. }));
+        following.map(|it| it.match_index()).chain(self.held.iter().filter_map(from)).min()
     }
 
     /// A member is being sent the snapshot with this last entry.
     pub(crate) fn hold(&mut self, member: MemberId, index: Index) {
         self.release(member);
-        self.held.push((member, index));
+        self.held.push(Hold { member, from: index, lag: None });
     }
 
     /// The log is no longer kept for this member.
     pub(crate) fn release(&mut self, member: MemberId) {
-        self.held.retain(|(held, _)| *held != member);
+        self.held.retain(|hold| hold.member != member);
+    }
+}
+
+/// A member that got a snapshot. What follows it stays in the log while the member catches up.
+#[derive(Debug)]
+struct Hold {
+    member: MemberId,
+    from: Index,
+    /// How many entries it lacked of the last snapshot that was made after its own had arrived.
+    lag: Option<u64>,
+}
+
+impl Hold {
+    fn peer<'a>(&self, peers: &'a [PeerStatus]) -> Option<&'a PeerStatus> {
+        peers.iter().find(|peer| MemberId::from(peer.id) == self.member)
     }
 }

@@ -69,6 +69,7 @@ impl Running {
                 applied.map_err(|failure| Failure::InEntry(entry.index, Box::new(failure)))?;
             }
             if unfinished.is_empty() && batch.entries.last().is_none_or(|it| it.index <= last) {
+                self.on_page_applied(&batch, context);
                 self.node.storage_response(batch.reply)?;
             } else {
                 unfinished.push(batch);

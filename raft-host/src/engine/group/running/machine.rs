@@ -64,7 +64,7 @@ impl Running {
 
     /// Whether a digest has interrupted a batch. The node does not know yet that its first entries
     /// are applied, so no snapshot may drop them.
-    fn is_within_batch(&self) -> bool {
+    pub(super) fn is_within_batch(&self) -> bool {
         let first = self.to_apply.first().and_then(|batch| batch.entries.iter().next());
         first.is_some_and(|entry| entry.index <= self.applied.position.index)
     }
@@ -79,10 +79,7 @@ impl Running {
         if !self.work.to_digest.is_empty() {
             return Some(Task::Digest { mark: self.mark(context) });
         }
-        if self.is_save_due(context)
-            && !self.is_within_batch()
-            && context.saves.begin(self.tag.group)
-        {
+        if self.begin_save(context) {
             return Some(Task::Persist { mark: self.mark(context), freezes: true });
         }
         if !(self.work.has_read_last && self.may_apply())

@@ -7,6 +7,7 @@
 //! | `propose` | commands and reads on their way to the leader |
 //! | `ready` | what the node wants sent and written |
 //! | `machine` | the next task of the state machine |
+//! | `paging` | committed entries that wait for memory |
 //! | `apply` | committed entries |
 //! | `timer` | the state machine's deadline |
 //! | `lead` | the leader's own work: members and the agreed time |
@@ -31,6 +32,7 @@ mod invitations;
 mod lead;
 mod log;
 mod machine;
+mod paging;
 mod propose;
 mod ready;
 mod receive;
@@ -69,6 +71,7 @@ use health::OwnHealth;
 use lead::Leadership;
 use log::NodeLog;
 use machine::MachineWork;
+use paging::Paging;
 use ready::Replication;
 use report::Reported;
 use resign::Resignation;
@@ -92,6 +95,7 @@ pub(crate) struct Running {
     applied: Applied,
     /// The core hands out about 1 MiB of them at most. The others wait in the log.
     to_apply: Vec<StorageApply>,
+    paging: Paging,
     pub(super) calls: Calls,
     snapshots: Schedule,
     timers: Timers,
@@ -347,6 +351,7 @@ impl Running {
         context.led.remove(&self.tag.group);
         self.backlog.clear(context);
         self.send_last_vitals(context);
+        self.give_back_pages(context);
         self.wake_others(context);
         if is_removed {
             let (own, host) = (self.own, context.host().0.to_le_bytes());

@@ -70,7 +70,8 @@ impl Running {
         let may_append = refusal.is_none() && !context.disk.is_space_short && !is_overloaded;
         let proposals = &mut self.calls.proposals;
         while let Some(batch) = proposals.next_batch(time) {
-            if may_append && self.node.propose(batch.entry.clone()).is_ok() {
+            let has_room = may_append && context.disk.space.admit(batch.entry.len() as u64);
+            if has_room && self.node.propose(batch.entry.clone()).is_ok() {
                 proposals.on_appended(batch, term, context.out.stopwatch);
                 continue;
             }

@@ -21,6 +21,8 @@ pub(super) struct Replication {
     commit_notices: Vec<Message>,
     /// Whether a job reads entries for a member that is far behind.
     is_fetching: bool,
+    /// Whether it has read them. They are freed once the node has put them into messages.
+    has_fetched: bool,
     /// Whether the log holds a snapshot from the leader that the state has not taken yet.
     pub(super) has_new_snapshot: bool,
 }
@@ -40,6 +42,11 @@ impl Replication {
 impl Running {
     /// Takes all Readies.
     pub(crate) fn drain(&mut self, context: &mut Context) -> Result<(), Failure> {
+        self.limit_backlog(context);
+        self.take_readies(context)
+    }
+
+    pub(super) fn take_readies(&mut self, context: &mut Context) -> Result<(), Failure> {
         if self.node.has_ready() {
             context.spare_ready.take().into_iter().for_each(|spare| self.node.lend(spare));
             while let Some(mut ready) = self.next_ready()? {
@@ -47,6 +54,13 @@ impl Running {
                 self.node.lend(ready);
             }
             context.spare_ready = self.node.give_back();
+        }
+        if std::mem::take(&mut self.replication.has_fetched) {
+            self.storage.release_fetched();
+        }
+        if !self.node.backlog().is_empty() {
+            // The log bounds the memory of these entries for all groups, and the node does not.
+            self.node.release_durable();
         }
         if self.node.storage().needs_fetch.take() && !self.replication.is_fetching {
             self.replication.is_fetching = true;
@@ -84,7 +98,7 @@ impl Running {
         result: Result<(), Failure>,
         context: &mut Context,
     ) -> Result<(), Failure> {
-        self.replication.is_fetching = false;
+        (self.replication.is_fetching, self.replication.has_fetched) = (false, true);
         match result {
             Ok(()) => self.node.retry_appends()?,
             // The member asks again with its next heartbeat.
@@ -116,6 +130,7 @@ impl Running {
             if apply.entries.iter().any(Entry::is_conf_change) {
                 context.disk.request_sync();
             }
+            self.on_page_taken(&apply, context);
             self.to_apply.push(apply);
         }
         if ready.soft_state.is_some() {

@@ -114,7 +114,7 @@ impl Running {
         &mut self,
         sender: Sender,
         tag: GroupTag,
-        message: Message,
+        mut message: Message,
         context: &mut Context,
     ) -> Result<(), Failure> {
         let (from, to) = (MemberId::from(message.from), MemberId::from(message.to));
@@ -160,6 +160,12 @@ impl Running {
         self.wake_for(from, &message.body, context);
         if let Body::Append(append) = &message.body {
             self.health.leader_commit = self.health.leader_commit.max(append.commit);
+        }
+        if let Body::Append(append) = &mut message.body
+            && !context.disk.space.admit_first_of(&mut append.entries)
+        {
+            // The leader sends the entries again after its next heartbeat.
+            return Ok(());
         }
         // The node counts what it refuses. That needs no answer.
         match self.node.step(message) {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use raftcore::{Body, Message, NodeId, Snapshot, SnapshotStatus, Storage, Term};
+use raftcore::{Body, Index, Message, NodeId, Snapshot, SnapshotStatus, Storage, Term};
 use raftcore_log::SnapshotReader;
 
 use super::log::configuration_of;
@@ -14,6 +14,7 @@ use crate::engine::formats::Version;
 use crate::engine::ids::Route;
 use crate::engine::jobs::Work;
 use crate::engine::machine::{Save, Saved, Task};
+use crate::engine::snapshots::budget::Candidate;
 use crate::engine::snapshots::header::{self, Mark, Owner};
 use crate::engine::snapshots::outgoing::{Order, Stream};
 use crate::error::{Error, ErrorKind};
@@ -83,12 +84,47 @@ impl Running {
     }
 
     /// Whether the log has grown enough since the last snapshot, or one is wanted.
-    pub(super) fn is_save_due(&self, context: &Context) -> bool {
-        let (options, is_space_short) = (&context.settings.options, context.disk.is_space_short);
+    fn is_save_due(&self, context: &Context) -> bool {
+        let (options, is_space_short) = (&context.settings.options, context.disk.space.is_short);
         let is_needed = self.snapshots.is_wanted() || is_space_short;
         self.snapshots.is_due(options, is_space_short, context.now())
             && (is_needed || !self.awaits_first_version())
             && !self.replication.has_new_snapshot
+    }
+
+    /// Returns whether a snapshot begins: it is due, the disk has room, and it is its turn.
+    pub(super) fn begin_save(&mut self, context: &mut Context) -> bool {
+        if !self.is_save_due(context) || self.is_within_batch() {
+            return false;
+        }
+        let bytes = self.snapshots.expected_bytes();
+        if !context.disk.space.may_claim(bytes) {
+            // A wanted snapshot is tried at each tick.
+            self.snapshots.request();
+            return false;
+        }
+        let begins = context.saves.begin(self.tag.group);
+        if begins {
+            context.disk.space.claim(bytes);
+        }
+        begins
+    }
+
+    pub(crate) fn as_candidate(&self) -> Option<Candidate> {
+        self.snapshots.as_candidate(self.tag.group)
+    }
+
+    pub(crate) const fn request_snapshot(&mut self) {
+        self.snapshots.request();
+    }
+
+    pub(crate) const fn on_room_for_snapshot(&mut self) {
+        self.snapshots.on_room();
+    }
+
+    /// On the leader: the entry after which a member that is catching up needs the log.
+    pub(crate) fn needed_after(&self) -> Option<Index> {
+        self.snapshots.needed_after(&self.node.status().progress)
     }
 
     /// Starts the job that writes a snapshot: from the copy, or else from the state machine.
@@ -121,18 +157,17 @@ impl Running {
         match stored {
             Ok((index, bytes)) => {
                 let peers = self.node.status().progress;
-                let last_dropped =
-                    self.snapshots.on_stored(index, bytes, context.disk.is_space_short, &peers);
+                let last_dropped = self.snapshots.on_stored(index, bytes, &peers);
                 // There may be nothing to drop.
                 let _ = self.storage.compact(last_dropped);
                 let what = format!("made, {bytes} bytes");
                 context.out.event(Event::Snapshot { group: group.0, index: index.0, what });
-                // The caller may rely on the snapshot after a crash. It is answered after the sync.
-                if self.calls.waits.iter().any(|wait| matches!(wait.until, Until::Saved(_))) {
-                    context.disk.request_sync();
-                }
+                // The sync removes the snapshot before this one. A caller is answered after it.
+                context.disk.request_sync();
+                context.disk.space.on_freed();
             }
             Err(failure) => {
+                context.disk.space.has_snapshot_failed |= failure.is_disk_full();
                 self.snapshots
                     .on_failed(context.now().saturating_add(context.settings.options.timeout));
                 let reason = format!("no snapshot was made: {failure}");

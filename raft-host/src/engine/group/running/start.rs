@@ -113,6 +113,7 @@ impl Running {
             applied: Applied::default(),
             work,
             to_apply: Vec::new(),
+            paging: Default::default(),
             calls: Calls::new(Origin(context.random())),
             snapshots: Default::default(),
             timers: Timers { muted_until, ..Timers::default() },

@@ -1,0 +1,80 @@
+//! Committed entries stay in the log until the host has memory for them: see `engine::pages`.
+
+use raftcore::{Entry, StorageApply};
+
+use super::Running;
+use crate::engine::context::Context;
+use crate::engine::failure::Failure;
+
+#[derive(Default)]
+pub(super) struct Paging {
+    /// The memory of the entries that the node has handed out, until they are applied.
+    bytes: u64,
+    /// Whether the node was told to hand out no more.
+    is_paused: bool,
+    is_in_line: bool,
+}
+
+fn bytes_of(page: &StorageApply) -> u64 {
+    page.entries.encoded_bytes() + (page.entries.len() * size_of::<Entry>()) as u64
+}
+
+impl Running {
+    /// Decides whether the next Ready may have committed entries.
+    pub(super) fn limit_backlog(&mut self, context: &mut Context) {
+        if context.pages.is_free() && !self.paging.is_paused {
+            return;
+        }
+        let share = context.pages.share(context.peers.local.groups.len());
+        let may_take = context.pages.is_free()
+            || self.node.backlog().is_empty()
+            || self.storage.fits(self.node.backlog(), share.saturating_sub(self.paging.bytes));
+        self.paging.is_paused = !may_take;
+        if may_take {
+            return self.node.resume_backlog();
+        }
+        self.node.pause_backlog();
+        if self.wants_page() && !std::mem::replace(&mut self.paging.is_in_line, true) {
+            context.pages.wait(self.tag.group);
+        }
+    }
+
+    /// Whether the state machine is free, and lacks only the entries.
+    fn wants_page(&self) -> bool {
+        self.machine.is_some()
+            && self.paging.bytes == 0
+            && !self.is_halted()
+            && !self.replication.has_new_snapshot
+            && !self.node.backlog().is_empty()
+    }
+
+    /// The turn of this group has come.
+    pub(crate) fn take_page(&mut self, context: &mut Context) -> Result<(), Failure> {
+        self.paging.is_in_line = false;
+        if !self.wants_page() {
+            return Ok(());
+        }
+        context.pages.on_turn(self.tag.group, context.now());
+        self.paging.is_paused = false;
+        self.node.resume_backlog();
+        self.take_readies(context)
+    }
+
+    pub(super) fn on_page_taken(&mut self, page: &StorageApply, context: &mut Context) {
+        let bytes = bytes_of(page);
+        self.paging.bytes += bytes;
+        context.pages.take(bytes);
+    }
+
+    pub(super) fn on_page_applied(&mut self, page: &StorageApply, context: &mut Context) {
+        let bytes = bytes_of(page);
+        self.paging.bytes -= bytes;
+        context.pages.give_back(self.tag.group, bytes);
+        context.disk.space.on_applied(bytes);
+    }
+
+    /// The group ends.
+    pub(super) fn give_back_pages(&mut self, context: &mut Context) {
+        context.pages.give_back(self.tag.group, std::mem::take(&mut self.paging.bytes));
+    }
+}

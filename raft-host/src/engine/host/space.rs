@@ -1,0 +1,111 @@
+//! The host frees its own disk: it surveys what takes the space, and acts on the budget.
+
+use raftcore::Storage;
+use raftcore_log::Usage;
+
+use super::Engine;
+use crate::engine::environment::Environment;
+use crate::engine::group::Group;
+use crate::engine::ids::GroupId;
+use crate::engine::snapshots::budget::{self, Pressure};
+use crate::event::Event;
+
+impl Engine {
+    /// Notes whether the disk is full, and tells the program of a change. It counts as full until
+    /// it has had space for an election timeout, so that leadership does not follow every file.
+    pub(super) fn check_space(&mut self) {
+        let (now, timeout) = (self.context.now(), self.context.election_timeout());
+        let disk = &mut self.context.disk;
+        if disk.space.is_short {
+            self.deadlines.space_is_back = now + timeout;
+        }
+        let is_short = now < self.deadlines.space_is_back;
+        if is_short != std::mem::replace(&mut disk.is_space_short, is_short) {
+            let reason = if is_short { "the disk is full" } else { "the disk has space again" };
+            self.context.out.event(Event::Warning { group: 0, reason: reason.to_owned() });
+            self.groups.tick_all();
+        }
+    }
+
+    /// Runs after the sync of a turn. What it drops is gone before the next snapshot begins.
+    pub(super) fn free_space(&mut self, env: &mut dyn Environment) {
+        let (now, tick) = (self.context.now(), self.context.tick());
+        if self.stopped.is_none() && self.context.disk.space.is_survey_due(now, tick) {
+            self.survey(env);
+            self.sync(env);
+        }
+        if !self.context.disk.needs_sync() {
+            self.context.disk.space.on_all_synced();
+        }
+        self.check_space();
+    }
+
+    fn survey(&mut self, env: &mut dyn Environment) {
+        let (usage, space) = (self.context.disk.folder.usage(), &self.context.disk.space);
+        let options = &self.context.settings.options;
+        let is_exhausted = space.is_short || space.has_snapshot_failed;
+        let pressure_after = |freed| match is_exhausted {
+            true => Pressure::Exhausted,
+            false => budget::pressure(&usage, freed, options),
+        };
+        let pressure = pressure_after(0);
+        let running = |id| self.groups.get(GroupId(id)).and_then(Group::running);
+        let candidates = usage.groups.iter().filter_map(|it| running(it.id)?.as_candidate());
+        // Dropping the covered log costs nothing, so snapshots are made only if that is too little.
+        let covered = usage.groups.iter().map(|group| group.covered).sum();
+        let to_save =
+            budget::to_save(&candidates.collect::<Vec<_>>(), pressure_after(covered), options);
+        let to_compact = budget::to_compact(&usage, pressure, options);
+
+        if is_exhausted {
+            self.end_useless_transfers(env);
+        }
+        let (claimed, now) = (self.claimed_bytes(&usage), self.context.now());
+        self.context.disk.space.on_survey(&usage, claimed, pressure > Pressure::None, now);
+        to_compact.into_iter().for_each(|id| self.drop_covered_log(id, pressure));
+        for id in to_save {
+            self.with_running(id, |group, _| {
+                group.request_snapshot();
+                Ok(())
+            });
+        }
+    }
+
+    /// The expected size of the snapshots that are being saved or received.
+    fn claimed_bytes(&self, usage: &Usage) -> u64 {
+        let saving = usage.groups.iter().filter(|it| self.context.saves.is_running(GroupId(it.id)));
+        saving.map(|it| it.snapshot + it.uncovered).fold(self.incoming.bytes(), u64::saturating_add)
+    }
+
+    /// Compacts a group's log up to its snapshot, also if the group does not run.
+    fn drop_covered_log(&mut self, id: GroupId, pressure: Pressure) {
+        let Ok(storage) = self.context.disk.folder.group(id.0) else { return };
+        let Ok(snapshot) = storage.snapshot() else { return };
+        let running = self.groups.get(id).and_then(Group::running);
+        let needed = running.filter(|_| pressure < Pressure::Full).and_then(|it| it.needed_after());
+        let last = needed.map_or(snapshot.index(), |needed| needed.min(snapshot.index()));
+        // There may be nothing to drop.
+        if storage.compact(last).is_err() {
+            return;
+        }
+        self.context.disk.request_sync();
+        self.context.disk.space.on_freed();
+        if pressure == Pressure::Exhausted {
+            self.with_running(id, |group, _| {
+                group.on_room_for_snapshot();
+                Ok(())
+            });
+        }
+    }
+
+    /// Frees the files of snapshots whose sender is gone, and of replaced ones that are being sent.
+    /// The log after those is dropped, so their receivers need a newer one anyway.
+    fn end_useless_transfers(&mut self, env: &mut dyn Environment) {
+        self.incoming.drop_abandoned(self.context.now(), std::time::Duration::ZERO);
+        let folder = &self.context.disk.folder;
+        let stored = |id: GroupId| Some(folder.group(id.0).ok()?.snapshot().ok()?.index());
+        for connection in self.context.snapshots.outdated(stored) {
+            self.close(connection, "the disk of this host is full", env);
+        }
+    }
+}

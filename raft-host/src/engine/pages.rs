@@ -1,0 +1,74 @@
+//! The memory of committed entries on their way to the state machines, for the whole host.
+//!
+//! A node hands them out in pages of about 1 MiB. While the pages of all groups exceed the budget,
+//! the groups take turns. Two exceptions keep slow state machines from holding up the others: a
+//! group may always hold its share, and one group at a time may exceed the budget.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use super::ids::GroupId;
+use crate::options::Options;
+
+#[derive(Debug)]
+pub(crate) struct Pages {
+    /// The limit for `bytes`, and for the shares of all groups together.
+    budget: u64,
+    bytes: u64,
+    waiting: VecDeque<GroupId>,
+    /// The group that exceeds the budget, and when the next one may because this one hangs.
+    extra: Option<(GroupId, Duration)>,
+    patience: Duration,
+}
+
+impl Pages {
+    pub(crate) const fn new(options: &Options) -> Self {
+        let (budget, patience) = (options.log.memory_bytes / 4, options.election_timeout);
+        Self { budget, bytes: 0, waiting: VecDeque::new(), extra: None, patience }
+    }
+
+    /// What all groups hold.
+    pub(crate) const fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// Whether any group may take a page without asking.
+    pub(crate) fn is_free(&self) -> bool {
+        self.bytes <= self.budget && self.waiting.is_empty()
+    }
+
+    /// What each of so many groups may hold without waiting.
+    pub(crate) fn share(&self, groups: usize) -> u64 {
+        self.budget / groups.max(1) as u64
+    }
+
+    pub(crate) const fn take(&mut self, bytes: u64) {
+        self.bytes += bytes;
+    }
+
+    pub(crate) fn give_back(&mut self, group: GroupId, bytes: u64) {
+        self.bytes -= bytes;
+        self.extra.take_if(|(holder, _)| *holder == group);
+    }
+
+    pub(crate) fn wait(&mut self, group: GroupId) {
+        self.waiting.push_back(group);
+    }
+
+    pub(crate) fn has_next(&self, now: Duration) -> bool {
+        !self.waiting.is_empty()
+            && (self.bytes <= self.budget || self.extra.is_none_or(|(_, until)| now >= until))
+    }
+
+    /// The group whose turn has come.
+    pub(crate) fn call_next(&mut self, now: Duration) -> Option<GroupId> {
+        self.has_next(now).then(|| self.waiting.pop_front())?
+    }
+
+    /// A group takes a page in its turn.
+    pub(crate) fn on_turn(&mut self, group: GroupId, now: Duration) {
+        if self.bytes > self.budget {
+            self.extra = Some((group, now + self.patience));
+        }
+    }
+}

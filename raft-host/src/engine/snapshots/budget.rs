@@ -1,0 +1,89 @@
+//! The bound for the log of the whole host: which groups drop the log that their snapshot covers,
+//! and which make a snapshot before their own schedule asks for one. Pure functions.
+
+use std::cmp::Reverse;
+
+use raftcore_log::Usage;
+
+use crate::engine::ids::GroupId;
+use crate::options::Options;
+
+/// A snapshot takes at least a block of the disk.
+const MIN_SNAPSHOT_BYTES: u64 = 4096;
+
+/// How much room the disk has beyond that for the next snapshot.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Pressure {
+    None,
+    /// The log cannot double.
+    Tight,
+    /// The log is about to reach its reserve. Nothing is kept for other members.
+    Full,
+    /// It has, or a snapshot has found no room.
+    Exhausted,
+}
+
+/// A group that could make a snapshot.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Candidate {
+    pub(crate) group: GroupId,
+    /// What it has applied since its last snapshot, and the size of that.
+    pub(crate) log_bytes: u64,
+    pub(crate) snapshot_bytes: u64,
+}
+
+/// The pressure on a disk that is not exhausted, once so many bytes are freed.
+pub(crate) fn pressure(usage: &Usage, freed: u64, options: &Options) -> Pressure {
+    let Some(free) = usage.free_bytes else { return Pressure::None };
+    let spare = (free + freed).saturating_sub(usage.snapshot_room());
+    let uncovered: u64 = usage.groups.iter().map(|group| group.uncovered).sum();
+    let file = options.log.segment_bytes;
+    match spare {
+        _ if spare < 2 * file => Pressure::Full,
+        _ if spare < 3 * file + uncovered => Pressure::Tight,
+        _ => Pressure::None,
+    }
+}
+
+/// The groups that drop the log which their snapshot covers. It spares a member that is a little
+/// behind a snapshot, so one group keeps all of it, and the others a share of `snapshot_bytes`.
+pub(crate) fn to_compact(usage: &Usage, pressure: Pressure, options: &Options) -> Vec<GroupId> {
+    let mut groups: Vec<_> = usage.groups.iter().filter(|group| group.covered > 0).collect();
+    if pressure == Pressure::None {
+        groups.sort_by_key(|group| group.covered);
+        groups.pop();
+        if groups.iter().map(|group| group.covered).sum::<u64>() <= options.snapshot_bytes / 2 {
+            groups.clear();
+        }
+    }
+    groups.iter().map(|group| GroupId(group.id)).collect()
+}
+
+/// The groups that make a snapshot now.
+pub(crate) fn to_save(groups: &[Candidate], pressure: Pressure, options: &Options) -> Vec<GroupId> {
+    // With room on the disk, a snapshot must free more than it writes.
+    let gain = |group: &Candidate| match pressure {
+        Pressure::None => {
+            group.log_bytes.saturating_sub(group.snapshot_bytes.max(MIN_SNAPSHOT_BYTES))
+        }
+        _ => group.log_bytes,
+    };
+    let mut groups: Vec<_> = groups.iter().map(|group| (gain(group), group.group)).collect();
+    let mut left: u64 = groups.iter().map(|(gain, _)| gain).sum();
+    let (limit, goal) = match pressure {
+        Pressure::None => (options.snapshot_bytes, options.snapshot_bytes / 2),
+        // Space is freed file by file.
+        Pressure::Tight | Pressure::Full => (options.log.segment_bytes / 2, left / 2),
+        Pressure::Exhausted => (0, 0),
+    };
+    if left < limit {
+        return Vec::new();
+    }
+    groups.sort_by_key(|(gain, _)| Reverse(*gain));
+    let largest = groups.into_iter().take_while(|(gain, _)| {
+        let is_needed = left > goal;
+        left -= gain;
+        is_needed
+    });
+    largest.map(|(_, group)| group).collect()
+}

@@ -1,0 +1,134 @@
+//! The space on the disk between two surveys: how many entries and snapshots may still be written.
+//! A survey visits all groups, so it is made only after enough was written, or when space is short.
+
+use std::time::Duration;
+
+use raftcore::Entries;
+use raftcore_log::{Folder, Usage};
+
+use crate::options::Options;
+
+/// What a sync takes in the log at least.
+const SECTOR_BYTES: u64 = 512;
+
+#[derive(Debug, Default)]
+pub(crate) struct Space {
+    /// Whether the log had only its reserve at the last sync.
+    pub(crate) is_short: bool,
+    /// What the files of the log could still take then.
+    allocated: u64,
+    /// The part of the reserve that is for votes and for the records that free space.
+    for_records: u64,
+    /// What was free at the last survey, and what of it the next snapshot does not need.
+    free: u64,
+    spare: u64,
+    /// The entries that were admitted for the next sync.
+    admitted: u64,
+    /// The expected size of the snapshots that were being written at the last survey, or since.
+    claimed: u64,
+    /// How much the log has grown since the last survey, and at how much the next one is due.
+    growth: u64,
+    growth_per_survey: u64,
+    is_survey_due: bool,
+    last_survey: Duration,
+    /// Whether the last survey found little space.
+    is_tight: bool,
+    /// Whether a snapshot has found no room since the last survey.
+    pub(crate) has_snapshot_failed: bool,
+}
+
+impl Space {
+    pub(crate) fn new(options: &Options) -> Self {
+        let log = &options.log;
+        Self {
+            for_records: log.reserve_bytes.max(log.segment_bytes) / 2,
+            growth_per_survey: (log.segment_bytes / 2).min(options.snapshot_bytes / 4).max(1),
+            free: u64::MAX,
+            is_survey_due: true,
+            ..Self::default()
+        }
+    }
+
+    /// A sync has ended or failed.
+    pub(crate) fn on_sync(&mut self, folder: &Folder) {
+        let is_short = folder.is_space_short();
+        self.is_survey_due |= is_short != self.is_short;
+        (self.is_short, self.allocated) = (is_short, folder.allocated_bytes());
+        self.growth += SECTOR_BYTES;
+    }
+
+    /// Nothing waits for a sync.
+    pub(crate) const fn on_all_synced(&mut self) {
+        self.admitted = 0;
+    }
+
+    /// Whether the next sync has room for entries with so much data. The empty entry of a new
+    /// leader always passes, and while space is not short so does one entry of any size.
+    pub(crate) fn admit(&mut self, bytes: u64) -> bool {
+        let spare = if self.is_short { 0 } else { self.spare / 2 };
+        let room = self.allocated.saturating_sub(self.for_records) + spare;
+        let fits =
+            bytes == 0 || self.admitted + bytes <= room || self.admitted == 0 && !self.is_short;
+        if fits {
+            self.admitted += bytes;
+            self.growth += bytes;
+        }
+        fits
+    }
+
+    /// Cuts a leader's entries down to those that have room. Returns `false` if not even one has.
+    pub(crate) fn admit_first_of(&mut self, entries: &mut Entries) -> bool {
+        let count = entries.iter().take_while(|entry| self.admit(entry.data.len() as u64)).count();
+        let is_any_refused = count < entries.len();
+        if is_any_refused {
+            entries.truncate(count);
+        }
+        count > 0 || !is_any_refused
+    }
+
+    /// Applied entries count too, because they may be from before the start.
+    pub(crate) const fn on_applied(&mut self, bytes: u64) {
+        self.growth += bytes;
+    }
+
+    /// Whether a snapshot of this size may begin. Snapshots that do not fit together would all
+    /// fail, again and again, so they take turns. The log may need its next files meanwhile.
+    pub(crate) const fn may_claim(&self, bytes: u64) -> bool {
+        let all = self.claimed.saturating_add(bytes).saturating_add(4 * self.for_records);
+        self.claimed == 0 || all <= self.free
+    }
+
+    pub(crate) const fn claim(&mut self, bytes: u64) {
+        self.claimed = self.claimed.saturating_add(bytes);
+    }
+
+    /// Claims the room for a snapshot that another host announces, if it may begin.
+    pub(crate) const fn claim_for_received(&mut self, bytes: u64) -> bool {
+        self.has_snapshot_failed |= bytes > self.free;
+        let may_begin = bytes <= self.free && self.may_claim(bytes);
+        if may_begin {
+            self.claim(bytes);
+        }
+        may_begin
+    }
+
+    /// A snapshot or a compaction lets the log free space. If that is needed, it happens at once.
+    pub(crate) const fn on_freed(&mut self) {
+        self.is_survey_due |= self.is_tight;
+    }
+
+    pub(crate) fn is_survey_due(&self, now: Duration, tick: Duration) -> bool {
+        self.is_survey_due
+            || self.has_snapshot_failed
+            || self.growth >= self.growth_per_survey
+            || (self.claimed > 0 || self.is_short) && now >= self.last_survey + tick
+    }
+
+    /// A survey has found this usage, and snapshots of this size under way.
+    pub(crate) fn on_survey(&mut self, usage: &Usage, claimed: u64, is_tight: bool, now: Duration) {
+        self.free = usage.free_bytes.unwrap_or(u64::MAX);
+        self.spare = self.free.saturating_sub(usage.snapshot_room().max(claimed));
+        (self.claimed, self.growth, self.last_survey) = (claimed, 0, now);
+        (self.is_tight, self.is_survey_due, self.has_snapshot_failed) = (is_tight, false, false);
+    }
+}

@@ -1,0 +1,299 @@
+//! Hosts on volumes of their own, in virtual time: they free their disks, and the guide's rule for
+//! the size of a disk holds.
+
+use raftcore_host::engine::{Ask, CommandKind};
+use raftcore_host::{Answer, ErrorKind, Options};
+use raftcore_log::{Disk, SimDisk};
+
+use crate::engines::{Engines, TICK};
+use crate::pair::ELECTION_TIMEOUT;
+
+const KIB: u64 = 1024;
+const FILE: u64 = 32 * KIB;
+const ROW: u64 = 4 * KIB;
+/// The states of all groups together.
+const STATE: u64 = 100 * ROW;
+/// The least size of a disk that the guide names.
+const VOLUME: u64 = 3 * STATE + FILE + 6 * FILE;
+
+fn small_files(options: &mut Options) {
+    (options.log.segment_bytes, options.log.reserve_bytes) = (FILE, FILE);
+}
+
+fn frequent_snapshots(options: &mut Options) {
+    small_files(options);
+    options.snapshot_bytes = 128 * KIB;
+}
+
+/// Overwrites rows of some groups in turn, so that the state keeps its size.
+struct Load {
+    engines: Engines,
+    groups: u64,
+    writes: u64,
+    /// The most that the files of host 1 have taken.
+    peak: u64,
+}
+
+impl Load {
+    fn new(hosts: u64, groups: u64, change: fn(&mut Options)) -> Self {
+        Self { engines: Engines::founded_with(hosts, groups, change), groups, writes: 0, peak: 0 }
+    }
+
+    fn disk(&self, host: u64) -> &SimDisk {
+        &self.engines.disks[&host]
+    }
+
+    fn try_write(&mut self) -> Answer {
+        let row = self.writes % (STATE / ROW);
+        self.writes += 1;
+        let command = format!("set:{row}:{}", "x".repeat(ROW as usize - 8));
+        let ask = Ask::Propose(CommandKind::Plain, command.into());
+        let call = self.engines.ask_in(1 + row % self.groups, 1, ask);
+        let answer = self.engines.wait(call);
+        self.peak = self.peak.max(self.disk(1).used());
+        self.engines.run(TICK / 10);
+        answer
+    }
+
+    /// Writes the state so many times. No command may be refused.
+    #[track_caller]
+    fn write(&mut self, times: u64) {
+        for _ in 0..times * STATE / ROW {
+            if let Err(error) = self.try_write() {
+                panic!("write {}: {error}\n{:#?}", self.writes, self.warnings(1));
+            }
+        }
+    }
+
+    fn warnings(&self, host: u64) -> Vec<String> {
+        let events = self.engines.sides[&host].outside.events.iter();
+        let warnings = events.filter(|it| matches!(it, raftcore_host::Event::Warning { .. }));
+        warnings.map(ToString::to_string).collect()
+    }
+
+    fn count_warnings(&self, host: u64, text: &str) -> usize {
+        self.warnings(host).iter().filter(|line| line.contains(text)).count()
+    }
+
+    fn snapshot_files(&self, host: u64) -> usize {
+        self.disk(host).list().unwrap().iter().filter(|name| name.ends_with(".snapshot")).count()
+    }
+
+    #[track_caller]
+    fn wait_until_current(&mut self, host: u64) {
+        let applied = |engines: &Engines, host| {
+            let groups = engines.sides[&host].outside.metrics.groups.iter();
+            groups.map(|status| status.applied).collect::<Vec<_>>()
+        };
+        self.engines.run(TICK);
+        self.engines.run_until(|engines| applied(engines, host) == applied(engines, 1));
+    }
+
+    /// Lets something else take all free space, and writes until the host refuses.
+    fn fill_from_outside(&mut self) {
+        self.disk(1).set_capacity(Some(self.disk(1).used()));
+        let refusal = (0..1000).find_map(|_| self.try_write().err()).expect("the disk is full");
+        assert_eq!(refusal.kind, ErrorKind::NotAccepted, "{refusal}");
+    }
+}
+
+#[test]
+fn a_volume_of_the_size_in_the_guide_takes_every_command() {
+    for groups in [1, 2, 10] {
+        // With the default, the volume is smaller than the log between two snapshots.
+        for change in [small_files, frequent_snapshots] {
+            let mut load = Load::new(3, groups, change);
+            (1..=3).for_each(|host| load.disk(host).set_capacity(Some(VOLUME)));
+            load.write(8);
+            for host in 1..=3 {
+                load.wait_until_current(host);
+                assert_eq!(load.count_warnings(host, "disk"), 0, "{:#?}", load.warnings(host));
+            }
+        }
+    }
+}
+
+#[test]
+fn a_follower_on_a_small_volume_catches_up_from_a_log_that_is_longer() {
+    for groups in [1, 10] {
+        let mut load = Load::new(3, groups, small_files);
+        load.disk(3).set_capacity(Some(VOLUME));
+        load.engines.stop(3);
+        load.write(6);
+        load.engines.start(3);
+        load.wait_until_current(3);
+    }
+}
+
+#[test]
+fn a_follower_on_a_small_volume_catches_up_from_snapshots() {
+    for groups in [1, 10] {
+        let mut load = Load::new(3, groups, frequent_snapshots);
+        load.disk(3).set_capacity(Some(VOLUME));
+        load.write(3);
+        load.engines.stop(3);
+        load.write(5);
+        load.engines.start(3);
+        load.wait_until_current(3);
+        load.engines.run(ELECTION_TIMEOUT);
+        assert_eq!(load.snapshot_files(3), groups as usize);
+    }
+}
+
+#[test]
+fn a_follower_whose_state_machine_hangs_keeps_the_room_for_its_snapshot() {
+    let mut load = Load::new(3, 1, small_files);
+    load.disk(3).set_capacity(Some(VOLUME));
+    load.write(2);
+    load.engines.hang(3, true);
+    load.write(5);
+    load.engines.hang(3, false);
+    load.wait_until_current(3);
+    assert_eq!(load.count_warnings(3, "no snapshot was made"), 0, "{:#?}", load.warnings(3));
+}
+
+/// Host 3 is being sent a snapshot, and takes no chunk of it.
+fn loading_member() -> Load {
+    let mut load = Load::new(3, 1, frequent_snapshots);
+    load.engines.stop(3);
+    load.write(4);
+    load.engines.start(3);
+    load.engines.hang(3, true);
+    load.engines.run(5 * ELECTION_TIMEOUT);
+    assert_eq!(load.snapshot_files(3), 1);
+    load
+}
+
+#[test]
+fn the_log_for_a_member_that_loads_a_snapshot_does_not_fill_the_leader() {
+    let mut load = loading_member();
+    load.disk(1).set_capacity(Some(VOLUME.max(load.disk(1).used())));
+    load.write(8);
+    load.engines.hang(3, false);
+    load.wait_until_current(3);
+    load.engines.run(ELECTION_TIMEOUT);
+    assert_eq!(load.snapshot_files(3), 1);
+}
+
+#[test]
+fn a_member_that_stalls_after_its_snapshot_does_not_keep_the_log_of_the_leader() {
+    let mut load = loading_member();
+    load.disk(3).set_capacity(Some(load.disk(3).used() + STATE + 2 * FILE));
+    load.engines.hang(3, false);
+    load.write(15);
+    assert!(load.engines.status(3).applied > 300, "it got the snapshot");
+    assert!(load.disk(1).used() < 5 * STATE, "{} bytes", load.disk(1).used());
+}
+
+#[test]
+fn a_snapshot_that_is_overtaken_by_that_of_the_leader_is_removed() {
+    let mut load = Load::new(3, 1, frequent_snapshots);
+    load.engines.hang(3, true);
+    load.write(1);
+    let save = loop {
+        let side = load.engines.sides.get_mut(&3).unwrap();
+        match side.outside.jobs.remove(0) {
+            job if format!("{job:?}").contains("save") => break job,
+            job => side.engine.on_done(job.run()),
+        }
+        load.engines.run(TICK);
+    };
+    load.engines.hang(3, false);
+    load.engines.hold(1, 3, true);
+    load.write(4);
+    load.engines.run(5 * ELECTION_TIMEOUT);
+    assert_eq!(load.snapshot_files(3), 1, "the leader's has arrived");
+    load.engines.sides.get_mut(&3).unwrap().engine.on_done(save.run());
+    load.wait_until_current(3);
+    assert_eq!(load.snapshot_files(3), 1);
+}
+
+#[test]
+fn a_full_disk_drops_the_log_that_its_snapshot_covers() {
+    let mut load = Load::new(1, 1, |options| {
+        small_files(options);
+        options.snapshot_bytes = 2 * STATE;
+    });
+    load.write(5);
+    load.disk(1).set_capacity(Some(load.disk(1).used()));
+    load.write(5);
+}
+
+#[test]
+fn a_restart_on_a_full_disk_drops_the_log_that_its_snapshot_covers() {
+    let mut load = Load::new(1, 1, |options| {
+        small_files(options);
+        options.snapshot_bytes = 2 * STATE;
+    });
+    load.write(5);
+    load.engines.stop(1);
+    load.disk(1).set_capacity(Some(load.disk(1).used()));
+    load.engines.start(1);
+    load.engines.run(5 * ELECTION_TIMEOUT);
+    load.write(5);
+}
+
+#[test]
+fn a_disk_that_stays_full_says_so_once_and_blames_no_timer() {
+    let mut load = Load::new(1, 1, frequent_snapshots);
+    load.engines.write(1, "timer:3000");
+    load.fill_from_outside();
+    load.engines.run(30 * ELECTION_TIMEOUT);
+    assert_eq!(load.count_warnings(1, "has space again"), 0, "{:#?}", load.warnings(1));
+    assert_eq!(load.count_warnings(1, "deadline"), 0, "{:#?}", load.warnings(1));
+    load.disk(1).set_capacity(None);
+    load.engines.run(4 * ELECTION_TIMEOUT);
+    assert!(load.engines.commands(1).contains("fired"));
+}
+
+#[test]
+fn a_command_that_is_longer_than_the_reserve_shows_that_the_disk_is_full() {
+    let mut load = Load::new(1, 1, small_files);
+    load.disk(1).set_capacity(Some(load.disk(1).used()));
+    let call = load.engines.propose(1, &"x".repeat(3 * FILE as usize));
+    load.engines.run(3 * TICK);
+    assert!(load.engines.sides[&1].outside.metrics.is_space_short);
+    load.disk(1).set_capacity(None);
+    load.engines.wait(call).unwrap();
+}
+
+#[test]
+fn the_log_of_many_groups_follows_their_states() {
+    let mut load = Load::new(1, 50, |options| {
+        small_files(options);
+        options.snapshot_bytes = STATE;
+    });
+    load.write(30);
+    assert!(load.peak < 8 * STATE, "{} bytes", load.peak);
+}
+
+#[test]
+fn groups_that_are_busy_in_turn_do_not_each_keep_a_log() {
+    let mut load = Load::new(1, 30, frequent_snapshots);
+    let command = format!("set:0:{}", "x".repeat(ROW as usize));
+    for group in (1..=30).flat_map(|group| [group; 34]) {
+        let ask = Ask::Propose(CommandKind::Plain, command.clone().into());
+        let call = load.engines.ask_in(group, 1, ask);
+        load.engines.wait(call).unwrap();
+    }
+    assert!(load.disk(1).used() < 8 * 128 * KIB, "{} bytes", load.disk(1).used());
+}
+
+#[test]
+fn state_machines_that_hang_with_all_memory_do_not_stop_another_group() {
+    let mut engines = Engines::founded_with(2, 4, |options| options.log.memory_bytes = 16 * KIB);
+    let large = || Ask::Propose(CommandKind::Plain, vec![b'x'; 20_000]);
+    engines.hang(2, true);
+    for group in 2..=4 {
+        let call = engines.ask_in(group, 1, large());
+        engines.wait(call).unwrap();
+    }
+    // These calls never return.
+    let hung = std::mem::take(&mut engines.sides.get_mut(&2).unwrap().outside.jobs);
+    assert_eq!(hung.len(), 2, "the budget, and one group beyond it");
+    engines.hang(2, false);
+    for _ in 0..3 {
+        let call = engines.ask(2, large());
+        engines.wait(call).unwrap();
+    }
+}
