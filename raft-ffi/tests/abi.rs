@@ -160,7 +160,7 @@ fn every_function_says_who_owns_what_it_hands_out() {
 }
 
 /// What cannot be called from C, and why.
-const NOT_IN_C: [(&str, &str); 11] = [
+const NOT_IN_C: [(&str, &str); 12] = [
     ("node::fault_with", "for the boundary itself"),
     ("node::give_back", "a Ready in C belongs to its node"),
     ("node::lend", "a Ready in C belongs to its node"),
@@ -169,6 +169,7 @@ const NOT_IN_C: [(&str, &str); 11] = [
     ("node::randomized_election_timeout", "hidden: for invariant checks"),
     ("node::set_randomized_election_timeout", "hidden: for scenarios"),
     ("node::last_position", "hidden: for invariant checks"),
+    ("node::renew_term", "hidden: for the leader tasks of the host"),
     ("node::term_at", "hidden: for invariant checks"),
     ("wire::encode_into", "a Ready's messages are encoded"),
     ("wire::encoded_len", "a Ready's messages are encoded"),

@@ -100,6 +100,21 @@ static void a_read_outlives_its_timeout(raftcore_group *group)
     CHECK(it.runs == 1 && it.finalized == 1 && it.answers == 1);
 }
 
+static void a_cancelled_read_is_answered_and_finalized(raftcore_group *group)
+{
+    struct trace it = {.group = group};
+    raftcore_group *ahead = NULL;
+    OK(raftcore_group_local(group, UINT64_MAX, &ahead, &error));
+    OK(raftcore_group_read_fn_async(ahead, succeeds, &it, finalize, UINT32_MAX, on_answer, &it,
+                                    &error));
+    const uint64_t call = raftcore_binding_take_call();
+    CHECK(call != 0 && raftcore_binding_take_call() == 0);
+    raftcore_group_destroy(ahead);
+    raftcore_binding_cancel(group, call);
+    WAIT_FOR(NOW(it.answers) && NOW(it.finalized));
+    CHECK(it.runs == 0 && it.status == RAFTCORE_ERR_NOT_ACCEPTED);
+}
+
 static void reads_that_never_run_are_finalized(raftcore_host *host, raftcore_group *group)
 {
     struct trace it = {.group = group};
@@ -123,6 +138,7 @@ int main(void)
     a_read_that_runs_is_finalized_before_it_returns(group);
     a_refused_read_is_finalized(group);
     a_read_outlives_its_timeout(group);
+    a_cancelled_read_is_answered_and_finalized(group);
     reads_that_never_run_are_finalized(host, group);
     raftcore_group_destroy(group);
     return 0;
