@@ -2,27 +2,17 @@
 //!
 //! The C++ headers and the Go module are built on these. A program in C does not need them.
 
-use std::cell::Cell;
-
 use ::raftcore_host::binding;
 
 use crate::host::group::{self, raftcore_group};
-
-thread_local! {
-    static LAST_CALL: Cell<u64> = const { Cell::new(0) };
-}
-
-/// Begins a call that only reads or waits, and notes its number.
-pub(super) fn cancellable(start: impl FnOnce()) {
-    LAST_CALL.set(binding::number_of(start));
-}
+use crate::host::last_call;
 
 /// Returns the number of the call that this thread has just begun with the _async form of read,
 /// read_fn, barrier, wait_for_newer, watch_leadership, wait_until_voter or wait_until_safe_to_stop.
 /// It is returned once; 0 stands for none.
 #[unsafe(no_mangle)]
 pub extern "C" fn raftcore_binding_take_call() -> u64 {
-    guard!(else 0, { LAST_CALL.take() })
+    guard!(else 0, { last_call::take() })
 }
 
 /// Ends the call with this number early, so that it gives its place back. Its callback is still

@@ -16,7 +16,7 @@ use crate::abi::live_objects;
 use crate::abi::slice::{self, Out, raftcore_buffer};
 use crate::abi::status::raftcore_status;
 use crate::host::answer::{callback, give, of_read, raftcore_answer_fn, read_callback};
-use crate::host::binding::cancellable;
+use crate::host::last_call::cancellable;
 use crate::host::lifecycle::{self, raftcore_host};
 use crate::host::machine::{Machine, raftcore_state_machine};
 use crate::host::threads::check_not_in_callback;

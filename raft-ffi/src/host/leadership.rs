@@ -23,8 +23,8 @@ use crate::abi::status::raftcore_status;
 use crate::host::answer::{
     callback_without_data, number_callback, raftcore_answer_fn, raftcore_number_fn,
 };
-use crate::host::binding::cancellable;
 use crate::host::group::{self, raftcore_group};
+use crate::host::last_call::cancellable;
 
 /// Writes to out the term in which this member leads with a current state, or 0 if it does not, as
 /// soon as that differs from known_term. It waits for timeout_ms at most; 0 stands for the host's.

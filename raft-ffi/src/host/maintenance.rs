@@ -8,8 +8,8 @@ use crate::abi::status::raftcore_status;
 use crate::host::answer::{
     callback_without_data, number_callback, raftcore_answer_fn, raftcore_number_fn,
 };
-use crate::host::binding::cancellable;
 use crate::host::group::{self, raftcore_group};
+use crate::host::last_call::cancellable;
 
 /// Stores a snapshot of this member's state, and writes the index of the last command in it to out,
 /// which may be NULL. It waits for timeout_ms at most; 0 stands for the host's.

@@ -11,8 +11,8 @@ use crate::abi::status::raftcore_status;
 use crate::host::answer::{
     callback_without_data, number_callback, raftcore_answer, raftcore_answer_fn,
 };
-use crate::host::binding::cancellable;
 use crate::host::group::{self, raftcore_group};
+use crate::host::last_call::cancellable;
 use crate::host::options;
 
 /// Adds a host to a group. It receives the state and votes as soon as it has caught up; until then

@@ -7,6 +7,7 @@ pub mod event;
 pub mod failures;
 pub mod group;
 pub mod group_status;
+mod last_call;
 pub mod leadership;
 pub mod lifecycle;
 pub mod machine;

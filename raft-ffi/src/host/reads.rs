@@ -14,9 +14,9 @@ use crate::abi::status::raftcore_status;
 use crate::host::answer::{
     give, number_callback, of_read, raftcore_answer_fn, raftcore_number_fn, read_callback,
 };
-use crate::host::binding::cancellable;
 use crate::host::failures::run_read;
 use crate::host::group::{self, raftcore_group};
+use crate::host::last_call::cancellable;
 use crate::host::streams::raftcore_output;
 use crate::host::threads::call_back;
 use crate::storage::callbacks::raftcore_finalizer_fn;
