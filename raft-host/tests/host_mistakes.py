@@ -47,6 +47,8 @@ MISTAKES = [
      "snapshots/schedule.rs", "lag < earlier", "lag < earlier.max(u64::MAX)"),
     ("an ignored snapshot stays on the disk", "space::a_snapshot_that_is_overtaken", "disk.rs",
      "storage.discard_snapshot(snapshot);", "let _ = (storage, snapshot);"),
+    ("a disk counts as full only while it is", "space::a_disk_that_has_space", "host/space.rs",
+     "now < self.deadlines.space_is_back", "disk.space.is_short"),
     ("each group waits for its own snapshot_bytes", "space::the_log_of_many_groups",
      "snapshots/budget.rs", "Pressure::None => (options.snapshot_bytes,",
      "Pressure::None => (u64::MAX,"),

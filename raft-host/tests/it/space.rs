@@ -169,6 +169,7 @@ fn the_log_for_a_member_that_loads_a_snapshot_does_not_fill_the_leader() {
     let mut load = loading_member();
     load.disk(1).set_capacity(Some(VOLUME.max(load.disk(1).used())));
     load.write(8);
+    assert_eq!(load.count_warnings(1, "disk"), 0, "{:#?}", load.warnings(1));
     load.engines.hang(3, false);
     load.wait_until_current(3);
     load.engines.run(ELECTION_TIMEOUT);
@@ -244,6 +245,19 @@ fn a_disk_that_stays_full_says_so_once_and_blames_no_timer() {
     load.disk(1).set_capacity(None);
     load.engines.run(4 * ELECTION_TIMEOUT);
     assert!(load.engines.commands(1).contains("fired"));
+}
+
+#[test]
+fn a_disk_that_has_space_for_a_moment_still_counts_as_full() {
+    let mut load = Load::new(1, 1, small_files);
+    load.fill_from_outside();
+    let before = load.disk(1).used();
+    load.disk(1).set_capacity(None);
+    load.engines.run_until(|engines| engines.disks[&1].used() != before);
+    load.engines.run(ELECTION_TIMEOUT / 2);
+    assert_eq!(load.count_warnings(1, "has space again"), 0);
+    load.engines.run(ELECTION_TIMEOUT);
+    assert_eq!(load.count_warnings(1, "has space again"), 1);
 }
 
 #[test]
