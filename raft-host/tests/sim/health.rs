@@ -45,7 +45,7 @@ impl Simulator {
     /// A member that says "ready" runs, and is not far behind its leader.
     pub(crate) fn check_readiness(&self, host: usize) {
         // A recovery takes back entries that were committed.
-        if host >= HOSTS || self.plan.has(Feature::Recover) || !self.plan.checks_health() {
+        if host >= HOSTS || self.plan.has(Feature::Recover) {
             return;
         }
         let state = &self.hosts[host];
@@ -69,7 +69,7 @@ impl Simulator {
     /// A learner stays one if its state machine has hung, or been older than this version, ever
     /// since it was added.
     pub(crate) fn check_promotions(&mut self, group: usize, version: u32) {
-        for member in self.rosters[group].members().filter(|_| self.plan.checks_health()) {
+        for member in self.rosters[group].members() {
             let state = &self.hosts[place(member)];
             let is_unable = self.health[group].is_unable.entry(member.member);
             let is_unable = is_unable.or_insert(!member.is_voter);
@@ -88,7 +88,7 @@ impl Simulator {
         if !self.is_healthy(host) || self.engine_stop(host).is_some() {
             self.hosts[host].had_space_at = self.world.now;
         }
-        if !self.world.is_up(host) || !self.plan.checks_health() {
+        if !self.world.is_up(host) {
             return;
         }
         let state = &self.hosts[host];

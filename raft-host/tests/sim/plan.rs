@@ -101,21 +101,21 @@ features! {
     /// Takes backups, and after the run restores them into a new cluster.
     Backup = ("backup", 30),
     /// Each command takes time in `apply`, so that one host or all of them get a backlog.
-    SlowApply = ("slow-apply", 0),
+    SlowApply = ("slow-apply", 25),
     /// The disk of one host, or of all, stays slow for long.
-    SlowDisk = ("slow-disk", 0),
+    SlowDisk = ("slow-disk", 20),
     /// Something else fills the disk of one host, or of all, for long.
-    FullDisk = ("full-disk", 0),
+    FullDisk = ("full-disk", 20),
     /// The hosts' own files fill their volumes: no snapshot is due before that.
-    SmallVolume = ("small-volume", 0),
+    SmallVolume = ("small-volume", 15),
     /// For a while, commands come faster than any member applies them.
-    Overload = ("overload", 0),
+    Overload = ("overload", 15),
     /// Adds a host whose program is too old for the group.
-    OldJoiner = ("old-joiner", 0),
+    OldJoiner = ("old-joiner", 15),
     /// A program opens a group long after its start, or never.
-    LateOpen = ("late-open", 0),
+    LateOpen = ("late-open", 25),
     /// Adds members that stay learners.
-    Learners = ("learners", 0),
+    Learners = ("learners", 20),
 }
 
 /// The settings of one run. Times are in microseconds.
@@ -151,9 +151,7 @@ impl Plan {
             fault_gap: 0,
         };
         for &(feature, name, percent) in FEATURES {
-            let is_drawn = percent > 0
-                && random.between(0, 100 * thinning) < percent
-                && names.contains(&"all");
+            let is_drawn = random.between(0, 100 * thinning) < percent && names.contains(&"all");
             let is_excluded = names.iter().any(|other| other.strip_prefix('-') == Some(name));
             if (is_drawn || names.contains(&name)) && !is_excluded {
                 plan.features.push(feature);
@@ -172,11 +170,6 @@ impl Plan {
 
     pub(crate) fn has(&self, feature: Feature) -> bool {
         self.features.contains(&feature)
-    }
-
-    /// Whether the checks apply that concern members which run but are not well.
-    pub(crate) fn checks_health(&self) -> bool {
-        self.features.iter().any(|feature| *feature as usize >= Feature::SlowApply as usize)
     }
 
     /// The time within which a healthy majority must answer a call. It covers the detection of a

@@ -1,5 +1,6 @@
 //! Progress during the run: while a majority of the reported voters is healthy and connected,
-//! writes and reads succeed within [`Plan::progress_bound`](crate::plan::Plan::progress_bound).
+//! writes and reads succeed within [`Plan::progress_bound`](crate::plan::Plan::progress_bound),
+//! whoever leads.
 
 use raftcore_host::MemberStatus;
 use raftcore_host::testing::parts::{MILLIS, address_text};
@@ -79,7 +80,7 @@ impl Simulator {
         // A learner may be an earlier member's successor, or not know yet that it was added.
         let has_joined = |member: &&MemberStatus| {
             let own = self.hosts[place(member)].status(group).map(|status| status.member);
-            member.is_voter || self.plan.checks_health() && own == Some(member.member)
+            member.is_voter || own == Some(member.member)
         };
         let members = roster.members().filter(|member| !roster.is_lost(member)).filter(has_joined);
         let takes_part = |&host: &usize| {
@@ -106,10 +107,7 @@ impl Simulator {
         let roster = &self.rosters[group];
         let running = roster.members().map(place).filter(|&host| self.world.is_up(host));
         let running = running.fold(0, |set, host| set | 1 << host);
-        // A degraded leader keeps its office as long as it sends heartbeats.
-        let is_leader_degraded = self.leader(group).is_some_and(|leader| self.is_degraded(leader));
-        let is_excused = is_leader_degraded && !self.plan.checks_health();
-        let members = if is_excused { 0 } else { self.healthy_members(group) };
+        let members = self.healthy_members(group);
         let intact = roster.voters().filter(|member| !roster.is_lost(member));
         let healthy = members & intact.fold(0, |set, member| set | 1 << place(member));
         let quorum = roster.voters().count() / 2 + 1;
