@@ -61,8 +61,11 @@ impl Running {
     }
 
     fn tick_own_lag(&mut self, context: &Context) {
+        if self.leader().is_none() {
+            self.health.leader_commit = Index::ZERO;
+        }
         if self.leader().is_none() || self.work.is_restoring {
-            (self.health.lag, self.health.leader_commit) = (None, Index::ZERO);
+            self.health.lag = None;
             return;
         }
         let (commit, applied) = self.indexes();
