@@ -197,11 +197,11 @@ impl Simulator {
         command
     }
 
-    pub(crate) fn write(&mut self, host: usize, group: usize) {
+    /// Commands have different lengths, and the number is what counts.
+    pub(crate) fn write(&mut self, host: usize, group: usize, filling: usize) {
         let command = self.new_command(host, group);
-        // Commands have different lengths, and the number is what counts.
         let mut bytes = command.to_le_bytes().to_vec();
-        bytes.resize(8 + self.random.index(self.plan.command_filling()), 0);
+        bytes.resize(8 + filling, 0);
         self.ask(host, group, Call::Write { command }, Ask::Propose(CommandKind::Plain, bytes));
     }
 
@@ -259,7 +259,8 @@ impl Simulator {
                 if !is_rejected(self.clients.next_command) {
                     self.clients.begun.push((self.world.now, host, group, Access::Write as usize));
                 }
-                self.write(host, group);
+                let filling = self.random.index(self.plan.command_filling());
+                self.write(host, group, filling);
             }
         }
     }

@@ -101,18 +101,29 @@ impl Simulator {
         }
         let timeout = self.plan.timeout;
         let time = self.random.between(6 * timeout, 12 * timeout);
-        trace!(self, "callers overload group {} for {}", group + 1, seconds(time));
+        // A member that is behind could not catch up under this load, so all do that first.
+        let pause = self.plan.progress_bound() / 2;
+        let (from, until) = (self.world.now + pause, self.world.now + pause + time);
+        trace!(
+            self,
+            "callers overload group {}: {} to {}",
+            group + 1,
+            seconds(from),
+            seconds(until)
+        );
         self.repair();
-        self.hosts[..HOSTS].iter_mut().for_each(|host| host.apply_time = timeout / CAPACITY);
-        self.world.add(0, Event::Overload { group, until: self.world.now + time });
-        self.watch_after(Feature::Overload, time + self.plan.call_timeout() + timeout, 6 * timeout);
+        self.world.add(pause, Event::Overload { group, until });
+        let recovery = self.plan.call_timeout() + timeout;
+        self.watch_after(Feature::Overload, pause + time + recovery, 6 * timeout);
     }
 
     pub(crate) fn send_burst(&mut self, group: usize, until: u64) {
+        let time = self.plan.timeout / CAPACITY;
+        self.hosts[..HOSTS].iter_mut().for_each(|host| host.apply_time = time);
         let members = self.rosters[group].members().map(place);
         let hosts: Vec<usize> = members.filter(|&host| self.world.is_up(host)).collect();
         if let Some(host) = self.random.choose(&hosts) {
-            (0..CAPACITY / 2).for_each(|_| self.write(host, group));
+            (0..CAPACITY / 2).for_each(|_| self.write(host, group, 0));
         }
         if self.world.now < until {
             self.world.add(self.plan.timeout / 8, Event::Overload { group, until });

@@ -107,7 +107,7 @@ features! {
     /// Something else fills the disk of one host, or of all, for long.
     FullDisk = ("full-disk", 20),
     /// The hosts' own files fill their volumes: no snapshot is due before that.
-    SmallVolume = ("small-volume", 15),
+    SmallVolume = ("small-volume", 0),
     /// For a while, commands come faster than any member applies them.
     Overload = ("overload", 15),
     /// Adds a host whose program is too old for the group.
