@@ -15,7 +15,7 @@ use crate::metrics::Metrics;
 pub(super) fn run_turn(harness: &mut impl Harness, host: usize) {
     let state = &mut harness.world().hosts[host];
     let Some(mut engine) = state.engine.take() else { return };
-    let mut turn = Turn { host, operations: state.disk.operations(), harness };
+    let mut turn = Turn { host, operations: state.disk.operations(), elapsed: 0, harness };
     engine.turn(&mut turn);
     let end = turn.moment();
     let world = harness.world();
@@ -31,8 +31,9 @@ pub(super) fn run_turn(harness: &mut impl Harness, host: usize) {
 struct Turn<'a, H> {
     harness: &'a mut H,
     host: usize,
-    /// The count of the disk's operations before the turn.
+    /// The count of the disk's operations, and how long the turn had taken, at the last look.
     operations: u64,
+    elapsed: u64,
 }
 
 impl<H: Harness> Turn<'_, H> {
@@ -43,7 +44,9 @@ impl<H: Harness> Turn<'_, H> {
     /// How long the turn has taken.
     fn elapsed(&mut self) -> u64 {
         let operations = self.state().disk.operations() - self.operations;
-        operations.min(self.state().timed_operations) * self.state().disk_latency
+        self.operations += operations;
+        self.elapsed += operations.min(self.state().timed_operations) * self.state().disk_latency;
+        self.elapsed
     }
 
     /// The time of the world that the turn has reached.

@@ -36,7 +36,7 @@ pub struct SimHost {
     pub disk: SimDisk,
     /// How long each operation of the disk takes during a turn.
     pub disk_latency: u64,
-    /// No more operations than this take time in one turn.
+    /// No more operations than this take time between two readings of its clock.
     pub timed_operations: u64,
     /// How much faster its clock runs than that of the world, in parts per million.
     pub drift: u64,

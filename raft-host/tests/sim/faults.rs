@@ -87,7 +87,9 @@ impl Simulator {
     pub(crate) fn fill_disk(&mut self, host: usize, left: u64) {
         let (state, disk) = (&mut self.hosts[host], &self.world.hosts[host].disk);
         trace!(self, "fault: the disk of {state} fills up");
-        disk.set_capacity(Some((disk.used() + left).min(self.plan.volume().unwrap_or(u64::MAX))));
+        disk.set_capacity(Some(
+            (disk.used() + left).min(self.sizes.volume(&self.plan).unwrap_or(u64::MAX)),
+        ));
         state.is_disk_limited = true;
     }
 
@@ -151,7 +153,7 @@ impl Simulator {
         for (state, machine) in self.hosts.iter_mut().zip(&self.world.hosts) {
             if std::mem::take(&mut state.is_disk_limited) {
                 trace!(self, "repair: the disk of {state} has space");
-                machine.disk.set_capacity(self.plan.volume());
+                machine.disk.set_capacity(self.sizes.volume(&self.plan));
             }
         }
     }

@@ -1,5 +1,5 @@
-//! What holds for a member that is slow, full or stopped: it does not say that it is ready, it is
-//! not promoted, and its log stays within bounds.
+//! What holds for a member that is behind or has stopped: it does not say that it is ready, and
+//! it is not promoted.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -7,14 +7,15 @@ use raftcore_host::Status;
 use raftcore_host::testing::parts::MILLIS;
 
 use crate::failure::check;
-use crate::host::MEMORY_BYTES;
 use crate::plan::Feature;
 use crate::roster::place;
-use crate::simulator::{GROUPS, HOSTS, Simulator, seconds};
+use crate::simulator::{HOSTS, Simulator, seconds};
 
 /// A member that is ready has applied what its leader had committed so many samples ago. That is
 /// eight election timeouts, in which a member also notices that it is cut off.
 const READY_SAMPLES: usize = 16;
+/// It may lack so many of those entries: they can wait long for a new leader's first one.
+const FEW_ENTRIES: u64 = 3;
 
 #[derive(Debug, Default)]
 pub(crate) struct Health {
@@ -57,7 +58,7 @@ impl Simulator {
             let oldest = health.commits.front().zip(*leader);
             let commit = oldest.map_or(0, |(commits, leader)| commits[leader as usize - 1]);
             check!(
-                *applied >= commit || health.stalled_at[host] + span > self.world.now,
+                applied + FEW_ENTRIES >= commit || health.stalled_at[host] + span > self.world.now,
                 "ready",
                 "{state} is ready in group {group} at entry {applied}, but its leader was at \
                  {commit} already {} ago",
@@ -81,36 +82,5 @@ impl Simulator {
                 group + 1
             );
         }
-    }
-
-    /// The log of a host keeps its bounds in memory and on the disk, however slowly it applies.
-    pub(crate) fn check_bounds(&mut self, host: usize) {
-        if !self.is_healthy(host) || self.engine_stop(host).is_some() {
-            self.hosts[host].had_space_at = self.world.now;
-        }
-        if !self.world.is_up(host) {
-            return;
-        }
-        let state = &self.hosts[host];
-        let (memory, used) = (state.bytes_in_memory, self.world.hosts[host].disk.used());
-        check!(
-            memory <= 16 * MEMORY_BYTES,
-            "memory",
-            "{state} has {memory} bytes of log in memory"
-        );
-        check!(used <= 2 * self.plan.disk_bytes(), "disk", "{state} uses {used} bytes");
-        // A group that does not run cannot make a snapshot, and keeps its log.
-        let runs =
-            |group: usize| !state.is_closed[group] && self.stop_reason(host, group).is_none();
-        if !(0..GROUPS).all(runs) {
-            self.hosts[host].had_space_at = self.world.now;
-        }
-        let state = &self.hosts[host];
-        check!(
-            self.world.now <= state.had_space_at + self.plan.progress_bound(),
-            "volume",
-            "the own files of {state} fill its volume since {}: {used} bytes",
-            seconds(state.had_space_at)
-        );
     }
 }

@@ -176,7 +176,7 @@ impl Simulator {
         let options = self.options(host);
         let state = &mut self.hosts[host];
         if !state.is_disk_limited {
-            self.world.hosts[host].disk.set_capacity(self.plan.volume());
+            self.world.hosts[host].disk.set_capacity(self.sizes.volume(&self.plan));
         }
         if let Some(error) = self.world.start(host, &options).err() {
             trace!(self, "{state} does not start: {error}");
@@ -241,6 +241,9 @@ impl Simulator {
         let is_frequent = matches!(event, Connection { .. } | Snapshot { .. } | Members { .. });
         if self.trace_level > u64::from(is_frequent) {
             trace!(self, "{}: {event}", self.hosts[host]);
+        }
+        if let Snapshot { group, what, .. } = event {
+            self.sizes.on_snapshot(*group as usize - 1, what);
         }
         // The process ends after it has stored a snapshot, and before it has restored the state.
         if matches!(event, Snapshot { what, .. } if what.contains("received"))

@@ -14,7 +14,7 @@
 //! | `episodes` | hosts that stay slow or full, and overload; what the group must do meanwhile |
 //! | `clients`, `operator` | the calls, and what a person does; `operator/mod.rs` has the run |
 //! | `history`, `roster`, `progress`, `rest` | the rules for answers, members, progress and rest |
-//! | `health` | the rules for readiness, promotion, and the size of the log |
+//! | `health`, `space` | the rules for readiness and promotion, and for memory and disk |
 //!
 //! | variable | meaning |
 //! |---|---|
@@ -43,6 +43,7 @@ mod progress;
 mod rest;
 mod roster;
 mod simulator;
+mod space;
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

@@ -6,7 +6,6 @@ use std::fmt;
 use raftcore_host::testing::parts::{MILLIS, Random, SECONDS};
 
 use crate::host::SEGMENT_BYTES;
-use crate::simulator::GROUPS;
 
 /// Declares each feature with its name, and the percentage of seeds that enable it.
 macro_rules! features {
@@ -106,8 +105,8 @@ features! {
     SlowDisk = ("slow-disk", 20),
     /// Something else fills the disk of one host, or of all, for long.
     FullDisk = ("full-disk", 20),
-    /// The hosts' own files fill their volumes: no snapshot is due before that.
-    SmallVolume = ("small-volume", 0),
+    /// The volumes have the least size that the guide allows, and fill before a snapshot is due.
+    SmallVolume = ("small-volume", 15),
     /// For a while, commands come faster than any member applies them.
     Overload = ("overload", 15),
     /// Adds a host whose program is too old for the group.
@@ -204,19 +203,6 @@ impl Plan {
     /// The most bytes that a command has besides its number.
     pub(crate) fn command_filling(&self) -> usize {
         if self.has(Feature::SmallVolume) || self.has(Feature::SlowApply) { 2000 } else { 60 }
-    }
-
-    /// The space that is enough for a host: four times its snapshots, the reserve, and some files
-    /// of the log.
-    pub(crate) fn disk_bytes(&self) -> u64 {
-        // The tables of sessions and of request ids are in each snapshot.
-        let tables = if self.has(Feature::ExpireSessions) { 512 << 10 } else { 16 << 10 };
-        4 * GROUPS as u64 * (self.snapshot_filling() as u64 + tables) + 7 * SEGMENT_BYTES
-    }
-
-    /// The size of each host's volume, if that has a limit.
-    pub(crate) fn volume(&self) -> Option<u64> {
-        self.has(Feature::SmallVolume).then(|| self.disk_bytes())
     }
 
     pub(crate) const fn call_timeout(&self) -> u64 {

@@ -37,7 +37,7 @@ impl Simulator {
             self.check_progress(group);
             self.sample_health(group);
         }
-        (0..HOSTS).for_each(|host| self.check_bounds(host));
+        (0..HOSTS).for_each(|host| self.check_space(host));
         self.watch_episode();
         self.watch_copies();
         self.world.add(self.sample_interval(), Event::Sample);

@@ -14,6 +14,7 @@ use crate::operator::{Operator, Step};
 use crate::plan::Plan;
 use crate::progress::Progress;
 use crate::roster::Roster;
+use crate::space::Sizes;
 
 /// The hosts of the cluster under test are the first in the world. Host `n` has id `n + 1`.
 pub(crate) const HOSTS: usize = 5;
@@ -79,6 +80,7 @@ pub(crate) struct Simulator {
     pub(crate) rosters: [Roster; GROUPS],
     pub(crate) progress: [Progress; GROUPS],
     pub(crate) health: [Health; GROUPS],
+    pub(crate) sizes: Sizes,
     pub(crate) episode: Option<Episode>,
     pub(crate) operator: Operator,
     /// Decides calls, faults and actions. The world has its own generator for delays.
@@ -115,6 +117,7 @@ impl Simulator {
             rosters: Default::default(),
             progress: Default::default(),
             health: Default::default(),
+            sizes: Sizes::default(),
             episode: None,
             operator: Operator::default(),
             plan,

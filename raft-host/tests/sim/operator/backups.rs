@@ -130,7 +130,7 @@ impl Simulator {
         let old_term = statuses.map(|status| status.term).max().unwrap_or(0);
         let mut new =
             Self::new(self.world.now, self.random.next(), self.plan.clone(), self.trace_level);
-        new.events = self.events;
+        (new.events, new.sizes) = (self.events, self.sizes);
         new.plan.features.retain(|feature| *feature != Feature::FounderList);
         new.operator.restored_from_term = Some(old_term);
         new.clients.follow(&self.clients);

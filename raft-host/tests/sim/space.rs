@@ -1,0 +1,69 @@
+//! The memory and the disk of a host, by the rules in the guide's section "The size of a disk".
+
+use crate::failure::check;
+use crate::host::{MEMORY_BYTES, SEGMENT_BYTES};
+use crate::plan::{Feature, Plan};
+use crate::simulator::{GROUPS, Simulator, seconds};
+
+/// The reserve and six files.
+const LOG_BYTES: u64 = 7 * SEGMENT_BYTES;
+
+/// By group: the largest snapshot so far. The tables of sessions and request ids make it grow.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Sizes([u64; GROUPS]);
+
+impl Sizes {
+    /// `what` is the text of an event about a snapshot, such as "made, 100 bytes".
+    pub(crate) fn on_snapshot(&mut self, group: usize, what: &str) {
+        let number = what.strip_suffix(" bytes").and_then(|text| text.rsplit(' ').next());
+        let bytes = number.and_then(|number| number.parse().ok()).unwrap_or(0);
+        self.0[group] = self.0[group].max(bytes);
+    }
+
+    /// The size of all states, with what they may have gained since their last snapshots.
+    fn states(&self, plan: &Plan) -> u64 {
+        let growth = if plan.has(Feature::ExpireSessions) { 512 << 10 } else { 8 << 10 };
+        self.0.iter().map(|bytes| growth + *bytes.max(&(plan.snapshot_filling() as u64))).sum()
+    }
+
+    /// The size of each host's volume, if that has a limit. It grows with the states.
+    pub(crate) fn volume(&self, plan: &Plan) -> Option<u64> {
+        plan.has(Feature::SmallVolume).then(|| 3 * self.states(plan) + LOG_BYTES)
+    }
+
+    /// The most that a host takes of a large disk. A snapshot is due before the log has grown by a
+    /// file. Four more are for the entries that wait to be applied, or are kept for a member.
+    fn most(&self, plan: &Plan) -> u64 {
+        6 * self.states(plan) + LOG_BYTES + (6 + 4) * SEGMENT_BYTES
+    }
+}
+
+impl Simulator {
+    /// The log of a host keeps its bounds however slowly it applies, and a small volume does not
+    /// stay full.
+    pub(crate) fn check_space(&mut self, host: usize) {
+        // A group that does not run cannot make a snapshot, and keeps its log.
+        let runs = |group: usize| {
+            !self.hosts[host].is_closed[group] && self.stop_reason(host, group).is_none()
+        };
+        if !self.is_healthy(host) || !(0..GROUPS).all(runs) {
+            self.hosts[host].had_space_at = self.world.now;
+        }
+        if !self.world.is_up(host) {
+            return;
+        }
+        let (state, disk) = (&self.hosts[host], &self.world.hosts[host].disk);
+        if !state.is_disk_limited {
+            disk.set_capacity(self.sizes.volume(&self.plan));
+        }
+        let (memory, used) = (state.bytes_in_memory, disk.used());
+        check!(memory <= 16 * MEMORY_BYTES, "memory", "{state} has {memory} bytes in memory");
+        check!(used <= self.sizes.most(&self.plan), "disk", "{state} uses {used} bytes");
+        check!(
+            self.world.now <= state.had_space_at + self.plan.progress_bound(),
+            "volume",
+            "the own files of {state} fill its volume since {}: {used} bytes",
+            seconds(state.had_space_at)
+        );
+    }
+}
