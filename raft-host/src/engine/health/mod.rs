@@ -40,26 +40,32 @@ impl Observation {
             Health::DiskFull
         } else if !self.lag.keeps_up() {
             Health::Behind
-        } else if self.vitals.sync_time * SYNCS_PER_ELECTION > election_timeout {
+        } else if self.is_disk_slow(election_timeout) {
             Health::SlowDisk
         } else {
             Health::Healthy
         }
     }
 
+    fn is_disk_slow(&self, election_timeout: Duration) -> bool {
+        self.vitals.sync_time * SYNCS_PER_ELECTION > election_timeout
+    }
+
     /// Whether this member would clearly lead better. Two members on different sides of a limit may
     /// be nearly alike, and leadership would then go back and forth.
     pub(crate) fn is_better_than(&self, leader: &Self, election_timeout: Duration) -> bool {
         let health = self.health(election_timeout);
+        // A leader with a slow disk is also behind now and then. The disk counts all the time.
+        let has_quicker_disk = leader.is_disk_slow(election_timeout)
+            && health == Health::Healthy
+            && self.vitals.sync_time * 2 <= leader.vitals.sync_time;
         match leader.health(election_timeout) {
             Health::DiskFull => health.can_store(),
+            Health::SlowDisk | Health::Behind if has_quicker_disk => true,
             Health::Behind => {
                 health.is_ready()
                     && self.vitals.applied > leader.vitals.applied
                     && self.lag.delay() * 2 <= leader.lag.delay()
-            }
-            Health::SlowDisk => {
-                health == Health::Healthy && self.vitals.sync_time * 2 <= leader.vitals.sync_time
             }
             _ => false,
         }
@@ -126,5 +132,12 @@ mod tests {
         assert!(member(100, 0).is_better_than(&member(400, 0), TIMEOUT));
         assert!(!member(0, 900).is_better_than(&member(0, 1100), TIMEOUT));
         assert!(member(0, 300).is_better_than(&member(0, 1100), TIMEOUT));
+    }
+
+    #[test]
+    fn a_quicker_disk_is_better_also_while_the_leader_is_behind() {
+        let (mut follower, leader) = (member(0, 0), member(400, 1100));
+        follower.vitals.applied = leader.vitals.applied;
+        assert!(follower.is_better_than(&leader, TIMEOUT));
     }
 }
