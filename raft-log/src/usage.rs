@@ -20,6 +20,8 @@ use crate::writer::Writer;
 pub struct Usage {
     /// What is free, if the disk can tell. Snapshots that are not adopted yet count as free.
     pub free_bytes: Option<u64>,
+    /// What the log has written into the files that it still has.
+    pub log_bytes: u64,
     /// The groups that have entries or a snapshot, sorted by id.
     pub groups: Vec<GroupUsage>,
 }
@@ -38,10 +40,18 @@ pub struct GroupUsage {
 }
 
 impl Usage {
-    /// The room for the largest next snapshot. A state seldom grows by more than its entries.
+    /// What would be free without the log. No larger snapshot can be written.
+    #[must_use]
+    pub fn free_without_log(&self) -> u64 {
+        self.free_bytes.map_or(u64::MAX, |free| free + self.log_bytes)
+    }
+
+    /// The room for the largest next snapshot. A state seldom grows by more than its entries. Room
+    /// that can never be enough would only be taken from the other groups.
     #[must_use]
     pub fn snapshot_room(&self) -> u64 {
-        let largest = self.groups.iter().map(|group| group.snapshot + group.uncovered).max();
+        let possible = self.groups.iter().filter(|group| group.snapshot <= self.free_without_log());
+        let largest = possible.map(|group| group.snapshot + group.uncovered).max();
         sector::sectors_for(largest.unwrap_or(0) as usize) * SECTOR as u64
     }
 }
@@ -64,7 +74,9 @@ impl Shared {
         let free_bytes = self.disk.free_bytes();
         let state = lock(&self.state);
         let groups = state.groups.iter().map(|(id, group)| GroupUsage::new(*id, group));
+        let log_start = state.segments.front().map_or(0, |first| first.address);
         Usage {
+            log_bytes: state.synced_address.saturating_sub(log_start),
             free_bytes: free_bytes.map(|free| free + state.snapshot_files.unadopted_bytes()),
             groups: groups.filter(|it| it.snapshot + it.covered + it.uncovered > 0).collect(),
         }

@@ -52,6 +52,7 @@ pub(super) enum Work {
     },
     /// Writes what was received, and finishes the file after the last chunk.
     WriteChunk {
+        group: GroupId,
         stream: ConnectionId,
         writer: SnapshotWriter,
         bytes: Bytes,
@@ -83,6 +84,7 @@ pub(super) enum Finished {
         chunk: Result<Bytes, Failure>,
     },
     ChunkWritten {
+        group: GroupId,
         stream: ConnectionId,
         result: Result<Written, Failure>,
     },
@@ -152,9 +154,11 @@ impl Job {
                 let chunk = read.map(|_| chunk.into()).map_err(Failure::Io);
                 Finished::ChunkRead { connection, reader, offset, chunk }
             }
-            Work::WriteChunk { stream, writer, bytes, is_last } => {
-                Finished::ChunkWritten { stream, result: write_chunk(writer, &bytes, is_last) }
-            }
+            Work::WriteChunk { group, stream, writer, bytes, is_last } => Finished::ChunkWritten {
+                group,
+                stream,
+                result: write_chunk(writer, &bytes, is_last),
+            },
         })
     }
 }

@@ -19,9 +19,11 @@ pub(crate) struct Space {
     allocated: u64,
     /// The part of the reserve that is for votes and for the records that free space.
     for_records: u64,
+    segment_bytes: u64,
     /// What was free at the last survey, and what of it the next snapshot does not need.
     free: u64,
     spare: u64,
+    free_without_log: u64,
     /// The entries that were admitted for the next sync.
     admitted: u64,
     /// The expected size of the snapshots that were being written at the last survey, or since.
@@ -42,6 +44,7 @@ impl Space {
         let log = &options.log;
         Self {
             for_records: log.reserve_bytes.max(log.segment_bytes) / 2,
+            segment_bytes: log.segment_bytes,
             growth_per_survey: (log.segment_bytes / 2).min(options.snapshot_bytes / 4).max(1),
             free: u64::MAX,
             is_survey_due: true,
@@ -94,7 +97,7 @@ impl Space {
     /// Whether a snapshot of this size may begin. Snapshots that do not fit together would all
     /// fail, again and again, so they take turns. The log may need its next files meanwhile.
     pub(crate) const fn may_claim(&self, bytes: u64) -> bool {
-        let all = self.claimed.saturating_add(bytes).saturating_add(4 * self.for_records);
+        let all = self.claimed.saturating_add(bytes).saturating_add(2 * self.segment_bytes);
         self.claimed == 0 || all <= self.free
     }
 
@@ -102,10 +105,19 @@ impl Space {
         self.claimed = self.claimed.saturating_add(bytes);
     }
 
-    /// Claims the room for a snapshot that another host announces, if it may begin.
+    pub(crate) const fn has_room_for(&self, bytes: u64) -> bool {
+        bytes <= self.free
+    }
+
+    /// Claims the room for a snapshot that another host announces, if it may begin. The sender
+    /// tries again at each heartbeat, so the groups give up their logs only if that can be enough.
     pub(crate) const fn claim_for_received(&mut self, bytes: u64) -> bool {
-        self.has_snapshot_failed |= bytes > self.free;
-        let may_begin = bytes <= self.free && self.may_claim(bytes);
+        if !self.has_room_for(bytes) {
+            self.has_snapshot_failed |= bytes <= self.free_without_log;
+            self.is_survey_due = true;
+            return false;
+        }
+        let may_begin = self.may_claim(bytes);
         if may_begin {
             self.claim(bytes);
         }
@@ -127,6 +139,7 @@ impl Space {
     /// A survey has found this usage, and snapshots of this size under way.
     pub(crate) fn on_survey(&mut self, usage: &Usage, claimed: u64, is_tight: bool, now: Duration) {
         self.free = usage.free_bytes.unwrap_or(u64::MAX);
+        self.free_without_log = usage.free_without_log();
         self.spare = self.free.saturating_sub(usage.snapshot_room().max(claimed));
         (self.claimed, self.growth, self.last_survey) = (claimed, 0, now);
         (self.is_tight, self.is_survey_due, self.has_snapshot_failed) = (is_tight, false, false);

@@ -118,6 +118,22 @@ fn the_only_voter_begins_a_new_term_for_a_task_that_has_failed() {
 }
 
 #[test]
+fn the_only_voter_begins_a_new_term_while_its_backlog_is_on_the_disk() {
+    let mut engines = Engines::founded_with(1, 1, |options| options.log.memory_bytes = 16 << 10);
+    let term = engines.status(1).term;
+    engines.hang(1, true);
+    for _ in 0..3 {
+        engines.propose(1, &"x".repeat(20_000));
+        engines.run(TICK);
+    }
+    engines.operate(1, OperationKind::Resign { term, has_failed: true });
+    engines.run(3 * TICK);
+    engines.hang(1, false);
+    engines.write(1, "the group goes on");
+    assert_eq!(engines.status(1).term, term + 1);
+}
+
+#[test]
 fn a_leader_whose_task_has_failed_passes_over_voters_that_cannot_work() {
     for (hanging, successor) in [(&[2][..], 3), (&[2, 3], 1)] {
         let mut engines = Engines::founded(3);

@@ -1,7 +1,7 @@
 //! Hosts on volumes of their own, in virtual time: they free their disks, and the guide's rule for
 //! the size of a disk holds.
 
-use raftcore_host::engine::{Ask, CommandKind};
+use raftcore_host::engine::{Ask, CommandKind, Job, OperationKind, Reader};
 use raftcore_host::{Answer, ErrorKind, Options};
 use raftcore_log::{Disk, SimDisk};
 
@@ -45,10 +45,14 @@ impl Load {
 
     fn try_write(&mut self) -> Answer {
         let row = self.writes % (STATE / ROW);
+        self.try_set(1 + row % self.groups, row)
+    }
+
+    fn try_set(&mut self, group: u64, row: u64) -> Answer {
         self.writes += 1;
         let command = format!("set:{row}:{}", "x".repeat(ROW as usize - 8));
         let ask = Ask::Propose(CommandKind::Plain, command.into());
-        let call = self.engines.ask_in(1 + row % self.groups, 1, ask);
+        let call = self.engines.ask_in(group, 1, ask);
         let answer = self.engines.wait(call);
         self.peak = self.peak.max(self.disk(1).used());
         self.engines.run(TICK / 10);
@@ -63,6 +67,32 @@ impl Load {
                 panic!("write {}: {error}\n{:#?}", self.writes, self.warnings(1));
             }
         }
+    }
+
+    /// Gives group 1 all the state, and stores it in a snapshot.
+    fn fill_first_group(&mut self) {
+        (0..STATE / ROW).for_each(|row| drop(self.try_set(1, row).unwrap()));
+        let snapshot = self.engines.operate(1, OperationKind::Snapshot);
+        self.engines.wait(snapshot).unwrap();
+    }
+
+    /// Overwrites one row of group 2 with a log of so many bytes. No command may be refused.
+    fn write_to_second_group(&mut self, bytes: u64) {
+        (0..bytes / ROW).for_each(|_| drop(self.try_set(2, 0).unwrap()));
+    }
+
+    /// Runs the jobs of a host that hangs up to one with this name, and lets the host go on.
+    fn take_job(&mut self, host: u64, name: &str) -> Job {
+        let job = loop {
+            let side = self.engines.sides.get_mut(&host).unwrap();
+            match side.outside.jobs.remove(0) {
+                job if format!("{job:?}").contains(name) => break job,
+                job => side.engine.on_done(job.run()),
+            }
+            self.engines.run(TICK);
+        };
+        self.engines.hang(host, false);
+        job
     }
 
     fn warnings(&self, host: u64) -> Vec<String> {
@@ -191,15 +221,7 @@ fn a_snapshot_that_is_overtaken_by_that_of_the_leader_is_removed() {
     let mut load = Load::new(3, 1, frequent_snapshots);
     load.engines.hang(3, true);
     load.write(1);
-    let save = loop {
-        let side = load.engines.sides.get_mut(&3).unwrap();
-        match side.outside.jobs.remove(0) {
-            job if format!("{job:?}").contains("save") => break job,
-            job => side.engine.on_done(job.run()),
-        }
-        load.engines.run(TICK);
-    };
-    load.engines.hang(3, false);
+    let save = load.take_job(3, "save");
     load.engines.hold(1, 3, true);
     load.write(4);
     load.engines.run(5 * ELECTION_TIMEOUT);
@@ -207,6 +229,64 @@ fn a_snapshot_that_is_overtaken_by_that_of_the_leader_is_removed() {
     load.engines.sides.get_mut(&3).unwrap().engine.on_done(save.run());
     load.wait_until_current(3);
     assert_eq!(load.snapshot_files(3), 1);
+}
+
+#[test]
+fn a_snapshot_that_is_given_up_during_its_last_chunk_is_removed() {
+    let mut load = loading_member();
+    let last_chunk = load.take_job(3, "WriteChunk");
+    (1..=2).for_each(|host| load.engines.stop(host));
+    load.engines.run(15 * ELECTION_TIMEOUT);
+    load.engines.sides.get_mut(&3).unwrap().engine.on_done(last_chunk.run());
+    load.engines.run(TICK);
+    assert_eq!(load.snapshot_files(3), 0);
+}
+
+#[test]
+fn a_state_that_is_too_large_for_another_snapshot_does_not_stop_other_groups() {
+    let mut load = Load::new(1, 2, frequent_snapshots);
+    load.fill_first_group();
+    // This lets group 1 drop the log that its snapshot covers.
+    load.engines.write(1, "x");
+    load.engines.operate(1, OperationKind::Snapshot);
+    load.write_to_second_group(FILE);
+    load.disk(1).set_capacity(Some(2 * STATE - FILE));
+    load.write_to_second_group(3 * STATE);
+}
+
+#[test]
+fn a_snapshot_that_can_never_fit_does_not_make_other_groups_save() {
+    let mut load = Load::new(3, 2, frequent_snapshots);
+    load.engines.stop(3);
+    (0..4).for_each(|_| load.fill_first_group());
+    load.disk(3).set_capacity(Some(load.disk(3).used() + STATE / 2));
+    load.engines.start(3);
+    for _ in 0..10 {
+        load.write_to_second_group(ROW);
+        load.engines.run(ELECTION_TIMEOUT / 2);
+    }
+    assert!(load.count_warnings(3, "no room for a snapshot") > 0);
+    let events = &load.engines.sides[&3].outside.events;
+    let made = events.iter().filter(|event| event.to_string().contains("made,")).count();
+    assert!(made <= 2, "{made} snapshots for a log of little more than one file");
+    load.disk(3).set_capacity(None);
+    load.wait_until_current(3);
+}
+
+#[test]
+fn a_save_that_hangs_does_not_keep_another_group_from_freeing_the_disk() {
+    let mut load = Load::new(1, 2, |options| {
+        (options.log.segment_bytes, options.log.reserve_bytes) = (FILE, 4 * FILE);
+    });
+    load.disk(1).set_capacity(Some(VOLUME + 3 * FILE));
+    load.fill_first_group();
+    load.engines.write(1, "x");
+    load.engines.run(ELECTION_TIMEOUT);
+    load.engines.hang(1, true);
+    load.engines.operate(1, OperationKind::Snapshot);
+    load.engines.run(2 * TICK);
+    let _never_returns = load.take_job(1, "save");
+    load.write_to_second_group(6 * STATE);
 }
 
 #[test]
@@ -310,4 +390,25 @@ fn state_machines_that_hang_with_all_memory_do_not_stop_another_group() {
         let call = engines.ask(2, large());
         engines.wait(call).unwrap();
     }
+}
+
+#[test]
+fn reads_without_a_gap_do_not_keep_a_group_from_its_turn_for_memory() {
+    let mut engines = Engines::founded_with(1, 2, |options| options.log.memory_bytes = 16 * KIB);
+    let large = || Ask::Propose(CommandKind::Plain, vec![b'x'; 20_000]);
+    engines.hang(1, true);
+    engines.ask_in(2, 1, large());
+    let outside = &mut engines.sides.get_mut(&1).unwrap().outside;
+    let _never_returns = outside.jobs.remove(0);
+    outside.hangs = false;
+    outside.call_time = Some(Box::new(|| TICK / 2));
+    let read = |engines: &mut Engines| {
+        let reader = Reader::Query(Vec::new());
+        engines.operate(1, OperationKind::Read { reader, min_index: Some(0) });
+        engines.run(TICK / 4);
+    };
+    read(&mut engines);
+    let write = engines.ask(1, large());
+    (0..100).for_each(|_| read(&mut engines));
+    assert!(engines.answer(write).is_some_and(Result::is_ok));
 }

@@ -195,6 +195,11 @@ impl Reads {
         Some(self.batch.insert(ReadBatch::new(std::mem::take(&mut self.due))).clone())
     }
 
+    /// Whether a job has reads.
+    pub(crate) const fn has_batch(&self) -> bool {
+        self.batch.is_some()
+    }
+
     /// Gives out the answers that the job has so far.
     fn collect(&self, out: &mut Outbox) {
         for (caller, answer) in self.batch.iter().flat_map(ReadBatch::take_answers) {

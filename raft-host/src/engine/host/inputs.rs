@@ -4,7 +4,6 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use raftcore::Body;
 use raftcore_log::SnapshotReader;
 
 use super::Engine;
@@ -229,7 +228,7 @@ impl Engine {
                 let storage = running().ok_or("a snapshot for an unknown group")?.storage();
                 if !self.incoming.has(tag.group) && !disk.space.claim_for_received(bytes) {
                     peers.send_on(sender.connection, &Frame::SnapshotDone { is_stored: false });
-                    if disk.space.has_snapshot_failed {
+                    if !disk.space.has_room_for(bytes) {
                         let reason =
                             format!("the disk has no room for a snapshot of {bytes} bytes");
                         self.context.warn(tag.group, reason);
@@ -287,7 +286,16 @@ impl Engine {
             Finished::ChunkRead { connection, reader, offset, chunk } => {
                 self.on_chunk_read(connection, reader, offset, chunk, env);
             }
-            Finished::ChunkWritten { stream, result } => self.on_chunk_written(stream, result, env),
+            Finished::ChunkWritten { group, stream, result } => {
+                let written = match &result {
+                    Ok(Written::All(snapshot)) => Some(snapshot.clone()),
+                    _ => None,
+                };
+                self.on_chunk_written(stream, result, env);
+                // The stream may have been given up. And the node ignores a snapshot that is
+                // outdated, or whose entries it has.
+                written.iter().for_each(|it| self.context.disk.discard_snapshot(group, it));
+            }
         }
     }
 
@@ -328,15 +336,10 @@ impl Engine {
         match self.incoming.on_written(group, result, &mut self.context.peers) {
             Progress::Continues => {}
             Progress::Complete(Arrival { sender, tag, message }) => {
-                let body = message.body.clone();
                 self.with_running(group, |group, context| {
                     group.on_message(sender, tag, message, context)?;
                     group.drain(context)
                 });
-                // The node ignores a snapshot that is outdated, or whose entries it has.
-                if let Body::Snapshot(snapshot) = body {
-                    self.context.disk.discard_snapshot(group, &snapshot);
-                }
                 self.context.disk.space.on_freed();
             }
             Progress::Failed(connection, failure) => {

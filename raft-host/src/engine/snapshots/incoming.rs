@@ -195,6 +195,7 @@ impl Incoming {
         let writer = writer.ok_or("a chunk of a snapshot that nobody asked for")?;
         stream.received = end;
         out.run(Work::WriteChunk {
+            group: stream.arrival.tag.group,
             stream: stream.id,
             writer,
             bytes,

@@ -39,9 +39,9 @@ impl Running {
         }
     }
 
-    /// Whether the state machine is free, and lacks only the entries.
+    /// Whether the state machine lacks only the entries. Reads may follow each other without a gap.
     fn wants_page(&self) -> bool {
-        self.machine.is_some()
+        (self.machine.is_some() || self.calls.reads.has_batch())
             && self.paging.bytes == 0
             && !self.is_halted()
             && !self.replication.has_new_snapshot

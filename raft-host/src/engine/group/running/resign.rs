@@ -69,6 +69,8 @@ impl Running {
                 && self.health_of(voter, context).is_running()
         });
         let Some(next) = later.map(|voter| voter.id).min_by_key(|id| place(*id)) else {
+            // A candidate reads the entries that wait to be applied, which may be on the disk only.
+            self.node.storage().may_wait.set(true);
             return Ok(self.node.renew_term()?);
         };
         self.offer_leadership(next, context);
