@@ -168,4 +168,10 @@ MISTAKES = [
      "wait.until.only_waits() &&", "(wait.until.only_waits() || true) &&"),
     ("a removal fails the opening", "groups::a_removal_that_is_heard", "group/mod.rs",
      "Some(opener) if is_removed =>", "Some(opener) if false =>"),
+    ("the window shrinks although that saves no time", "overload::a_burst_succeeds_if_the_time",
+     "commands/window.rs", "self.overhead * 2", "self.overhead / 9"),
+    ("lost commands keep their place in the window", "overload::commands_whose_refusal_was_lost",
+     "group/running/waits.rs", "else if self.health.keeps_up()", "else if false"),
+    ("a new leader takes a leaving voter for unready", "health::a_new_leader_does_not_remove",
+     "membership/changes.rs", "self.is_removal_overdue && !is_ready", "!is_ready"),
 ]

@@ -127,6 +127,24 @@ impl Engines {
         self.side(host).outside.call_time = Some(Box::new(call_time));
     }
 
+    /// Lets each batch of commands in group 1 take this long on a host, whatever its size.
+    pub(crate) fn set_batch_time(&mut self, host: u64, time: Duration) {
+        let gate = Arc::clone(&self.controls[&host].apply);
+        let mut before = gate.passed();
+        let call_time =
+            move || time * u32::from(gate.passed() > replace(&mut before, gate.passed()));
+        self.side(host).outside.call_time = Some(Box::new(call_time));
+    }
+
+    /// Ends the connections between two hosts. What is on its way is lost.
+    pub(crate) fn cut(&mut self, hosts: [u64; 2]) {
+        let is_cut = |wire: &&mut Wire| hosts.contains(&wire.from.0) && hosts.contains(&wire.to.0);
+        for wire in self.wires.iter_mut().filter(is_cut) {
+            (wire.from.1, wire.bytes, wire.is_held) = (None, Vec::new(), false);
+        }
+        self.settle();
+    }
+
     /// Lets another program take all free space of a host's disk, or give it back.
     pub(crate) fn fill_disk(&mut self, host: u64, is_full: bool) {
         let disk = &self.disks[&host];

@@ -16,7 +16,7 @@ fn health(engines: &Engines, leader: u64) -> Vec<Health> {
 }
 
 /// Fills the disks of these hosts, and writes until they have noticed.
-fn fill_disks(engines: &mut Engines, hosts: &[u64]) {
+pub(crate) fn fill_disks(engines: &mut Engines, hosts: &[u64]) {
     hosts.iter().for_each(|host| engines.fill_disk(*host, true));
     while !hosts.iter().all(|host| engines.sides[host].outside.metrics.is_space_short) {
         engines.propose(1, &"x".repeat(20_000));
@@ -177,4 +177,16 @@ fn a_member_that_waits_for_a_snapshot_is_never_ready() {
     let took = engines.run_until(|engines| engines.status(3).is_ready);
     assert!(took > 2 * ELECTION_TIMEOUT, "the snapshot takes a while: {took:?}");
     assert_eq!(engines.status(3).commands, commands);
+}
+
+#[test]
+fn a_new_leader_does_not_remove_a_ready_voter_that_the_others_need() {
+    let mut engines = Engines::founded(3);
+    engines.hang(3, true);
+    engines.write(1, "a");
+    engines.run(2 * ELECTION_TIMEOUT);
+    let call = engines.operate(1, OperationKind::HandOver);
+    engines.wait(call).unwrap();
+    let call = engines.ask(2, Ask::Propose(CommandKind::RemoveMember, 1u64.to_le_bytes().into()));
+    assert_eq!(kind(engines.wait(call)), ErrorKind::Rejected);
 }

@@ -6,6 +6,7 @@ use raftcore_host::ErrorKind;
 use raftcore_host::engine::{Ask, CommandKind};
 
 use crate::engines::{CALL_TIMEOUT, Call, Engines, TICK};
+use crate::health::fill_disks;
 use crate::pair::ELECTION_TIMEOUT;
 
 /// Three members that apply 200 commands in a second.
@@ -112,4 +113,39 @@ fn forwarded_commands_wait_while_the_connection_is_full() {
     for call in calls {
         assert_eq!(engines.wait(call).unwrap_err().kind, ErrorKind::Rejected);
     }
+}
+
+#[test]
+fn a_burst_succeeds_if_the_time_of_a_batch_does_not_depend_on_its_size() {
+    for millis in [300, 400, 800] {
+        let mut engines = Engines::founded(3);
+        (1..=3).for_each(|host| engines.set_batch_time(host, Duration::from_millis(millis)));
+        let calls = engines.propose_many(2, "x", 10_000);
+        engines.run(CALL_TIMEOUT);
+        assert_eq!(outcomes(&engines, &calls), [10_000, 0, 0], "{millis} ms");
+    }
+}
+
+#[test]
+fn commands_whose_refusal_was_lost_give_their_place_back_in_a_busy_group() {
+    let mut engines = Engines::founded(3);
+    let term = engines.status(1).term;
+    fill_disks(&mut engines, &[1, 3]);
+    engines.run(3 * TICK);
+    engines.hold(1, 2, true);
+    engines.propose_many(2, "x", 64);
+    engines.cut([1, 2]);
+    [1, 3].into_iter().for_each(|host| engines.fill_disk(host, false));
+    // Host 3 keeps every state machine busy.
+    (1..=3).for_each(|host| engines.set_apply_time(host, Duration::from_millis(20)));
+    let run_busy = |engines: &mut Engines, ticks| {
+        for _ in 0..ticks {
+            engines.propose_many(3, "x", 6);
+            engines.run(TICK);
+        }
+    };
+    run_busy(&mut engines, 250);
+    let calls = engines.propose_many(2, "y", 10);
+    run_busy(&mut engines, 50);
+    assert_eq!((outcomes(&engines, &calls), engines.status(1).term), ([10, 0, 0], term));
 }

@@ -23,6 +23,9 @@ pub(crate) struct Window {
     /// of this host's commands in the last two batches.
     busy: Duration,
     paces: [Duration; 2],
+    /// The size and the time of an earlier batch, and the time that a batch of any size takes.
+    compared: (usize, Duration),
+    overhead: Duration,
 }
 
 /// A batch that the state machine has applied.
@@ -34,7 +37,15 @@ pub(crate) struct Sample {
 
 impl Window {
     pub(super) const fn new() -> Self {
-        Self { size: FIRST_SIZE, peak: 0, busy: Duration::ZERO, paces: [Duration::ZERO; 2] }
+        let zero = Duration::ZERO;
+        Self {
+            size: FIRST_SIZE,
+            peak: 0,
+            busy: zero,
+            paces: [zero; 2],
+            compared: (0, zero),
+            overhead: zero,
+        }
     }
 
     pub(super) const fn size(&self) -> usize {
@@ -51,12 +62,26 @@ impl Window {
         if commands == 0 {
             return;
         }
+        self.measure_overhead((commands, took));
+        // Smaller batches would be no quicker, for example if each is a transaction.
+        let budget = budget.max(self.overhead * 2);
         let grown = self.size.max(FIRST_SIZE) + own_commands * (GROWTH - 1);
         let fitting = commands as f64 * budget.as_secs_f64() / took.as_secs_f64().max(1e-9);
         self.size = (fitting as usize).clamp(1, grown.min(FIRST_SIZE.max(self.peak * GROWTH)));
         self.busy += took;
         if own_commands > 0 {
+            // In a full window the overhead is at most half of the time.
+            let took = took.min(took.saturating_sub(self.overhead) * 2);
             self.paces = [self.paces[1], took.div_f64(own_commands as f64)];
+        }
+    }
+
+    /// Draws a line through two batches of clearly different sizes.
+    fn measure_overhead(&mut self, batch: (usize, Duration)) {
+        let ((few, short), (many, long)) = (batch.min(self.compared), batch.max(self.compared));
+        if many * 2 >= few * 3 {
+            let of_commands = long.saturating_sub(short).mul_f64(few as f64 / (many - few) as f64);
+            (self.compared, self.overhead) = (batch, short.min(long).saturating_sub(of_commands));
         }
     }
 

@@ -111,8 +111,10 @@ impl Situation<'_> {
             return Ok(());
         }
         let is_ready = |member: &Member| (self.facts)(member).health.is_ready();
+        // A new leader knows of nobody yet that it is ready.
+        let is_no_loss = self.is_removal_overdue && !is_ready(leaving);
         let is_live = |member: &&Member| {
-            (self.facts)(member).has_last_step && (is_ready(member) || !is_ready(leaving))
+            (self.facts)(member).has_last_step && (is_ready(member) || is_no_loss)
         };
         let others = self.members.iter().filter(|member| member.id != leaving.id);
         let (live, down): (Vec<_>, Vec<_>) =

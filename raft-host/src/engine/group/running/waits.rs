@@ -191,6 +191,11 @@ impl Running {
         let is_applying = self.applied.position.index < self.node.hard_state().commit;
         if !is_applying {
             self.calls.proposals.forget_late(context.now());
+        } else if self.health.keeps_up() {
+            // A busy group always applies. A round ends within an election timeout, and an entry
+            // waits for two at most.
+            let applied_until = context.now().saturating_sub(context.election_timeout() * 2);
+            self.calls.proposals.forget_late(applied_until);
         }
         let is_disk_full = context.disk.is_space_short;
         let is_machine_late = is_applying && self.backlog.is_late;
