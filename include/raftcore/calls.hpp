@@ -123,39 +123,6 @@ template <class F> struct reader {
 };
 } // namespace detail
 
-/// The future of a call that only reads or waits. Destroying it cancels the call, which gives its
-/// place back. If it is moved into a plain std::future, the call lasts until its timeout instead.
-template <class T> class cancelling_future : public std::future<result<T>> {
-    using plain = std::future<result<T>>;
-
-public:
-    cancelling_future(plain other = {}) noexcept : plain(std::move(other)) {}
-    /// `started` belongs to the call that this thread has just begun in `group`.
-    cancelling_future(plain started, raftcore_group *group) noexcept
-        : plain(std::move(started)), call_(raftcore_binding_take_call())
-    {
-        // The future may outlive the program's handle.
-        raftcore_group *own = nullptr;
-        if (raftcore_group_local(group, 0, &own, nullptr) == RAFTCORE_OK) group_.reset(own);
-    }
-    cancelling_future(cancelling_future &&) noexcept = default;
-    cancelling_future &operator=(cancelling_future other) noexcept
-    {
-        std::swap<plain>(*this, other);
-        std::swap(call_, other.call_);
-        group_.swap(other.group_);
-        return *this;
-    }
-    ~cancelling_future()
-    {
-        if (this->valid()) raftcore_binding_cancel(group_.get(), call_);
-    }
-
-private:
-    uint64_t call_ = 0;
-    detail::group_handle group_;
-};
-
 } // namespace raftcore
 
 #endif

@@ -129,11 +129,10 @@ public:
         return detail::wait<raftcore_group_read>(nullptr, raw(), query.data(), query.size(),
                                                  detail::milliseconds(time));
     }
-    cancelling_future<std::string> read_async(bytes_view query = {}, timeout time = {})
+    std::future<answer> read_async(bytes_view query = {}, timeout time = {})
     {
-        auto started = detail::later<raftcore_group_read_async, std::string>(
+        return detail::later<raftcore_group_read_async, std::string>(
             raw(), query.data(), query.size(), detail::milliseconds(time));
-        return {std::move(started), raw()};
     }
     void read_with(bytes_view query, answer_function receive, timeout time = {})
     {
@@ -155,9 +154,9 @@ public:
         return reader::take(done, *out);
     }
     template <class F>
-    cancelling_future<detail::read_value<F>> read_fn_async(F function, timeout time = {})
+    std::future<result<detail::read_value<F>>> read_fn_async(F function, timeout time = {})
     {
-        return future_of_read<detail::read_value<F>>(
+        return detail::promise_of<detail::read_value<F>>(
             [&](auto receive) { read_fn_with(std::move(function), receive, time); });
     }
     template <class F>
@@ -177,9 +176,7 @@ public:
     /// Another handle, whose reads need no quorum. They wait until `min_index` is applied here.
     result<group> local(uint64_t min_index = 0) const
     {
-        result<group> made = detail::make<raftcore_group_local, group>(raw(), min_index);
-        if (made) made->is_local_ = true;
-        return made;
+        return detail::make<raftcore_group_local, group>(raw(), min_index);
     }
     /// The index of the last command that was applied here. It never waits.
     result<uint64_t> index() const { return detail::get<raftcore_group_index>(uint64_t(), raw()); }
@@ -188,11 +185,10 @@ public:
     {
         return detail::get<raftcore_group_barrier>(uint64_t(), raw(), detail::milliseconds(time));
     }
-    cancelling_future<uint64_t> barrier_async(timeout time = {})
+    std::future<result<uint64_t>> barrier_async(timeout time = {})
     {
-        auto started = detail::later<raftcore_group_barrier_async, uint64_t, uint64_t>(
+        return detail::later<raftcore_group_barrier_async, uint64_t, uint64_t>(
             raw(), detail::milliseconds(time));
-        return {std::move(started), raw()};
     }
     /// Returns the index once it is above `known_index`.
     result<uint64_t> wait_for_newer(uint64_t known_index, timeout time = {})
@@ -200,11 +196,10 @@ public:
         return detail::get<raftcore_group_wait_for_newer>(
             uint64_t(), raw(), known_index, detail::milliseconds(time));
     }
-    cancelling_future<uint64_t> wait_for_newer_async(uint64_t known_index, timeout time = {})
+    std::future<result<uint64_t>> wait_for_newer_async(uint64_t known_index, timeout time = {})
     {
-        auto started = detail::later<raftcore_group_wait_for_newer_async, uint64_t, uint64_t>(
+        return detail::later<raftcore_group_wait_for_newer_async, uint64_t, uint64_t>(
             raw(), known_index, detail::milliseconds(time));
-        return {std::move(started), raw()};
     }
 
     /// A session, whose calls wait so long at most.
@@ -258,11 +253,10 @@ public:
         return detail::act<raftcore_group_wait_until_voter>(raw(), host,
                                                             detail::milliseconds(time));
     }
-    cancelling_future<void> wait_until_voter_async(uint64_t host, timeout time = {})
+    std::future<result<>> wait_until_voter_async(uint64_t host, timeout time = {})
     {
-        auto started = detail::later<raftcore_group_wait_until_voter_async, void>(
+        return detail::later<raftcore_group_wait_until_voter_async, void>(
             raw(), host, detail::milliseconds(time));
-        return {std::move(started), raw()};
     }
     /// Adds `new_host`, waits until it votes, and removes `old_host`. `time` covers all steps.
     result<> replace_member(uint64_t old_host, uint64_t new_host, const std::string &address,
@@ -304,11 +298,10 @@ public:
         return detail::get<raftcore_group_watch_leadership>(
             uint64_t(), raw(), known_term, detail::milliseconds(time));
     }
-    cancelling_future<uint64_t> watch_leadership_async(uint64_t known_term, timeout time = {})
+    std::future<result<uint64_t>> watch_leadership_async(uint64_t known_term, timeout time = {})
     {
-        auto started = detail::later<raftcore_group_watch_leadership_async, uint64_t, uint64_t>(
+        return detail::later<raftcore_group_watch_leadership_async, uint64_t, uint64_t>(
             raw(), known_term, detail::milliseconds(time));
-        return {std::move(started), raw()};
     }
     /// Runs `work` on a thread of its own each time that this member begins to lead, and signals it
     /// to stop when that ends. This goes on until the result is destroyed or the group ends.
@@ -336,11 +329,10 @@ public:
         return detail::act<raftcore_group_wait_until_safe_to_stop>(
             raw(), detail::milliseconds(time));
     }
-    cancelling_future<void> wait_until_safe_to_stop_async(timeout time = {})
+    std::future<result<>> wait_until_safe_to_stop_async(timeout time = {})
     {
-        auto started = detail::later<raftcore_group_wait_until_safe_to_stop_async, void>(
+        return detail::later<raftcore_group_wait_until_safe_to_stop_async, void>(
             raw(), detail::milliseconds(time));
-        return {std::move(started), raw()};
     }
 
     /// Writes a backup to a binary stream, and returns the index of its last command; see
@@ -441,17 +433,8 @@ public:
         return detail::make<raftcore_group_status, group_state>(raw());
     }
 
-protected:
-    /// A program may drop the future of a linearizable read, and rely on its function.
-    template <class T, class Begin> cancelling_future<T> future_of_read(Begin begin)
-    {
-        auto started = detail::promise_of<T>(begin);
-        return {std::move(started), is_local_ ? raw() : nullptr};
-    }
-
 private:
     detail::group_handle raw_;
-    bool is_local_ = false;
 };
 
 } // namespace raftcore

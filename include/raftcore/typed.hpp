@@ -119,9 +119,9 @@ public:
     {
         return flatten<F>(read_fn(with_machine(std::move(function)), time));
     }
-    template <class F> cancelling_future<read_value<F>> read_async(F function, timeout time = {})
+    template <class F> std::future<result<read_value<F>>> read_async(F function, timeout time = {})
     {
-        return future_of_read<read_value<F>>(
+        return detail::promise_of<read_value<F>>(
             [&](auto receive) { read_with(std::move(function), receive, time); });
     }
     template <class F>

@@ -172,16 +172,6 @@ static void work_that_throws_starts_again_in_a_later_term([[maybe_unused]] host 
 #endif
 }
 
-static void a_destroyed_future_cancels_its_local_read(host &all)
-{
-    lease_group group = open_lease(all, 21);
-    const auto captured = std::make_shared<int>();
-    auto waiting = group.local(9).value().read_fn_async([captured] {}, 24h);
-    CHECK(captured.use_count() == 2);
-    waiting = {};
-    wait_until([&] { return captured.use_count() == 1; });
-}
-
 static void groups_open_all_or_none_and_release_their_state_machines(host &all)
 {
     const auto first = std::make_shared<lease>(), second = std::make_shared<lease>();
@@ -245,7 +235,6 @@ int main()
     a_read_releases_its_captures_also_when_it_never_runs(all);
     the_leader_works_until_its_task_is_destroyed(all);
     work_that_throws_starts_again_in_a_later_term(all);
-    a_destroyed_future_cancels_its_local_read(all);
     groups_open_all_or_none_and_release_their_state_machines(all);
     a_typed_group_is_upgraded_and_a_skipped_command_is_a_rejection(all);
 }
