@@ -52,6 +52,19 @@ fn the_excess_of_an_overload_is_refused_at_once_and_reads_go_on() {
 }
 
 #[test]
+fn members_stay_ready_while_all_hosts_are_overloaded() {
+    let (mut engines, mut calls) = (slow_group(), Vec::new());
+    for tick in 0..200 {
+        (1..=3).for_each(|host| calls.extend(engines.propose_many(host, "x", 30)));
+        engines.run(TICK);
+        // The first windows were filled before the speed was known.
+        assert!(tick < 40 || (1..=3).all(|host| engines.status(host).is_ready), "tick {tick}");
+    }
+    engines.run(CALL_TIMEOUT);
+    assert_eq!(outcomes(&engines, &calls)[2], 0);
+}
+
+#[test]
 fn a_burst_that_fits_into_its_timeout_succeeds() {
     let mut engines = slow_group();
     let calls = engines.propose_many(2, "x", 3800);

@@ -33,6 +33,8 @@ pub(crate) struct Proposal {
     pub(crate) deadline: Duration,
     /// Whether it is being repeated because a snapshot hides the outcome of an earlier attempt.
     may_be_applied: bool,
+    /// Its place in the order of the calls.
+    number: u64,
 }
 
 impl Proposal {
@@ -42,7 +44,7 @@ impl Proposal {
         command: Vec<u8>,
         deadline: Duration,
     ) -> Self {
-        Self { caller, kind, command, deadline, may_be_applied: false }
+        Self { caller, kind, command, deadline, may_be_applied: false, number: 0 }
     }
 
     const fn bytes(&self) -> usize {
@@ -89,6 +91,8 @@ pub(crate) struct Forwarded {
 pub(crate) struct Proposals {
     origin: Origin,
     next: u64,
+    /// How many commands were queued so far.
+    pushed: u64,
     queue: VecDeque<Proposal>,
     queued_bytes: usize,
     /// Sorted by their first calls.
@@ -123,6 +127,7 @@ impl Proposals {
         Self {
             origin,
             next: 1,
+            pushed: 0,
             queue: VecDeque::new(),
             queued_bytes: 0,
             in_flight: VecDeque::new(),
@@ -140,7 +145,8 @@ impl Proposals {
 
     pub(crate) fn push(&mut self, proposal: Proposal) {
         self.queued_bytes += proposal.bytes();
-        self.queue.push_back(proposal);
+        self.pushed += 1;
+        self.queue.push_back(Proposal { number: self.pushed, ..proposal });
     }
 
     /// Lets a command of the host itself overtake those that wait.
@@ -280,11 +286,15 @@ impl Proposals {
         batch.forwarded.into_iter().chain(std::mem::take(&mut self.forwarded)).collect()
     }
 
-    /// Puts commands back at the front of the queue.
+    /// Puts commands back into the queue, behind earlier ones that have come back before them.
     fn put_back(&mut self, calls: Vec<Proposal>) {
+        let first = calls.first().map_or(0, |proposal| proposal.number);
+        let earlier = self.queue.iter().take_while(|proposal| proposal.number < first).count();
+        self.queue.rotate_left(earlier);
         for proposal in calls.into_iter().rev().filter(|proposal| proposal.caller.is_some()) {
             self.push_front(proposal);
         }
+        self.queue.rotate_right(earlier);
     }
 
     /// On a follower: the next part for the leader of this term.
@@ -366,6 +376,7 @@ impl Proposals {
         out: &mut Outbox,
     ) -> Option<Vec<Proposal>> {
         if part.origin != self.origin {
+            self.window.on_other(part.origin);
             return None;
         }
         let flight = self.remove_flight(part.first)?;
@@ -534,6 +545,21 @@ mod tests {
         let (_, _, calls) = proposals.next_part(Vec::new());
         let kinds: Vec<_> = calls.iter().map(|proposal| proposal.kind).collect();
         assert_eq!(kinds, [Kind::RemoveMember, Kind::AddMember]);
+    }
+
+    #[test]
+    fn commands_that_the_leader_has_not_taken_keep_their_order() {
+        let mut proposals = Proposals::new(Origin(7));
+        for call in 1..=3 {
+            proposals.push(proposal(call));
+            proposals.next_to_forward(5, Duration::ZERO).unwrap();
+        }
+        proposals.push(proposal(4));
+        (1..=3).for_each(|first| {
+            proposals.on_not_proposed(Origin(7), first, None, &mut Outbox::default());
+        });
+        let calls: Vec<u8> = proposals.queue.iter().map(|proposal| proposal.command[0]).collect();
+        assert_eq!(calls, [1, 2, 3, 4]);
     }
 
     #[test]

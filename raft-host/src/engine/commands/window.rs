@@ -6,6 +6,8 @@
 
 use std::time::Duration;
 
+use crate::engine::formats::command::Origin;
+
 /// The window before anything is known, and after a pause.
 const FIRST_SIZE: usize = 64;
 /// The window grows by this factor in a round trip, and stays within this factor of what is used.
@@ -13,19 +15,27 @@ const GROWTH: usize = 4;
 /// A forecast reaches at most this many times as far as the overload has been observed. The next
 /// commands may be much quicker.
 const FORECAST_FACTOR: u32 = 4;
+/// A host shares the state machine if it had commands in one of the last so many batches.
+const RECENT_BATCHES: u64 = 4;
+/// Limit for the hosts that are counted. In a replay, each start of a host counts as another one.
+const MAX_OTHERS: usize = 16;
 
 #[derive(Debug)]
 pub(crate) struct Window {
     size: usize,
     /// The most commands that were in flight since the last tick.
     peak: usize,
-    /// Since the window has kept commands waiting: the time spent in `apply`, and the time for each
-    /// of this host's commands in the last two batches.
+    /// Since the window has kept commands waiting: the time spent in `apply`, the time for each
+    /// command in the last two batches, and how many commands there were: in all, and of this host.
     busy: Duration,
     paces: [Duration; 2],
+    commands: (usize, usize),
     /// The size and the time of an earlier batch, and the time that a batch of any size takes.
     compared: (usize, Duration),
     overhead: Duration,
+    /// The number of batches so far, and the other hosts with the last batch that they were in.
+    batches: u64,
+    others: Vec<(Origin, u64)>,
 }
 
 /// A batch that the state machine has applied.
@@ -43,8 +53,11 @@ impl Window {
             peak: 0,
             busy: zero,
             paces: [zero; 2],
+            commands: (0, 0),
             compared: (0, zero),
             overhead: zero,
+            batches: 0,
+            others: Vec::new(),
         }
     }
 
@@ -56,7 +69,16 @@ impl Window {
         self.peak = self.peak.max(in_flight);
     }
 
-    /// The window is to hold as many commands as are applied within `budget`.
+    /// The current batch has commands of another host.
+    pub(super) fn on_other(&mut self, origin: Origin) {
+        self.others.retain(|(other, _)| *other != origin);
+        if self.others.len() < MAX_OTHERS {
+            self.others.push((origin, self.batches));
+        }
+    }
+
+    /// The windows of all hosts together are to hold as many commands as are applied within
+    /// `budget`.
     pub(crate) fn on_applied(&mut self, sample: &Sample, budget: Duration) {
         let Sample { commands, own_commands, took } = *sample;
         if commands == 0 {
@@ -67,13 +89,15 @@ impl Window {
         let budget = budget.max(self.overhead * 2);
         let grown = self.size.max(FIRST_SIZE) + own_commands * (GROWTH - 1);
         let fitting = commands as f64 * budget.as_secs_f64() / took.as_secs_f64().max(1e-9);
-        self.size = (fitting as usize).clamp(1, grown.min(FIRST_SIZE.max(self.peak * GROWTH)));
+        self.batches += 1;
+        self.others.retain(|(_, batch)| batch + RECENT_BATCHES >= self.batches);
+        let share = fitting as usize / (self.others.len() + 1);
+        self.size = share.clamp(1, grown.min(FIRST_SIZE.max(self.peak * GROWTH)));
         self.busy += took;
-        if own_commands > 0 {
-            // In a full window the overhead is at most half of the time.
-            let took = took.min(took.saturating_sub(self.overhead) * 2);
-            self.paces = [self.paces[1], took.div_f64(own_commands as f64)];
-        }
+        self.commands = (self.commands.0 + commands, self.commands.1 + own_commands);
+        // In a full window the overhead is at most half of the time.
+        let took = took.min(took.saturating_sub(self.overhead) * 2);
+        self.paces = [self.paces[1], took.div_f64(commands as f64)];
     }
 
     /// Draws a line through two batches of clearly different sizes.
@@ -89,15 +113,18 @@ impl Window {
         self.size = self.size.min(FIRST_SIZE.max(self.peak * GROWTH));
         self.peak = in_flight;
         if is_queue_empty {
-            (self.busy, self.paces) = Default::default();
+            (self.busy, self.paces, self.commands) = Default::default();
         }
     }
 
     /// Whether a command behind so many others will not be applied in the time that it has left.
     pub(super) fn is_too_late(&self, ahead: usize, left: Duration) -> bool {
         // One slow command says nothing about the others. The result comes with its whole batch.
-        let pace = self.paces[0].min(self.paces[1]);
+        let pace = self.paces[0].min(self.paces[1]).as_secs_f64();
+        // Other hosts' commands come in between, at most a window of each.
+        let (all, own) = self.commands;
+        let dilution = (all as f64 / own.max(1) as f64).min((self.others.len() + 1) as f64);
         left <= self.busy * FORECAST_FACTOR
-            && pace.as_secs_f64() * (ahead + self.size) as f64 > left.as_secs_f64()
+            && pace * dilution * (ahead + self.size) as f64 > left.as_secs_f64()
     }
 }

@@ -29,7 +29,7 @@ struct Results {
     unknown: Option<Error>,
 }
 
-/// How long one batch of this host's commands may keep the state machine busy. One more waits
+/// How long one batch of commands may keep the state machine busy. One more waits
 /// meanwhile, so the member stays ready, and a read waits for a small part of its timeout.
 fn apply_budget(context: &Context) -> Duration {
     (context.election_timeout() / 3).min(context.settings.options.timeout / 10)

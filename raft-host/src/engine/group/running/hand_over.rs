@@ -160,6 +160,7 @@ impl Running {
                 voter.leaving.is_none(),
                 Reverse(health),
                 self.may_transfer_to(voter.id, context),
+                reports_vitals(self.route_of(voter), context),
                 seen.vitals.applied,
                 mix(self.tag.group.0 ^ mix(voter.id.0)),
             );

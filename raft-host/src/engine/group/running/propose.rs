@@ -10,7 +10,7 @@ use crate::engine::formats::Version;
 use crate::engine::formats::command::{Kind, register};
 use crate::engine::formats::frame::GroupFrame;
 use crate::engine::ids::Endpoint;
-use crate::engine::peers::MAX_UNSENT_BEFORE_COMMANDS;
+use crate::engine::peers::{MAX_UNSENT_BEFORE_COMMANDS, MAX_UNSENT_BEFORE_ENTRIES};
 use crate::engine::state::members::Member;
 use crate::error::{Error, ErrorKind};
 
@@ -36,7 +36,12 @@ impl Running {
         } else if self.calls.proposals.is_waiting()
             && let Some(leader) = self.leader()
         {
-            while context.peers.has_room(leader, MAX_UNSENT_BEFORE_COMMANDS)
+            // Other groups' entries may keep the connection full. One part still gets through.
+            let limit = |in_flight| match in_flight {
+                0 => MAX_UNSENT_BEFORE_ENTRIES,
+                _ => MAX_UNSENT_BEFORE_COMMANDS,
+            };
+            while context.peers.has_room(leader, limit(self.calls.proposals.in_flight()))
                 && let Some(part) =
                     self.calls.proposals.next_to_forward(term, context.out.stopwatch)
             {
