@@ -1383,7 +1383,7 @@ typedef int32_t raftcore_health;
 #define RAFTCORE_HEALTH_SLOW_DISK 2
 /// It lacks entries, or they wait for its state machine.
 #define RAFTCORE_HEALTH_BEHIND 3
-/// Only the reserve is left of its disk.
+/// Only the reserve and the room for a snapshot are left of its disk.
 #define RAFTCORE_HEALTH_DISK_FULL 4
 /// Its host is connected, but has not opened the group, or has stopped in it.
 #define RAFTCORE_HEALTH_NOT_RUNNING 5

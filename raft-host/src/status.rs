@@ -127,7 +127,7 @@ pub enum Health {
     SlowDisk,
     /// It lacks entries, or they wait for its state machine.
     Behind,
-    /// Only the reserve is left of its disk.
+    /// Only the reserve and the room for a snapshot are left of its disk.
     DiskFull,
     /// Its host is connected, but has not opened the group, or has stopped in it.
     NotRunning,

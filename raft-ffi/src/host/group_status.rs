@@ -23,7 +23,7 @@ pub const RAFTCORE_HEALTH_HEALTHY: raftcore_health = 1;
 pub const RAFTCORE_HEALTH_SLOW_DISK: raftcore_health = 2;
 /// It lacks entries, or they wait for its state machine.
 pub const RAFTCORE_HEALTH_BEHIND: raftcore_health = 3;
-/// Only the reserve is left of its disk.
+/// Only the reserve and the room for a snapshot are left of its disk.
 pub const RAFTCORE_HEALTH_DISK_FULL: raftcore_health = 4;
 /// Its host is connected, but has not opened the group, or has stopped in it.
 pub const RAFTCORE_HEALTH_NOT_RUNNING: raftcore_health = 5;

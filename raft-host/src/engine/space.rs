@@ -47,6 +47,7 @@ impl Space {
             segment_bytes: log.segment_bytes,
             growth_per_survey: (log.segment_bytes / 2).min(options.snapshot_bytes / 4).max(1),
             free: u64::MAX,
+            free_without_log: u64::MAX,
             is_survey_due: true,
             ..Self::default()
         }
@@ -103,6 +104,12 @@ impl Space {
 
     pub(crate) const fn claim(&mut self, bytes: u64) {
         self.claimed = self.claimed.saturating_add(bytes);
+    }
+
+    /// Limit for the entries that wait to be applied. They count several times: in the room for the
+    /// next snapshot, and while old files are copied. They must not fill the disk for other groups.
+    pub(crate) const fn max_backlog_bytes(&self) -> u64 {
+        self.free_without_log / 8
     }
 
     pub(crate) const fn has_room_for(&self, bytes: u64) -> bool {

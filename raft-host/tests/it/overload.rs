@@ -115,6 +115,34 @@ fn a_slow_follower_takes_no_more_entries_and_catches_up_from_a_snapshot() {
 }
 
 #[test]
+fn the_backlog_of_a_leader_that_hangs_does_not_delay_the_others() {
+    let mut engines = Engines::founded_with(3, 1, |options| options.snapshot_bytes = 100_000);
+    engines.hang(1, true);
+    for _ in 0..50 {
+        let call = engines.propose(2, &format!("reject{}", "x".repeat(20_000)));
+        let took = engines.run_until(|engines| engines.answer(call).is_some());
+        assert!(took <= 2 * TICK, "{took:?}");
+        engines.run(TICK);
+    }
+    assert_ne!(engines.status(2).leader, Some(1));
+}
+
+#[test]
+fn a_state_machine_that_hangs_does_not_fill_a_small_disk() {
+    for hanging in [&[3][..], &[1, 2, 3]] {
+        let mut engines = Engines::founded(3);
+        (1..=3).for_each(|host| engines.disks[&host].set_capacity(Some(2 << 20)));
+        hanging.iter().for_each(|host| engines.hang(*host, true));
+        for _ in 0..200 {
+            engines.propose(2, &format!("reject{}", "x".repeat(20_000)));
+            engines.run(TICK);
+            assert!(!engines.sides[&3].outside.metrics.is_space_short, "{hanging:?}");
+        }
+        assert!(!engines.sides[&1].outside.metrics.is_space_short, "{hanging:?}");
+    }
+}
+
+#[test]
 fn forwarded_commands_wait_while_the_connection_is_full() {
     let mut engines = Engines::founded_with(2, 3, |options| options.log.segment_bytes = 8 << 20);
     engines.sides.get_mut(&2).unwrap().outside.is_congested = true;

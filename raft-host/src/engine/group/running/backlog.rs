@@ -7,6 +7,7 @@ use raftcore::{Entries, Index};
 use super::Running;
 use crate::engine::context::Context;
 use crate::engine::snapshots::schedule::ENTRY_BYTES;
+use crate::engine::state::members::Member;
 
 #[derive(Default)]
 pub(super) struct Backlog {
@@ -49,6 +50,7 @@ impl Running {
         }
         let commit = std::mem::replace(&mut self.backlog.commit, self.node.hard_state().commit);
         let limit = self.snapshots.interval_bytes(&context.settings.options);
+        let limit = limit.min(context.disk.space.max_backlog_bytes());
         self.backlog.is_late = applied < commit;
         self.backlog.is_too_long = self.backlog.is_late && context.backlog_bytes > limit;
         if self.backlog.is_too_long
@@ -58,5 +60,12 @@ impl Running {
                           takes no more entries until it has applied those that wait";
             context.warn(self.tag.group, reason.to_owned());
         }
+    }
+
+    /// On the leader: whether new commands must wait for its backlog. They need not if a voter
+    /// without one is going to take over.
+    pub(super) fn is_overloaded(&self, context: &Context) -> bool {
+        let is_free = |voter: &Member| !self.observe(voter, context).vitals.has_backlog;
+        self.backlog.is_too_long && !self.successors(context).any(is_free)
     }
 }

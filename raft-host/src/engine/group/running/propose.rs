@@ -70,9 +70,8 @@ impl Running {
         self.wake(context);
         let (term, time) = (self.term(), self.next_time(context));
         let refusal = self.refusal(context);
-        // A learner may apply faster than the leader, and would fill its log.
-        let is_overloaded = self.backlog.is_too_long && !self.health.keeps_up();
-        let may_append = refusal.is_none() && !context.disk.is_space_short && !is_overloaded;
+        let may_append =
+            refusal.is_none() && !context.disk.is_space_short && !self.is_overloaded(context);
         let proposals = &mut self.calls.proposals;
         while let Some(batch) = proposals.next_batch(time) {
             let has_room = may_append && context.disk.space.admit(batch.entry.len() as u64);
