@@ -86,9 +86,13 @@ impl Simulator {
             let episode = self.watch_after(feature, self.plan.progress_bound(), 6 * timeout);
             episode.unfit = (time >= least).then_some(host);
         } else {
-            // With still slower disks, elections time out.
-            let time = timeout / if feature == Feature::SlowDisk { 8 } else { 4 };
-            (0..HOSTS).for_each(|host| self.make_unwell(feature, host, time));
+            // The disks count as slow. With still slower ones, elections time out.
+            for host in 0..HOSTS {
+                self.make_unwell(feature, host, timeout * 35 / 100);
+                if feature == Feature::SlowDisk {
+                    self.world.hosts[host].timed_operations = 1;
+                }
+            }
             self.watch_after(feature, 12 * timeout, 36 * timeout);
         }
     }
