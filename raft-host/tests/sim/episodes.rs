@@ -122,8 +122,13 @@ impl Simulator {
     }
 
     pub(crate) fn send_burst(&mut self, group: usize, until: u64) {
-        let time = self.plan.timeout / CAPACITY;
-        self.hosts[..HOSTS].iter_mut().for_each(|host| host.apply_time = time);
+        for state in &mut self.hosts[..HOSTS] {
+            state.apply_time = self.plan.timeout / CAPACITY;
+            // A host whose volume is full for a moment falls behind, and cannot catch up either.
+            if state.had_space_at + self.plan.timeout < self.world.now {
+                state.disturbed_at = state.disturbed_at.max(self.world.now);
+            }
+        }
         let members = self.rosters[group].members().map(place);
         let hosts: Vec<usize> = members.filter(|&host| self.world.is_up(host)).collect();
         if let Some(host) = self.random.choose(&hosts) {

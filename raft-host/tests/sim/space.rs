@@ -58,7 +58,11 @@ impl Simulator {
         }
         let (memory, used) = (state.bytes_in_memory, disk.used());
         check!(memory <= 16 * MEMORY_BYTES, "memory", "{state} has {memory} bytes in memory");
-        check!(used <= self.sizes.most(&self.plan), "disk", "{state} uses {used} bytes");
+        // Without a majority that takes entries, only the core limits those that are not committed.
+        let uncommitted: u64 =
+            state.statuses.iter().map(|it| it.last.saturating_sub(it.commit)).sum();
+        let most = self.sizes.most(&self.plan) + uncommitted * self.plan.command_filling() as u64;
+        check!(used <= most, "disk", "{state} uses {used} bytes");
         check!(
             self.world.now <= state.had_space_at + self.plan.progress_bound(),
             "volume",
