@@ -95,6 +95,21 @@ fn commands_for_a_state_machine_that_hangs_stay_out_of_the_log() {
 }
 
 #[test]
+fn commands_that_cannot_be_committed_do_not_pile_up_in_the_log() {
+    let mut engines = Engines::founded_with(2, 1, |options| options.snapshot_bytes = 1000);
+    engines.hang(2, true);
+    engines.write(1, &"x".repeat(2000));
+    engines.run(ELECTION_TIMEOUT);
+    for _ in 0..5 {
+        engines.propose_many(1, "x", 1000);
+        engines.run(2 * CALL_TIMEOUT);
+    }
+    engines.hang(2, false);
+    engines.run(ELECTION_TIMEOUT);
+    assert_eq!(engines.status(1).commands, 1 + 64);
+}
+
+#[test]
 fn a_slow_follower_takes_no_more_entries_and_catches_up_from_a_snapshot() {
     let mut engines = Engines::founded_with(3, 1, |options| options.snapshot_bytes = 100_000);
     engines.hang(3, true);

@@ -21,6 +21,9 @@ pub(crate) struct Progress {
     pub(crate) served_since: [Option<u64>; HOSTS],
     /// By host: when it last followed a leader that works.
     last_led: [u64; HOSTS],
+    /// When the leader's disk was last nearly full. It keeps no log for a member that is behind
+    /// then, so only the majority must answer.
+    leader_lacked_room: u64,
 }
 
 fn hosts_in(set: usize) -> impl Iterator<Item = usize> + Clone {
@@ -129,6 +132,9 @@ impl Simulator {
         for (host, since) in progress.served_since.iter_mut().enumerate() {
             update(since, is_whole && members >> host & 1 == 1);
         }
+        if self.leader(group).is_some_and(|leader| self.hosts[leader].is_disk_limited) {
+            self.progress[group].leader_lacked_room = now;
+        }
         for host in 0..HOSTS {
             self.check_leader(host, group);
         }
@@ -137,6 +143,7 @@ impl Simulator {
             since.inspect(|&since| self.check_success(group, set, (1 << HOSTS) - 1, since));
         }
         for (host, since) in progress.served_since.iter().enumerate() {
+            let since = since.map(|since| since.max(progress.leader_lacked_room));
             since.inspect(|&since| self.check_success(group, members, 1 << host, since));
         }
     }

@@ -58,7 +58,7 @@ impl Simulator {
         }
         let (memory, used) = (state.bytes_in_memory, disk.used());
         check!(memory <= 16 * MEMORY_BYTES, "memory", "{state} has {memory} bytes in memory");
-        // Without a majority that takes entries, only the core limits those that are not committed.
+        // Without a majority that takes entries, a window of each host is not committed.
         let uncommitted: u64 =
             state.statuses.iter().map(|it| it.last.saturating_sub(it.commit)).sum();
         let most = self.sizes.most(&self.plan) + uncommitted * self.plan.command_filling() as u64;

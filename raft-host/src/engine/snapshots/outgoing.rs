@@ -129,7 +129,9 @@ impl Outgoing {
 
     /// The connections of the snapshots that are older than the stored one of their group.
     pub(crate) fn outdated(&self, stored: impl Fn(GroupId) -> Option<Index>) -> Vec<ConnectionId> {
-        let outdated = self.streams.iter().filter(|(_, it)| Some(it.index) < stored(it.tag.group));
+        // The end of a connection that is still being dialed would be blamed on the network.
+        let announced = self.streams.iter().filter(|(_, it)| it.is_announced);
+        let outdated = announced.filter(|(_, it)| Some(it.index) < stored(it.tag.group));
         outdated.map(|(connection, _)| *connection).collect()
     }
 

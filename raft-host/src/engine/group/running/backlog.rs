@@ -15,6 +15,7 @@ pub(super) struct Backlog {
     bytes: u64,
     /// The commit index at the last tick.
     commit: Index,
+    pub(super) has_commit_advanced: bool,
     /// Whether entries that were committed then still wait.
     pub(super) is_late: bool,
     pub(super) is_too_long: bool,
@@ -51,6 +52,7 @@ impl Running {
         let commit = std::mem::replace(&mut self.backlog.commit, self.node.hard_state().commit);
         let limit = self.snapshots.interval_bytes(&context.settings.options);
         let limit = limit.min(context.disk.space.max_backlog_bytes());
+        self.backlog.has_commit_advanced = self.backlog.commit > commit;
         self.backlog.is_late = applied < commit;
         self.backlog.is_too_long = self.backlog.is_late && context.backlog_bytes > limit;
         if self.backlog.is_too_long

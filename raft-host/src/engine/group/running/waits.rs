@@ -168,9 +168,23 @@ impl Running {
         }
     }
 
+    /// Commands whose callers have given up keep their place in the window while they may still
+    /// wait in the log, to be committed or to be applied.
+    fn forget_late_commands(&mut self, context: &Context) {
+        if self.applied.position.index >= self.node.last_position().index {
+            self.calls.proposals.forget_late(context.now());
+        } else if self.health.keeps_up() && self.backlog.has_commit_advanced {
+            // A busy group always has such entries. A round ends within an election timeout, and
+            // an entry waits for two at most.
+            let applied_until = context.now().saturating_sub(context.election_timeout() * 2);
+            self.calls.proposals.forget_late(applied_until);
+        }
+    }
+
     /// Answers the calls that have what they waited for, and those whose time is over.
     pub(super) fn tick_calls(&mut self, context: &mut Context) {
         self.pursue_waits(context);
+        self.forget_late_commands(context);
         self.calls.proposals.refuse_excess(context.now(), &mut context.out);
         if self.calls.is_empty() {
             return;
@@ -188,17 +202,8 @@ impl Running {
         self.expire_waits_for_lost(context);
         let (has_leader, is_quorum_lost) = (self.leader().is_some(), self.is_quorum_lost(context));
         let has_disagreement = self.has_disagreement();
-        let is_applying = self.applied.position.index < self.node.hard_state().commit;
-        if !is_applying {
-            self.calls.proposals.forget_late(context.now());
-        } else if self.health.keeps_up() {
-            // A busy group always applies. A round ends within an election timeout, and an entry
-            // waits for two at most.
-            let applied_until = context.now().saturating_sub(context.election_timeout() * 2);
-            self.calls.proposals.forget_late(applied_until);
-        }
         let is_disk_full = context.disk.is_space_short;
-        let is_machine_late = is_applying && self.backlog.is_late;
+        let is_machine_late = self.backlog.is_late;
         let Context { peers, out, clocks, .. } = context;
         self.calls.expire(clocks.now, peers, out, |kind| {
             let reason = match kind {
