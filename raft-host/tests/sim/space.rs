@@ -1,12 +1,17 @@
 //! The memory and the disk of a host, by the rules in the guide's section "The size of a disk".
 
+use raftcore_host::Status;
+
 use crate::failure::check;
 use crate::host::{MEMORY_BYTES, SEGMENT_BYTES};
 use crate::plan::{Feature, Plan};
-use crate::simulator::{GROUPS, Simulator, seconds};
+use crate::simulator::{GROUPS, HOSTS, Simulator, seconds};
 
 /// The reserve and six files.
 const LOG_BYTES: u64 = 7 * SEGMENT_BYTES;
+/// The commands in a host's first window, and what an entry takes besides the filling of one.
+const WINDOW: u64 = 64;
+const ENTRY_BYTES: u64 = 80;
 
 /// By group: the largest snapshot so far. The tables of sessions and request ids make it grow.
 #[derive(Clone, Copy, Debug, Default)]
@@ -58,10 +63,12 @@ impl Simulator {
         }
         let (memory, used) = (state.bytes_in_memory, disk.used());
         check!(memory <= 16 * MEMORY_BYTES, "memory", "{state} has {memory} bytes in memory");
-        // Without a majority that takes entries, a window of each host is not committed.
-        let uncommitted: u64 =
-            state.statuses.iter().map(|it| it.last.saturating_sub(it.commit)).sum();
-        let most = self.sizes.most(&self.plan) + uncommitted * self.plan.command_filling() as u64;
+        // Beyond the limit for a backlog, a window of each host may wait to be committed or applied.
+        // The log may take twice the space of what it needs.
+        let waiting = |it: &Status| it.last.saturating_sub(it.applied).min(HOSTS as u64 * WINDOW);
+        let entry_bytes = ENTRY_BYTES + self.plan.command_filling() as u64;
+        let windows = 2 * entry_bytes * state.statuses.iter().map(waiting).sum::<u64>();
+        let most = self.sizes.most(&self.plan) + windows;
         check!(used <= most, "disk", "{state} uses {used} bytes");
         check!(
             self.world.now <= state.had_space_at + self.plan.progress_bound(),
