@@ -63,7 +63,7 @@ impl Simulator {
         }
         let (memory, used) = (state.bytes_in_memory, disk.used());
         check!(memory <= 16 * MEMORY_BYTES, "memory", "{state} has {memory} bytes in memory");
-        // Beyond the limit for a backlog, a window of each host may wait to be committed or applied.
+        // Beyond the limit for a backlog, each host's window may wait to be committed or applied.
         // The log may take twice the space of what it needs.
         let waiting = |it: &Status| it.last.saturating_sub(it.applied).min(HOSTS as u64 * WINDOW);
         let entry_bytes = ENTRY_BYTES + self.plan.command_filling() as u64;
