@@ -52,6 +52,8 @@ impl Simulator {
         self.world.is_up(host)
             && state.disturbed_at + self.sample_interval() <= self.world.now
             && state.hangs_until.max(state.applies_until) + self.sample_interval() <= self.world.now
+            // A turn that began on a slow disk goes on after the repair.
+            && self.world.hosts[host].busy_until <= self.world.now + self.plan.timeout
             && !state.may_stop
             && !self.is_degraded(host)
     }
