@@ -65,6 +65,17 @@ fn a_leader_with_a_full_disk_hands_over_and_its_commands_wait_for_that() {
 }
 
 #[test]
+fn a_full_leader_hands_over_to_a_member_that_may_reach_more_voters() {
+    let mut engines = Engines::founded(3);
+    fill_disks(&mut engines, &[1]);
+    engines.stop(2);
+    engines.run(4 * ELECTION_TIMEOUT);
+    assert_eq!(engines.status(1).leader, Some(3));
+    // It reaches no more either. Reads go on.
+    engines.commands(3);
+}
+
+#[test]
 fn commands_are_refused_while_a_majority_has_no_room_and_nobody_hands_over() {
     for full in [&[1, 2, 3][..], &[1, 2], &[2, 3]] {
         let mut engines = Engines::founded(3);

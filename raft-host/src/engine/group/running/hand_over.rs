@@ -92,8 +92,11 @@ impl Running {
 
     /// The voters that would lead better than this member.
     fn better_voters(&self, context: &mut Context) -> Vec<MemberId> {
-        // Without room this member may fail to store its vote, and then nobody would lead.
-        if !self.is_majority(|voter| self.health_of(voter, context).can_store()) {
+        // The successor needs a majority with room. It may reach a voter that is down from here. If
+        // it does not, it needs the vote of this member, which must have room for that.
+        let can_vote = context.disk.folder.allocated_bytes() > 0;
+        let may_store = |health: Health| health.can_store() || health == Health::Down && can_vote;
+        if !self.is_majority(|voter| may_store(self.health_of(voter, context))) {
             return Vec::new();
         }
         let (own, timeout) = (self.observe_self(context), context.election_timeout());
