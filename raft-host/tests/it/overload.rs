@@ -158,6 +158,18 @@ fn a_state_machine_that_hangs_does_not_fill_a_small_disk() {
 }
 
 #[test]
+fn commands_that_cannot_be_committed_do_not_fill_a_small_disk() {
+    let mut engines = Engines::founded(2);
+    (1..=2).for_each(|host| engines.disks[&host].set_capacity(Some(2 << 20)));
+    engines.hang(2, true);
+    for _ in 0..200 {
+        engines.propose(1, &format!("reject{}", "x".repeat(20_000)));
+        engines.run(TICK);
+        assert!(!engines.sides[&1].outside.metrics.is_space_short);
+    }
+}
+
+#[test]
 fn forwarded_commands_wait_while_the_connection_is_full() {
     let mut engines = Engines::founded_with(2, 3, |options| options.log.segment_bytes = 8 << 20);
     engines.sides.get_mut(&2).unwrap().outside.is_congested = true;

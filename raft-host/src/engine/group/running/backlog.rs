@@ -19,6 +19,8 @@ pub(super) struct Backlog {
     /// Whether entries that were committed then still wait.
     pub(super) is_late: bool,
     pub(super) is_too_long: bool,
+    /// Whether it is too long because nothing is committed.
+    is_blocked: bool,
 }
 
 impl Backlog {
@@ -54,7 +56,11 @@ impl Running {
         let limit = limit.min(context.disk.space.max_backlog_bytes());
         self.backlog.has_commit_advanced = self.backlog.commit > commit;
         self.backlog.is_late = applied < commit;
-        self.backlog.is_too_long = self.backlog.is_late && context.backlog_bytes > limit;
+        let is_over_limit = context.backlog_bytes > limit;
+        self.backlog.is_too_long = is_over_limit && self.backlog.is_late;
+        self.backlog.is_blocked = is_over_limit
+            && !self.backlog.has_commit_advanced
+            && self.backlog.commit < self.node.last_position().index;
         if self.backlog.is_too_long
             && self.observe_self(context).lag.delay() > context.election_timeout()
         {
@@ -68,6 +74,7 @@ impl Running {
     /// without one is going to take over.
     pub(super) fn is_overloaded(&self, context: &Context) -> bool {
         let is_free = |voter: &Member| !self.observe(voter, context).vitals.has_backlog;
-        self.backlog.is_too_long && !self.successors(context).any(is_free)
+        self.backlog.is_blocked
+            || self.backlog.is_too_long && !self.successors(context).any(is_free)
     }
 }
