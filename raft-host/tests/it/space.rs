@@ -209,10 +209,11 @@ fn the_log_for_a_member_that_loads_a_snapshot_does_not_fill_the_leader() {
 #[test]
 fn a_member_that_stalls_after_its_snapshot_does_not_keep_the_log_of_the_leader() {
     let mut load = loading_member();
-    load.disk(3).set_capacity(Some(load.disk(3).used() + STATE + 2 * FILE));
     load.engines.hang(3, false);
+    load.wait_until_current(3);
+    // It has no backlog, which would end the hold too.
+    load.engines.fill_disk(3, true);
     load.write(15);
-    assert!(load.engines.status(3).applied > 300, "it got the snapshot");
     assert!(load.disk(1).used() < 5 * STATE, "{} bytes", load.disk(1).used());
 }
 
