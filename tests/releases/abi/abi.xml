@@ -752,7 +752,7 @@
         <var-decl name='count' type-id='type-id-12' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_member' size-in-bits='640' is-struct='yes' visibility='default' id='type-id-58'>
+    <class-decl name='raftcore_member' size-in-bits='704' is-struct='yes' visibility='default' id='type-id-58'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='host' type-id='type-id-9' visibility='default'/>
       </data-member>
@@ -789,10 +789,16 @@
       <data-member access='public' layout-offset-in-bits='608'>
         <var-decl name='reserved3' type-id='type-id-14' visibility='default'/>
       </data-member>
+      <data-member access='public' layout-offset-in-bits='640'>
+        <var-decl name='health' type-id='type-id-60' visibility='default'/>
+      </data-member>
+      <data-member access='public' layout-offset-in-bits='672'>
+        <var-decl name='reserved4' type-id='type-id-14' visibility='default'/>
+      </data-member>
     </class-decl>
-    <class-decl name='raftcore_members' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-60'>
+    <class-decl name='raftcore_members' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-61'>
       <data-member access='public' layout-offset-in-bits='0'>
-        <var-decl name='items' type-id='type-id-61' visibility='default'/>
+        <var-decl name='items' type-id='type-id-62' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='64'>
         <var-decl name='count' type-id='type-id-12' visibility='default'/>
@@ -801,7 +807,7 @@
         <var-decl name='stride' type-id='type-id-12' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_message' size-in-bits='1152' is-struct='yes' visibility='default' id='type-id-62'>
+    <class-decl name='raftcore_message' size-in-bits='1152' is-struct='yes' visibility='default' id='type-id-63'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='to' type-id='type-id-9' visibility='default'/>
       </data-member>
@@ -827,7 +833,7 @@
         <var-decl name='reject_hint' type-id='type-id-9' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='512'>
-        <var-decl name='kind' type-id='type-id-63' visibility='default'/>
+        <var-decl name='kind' type-id='type-id-64' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='544'>
         <var-decl name='reject' type-id='type-id-14' visibility='default'/>
@@ -839,18 +845,18 @@
         <var-decl name='context' type-id='type-id-15' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='832'>
-        <var-decl name='entries' type-id='type-id-64' visibility='default'/>
+        <var-decl name='entries' type-id='type-id-65' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='1024'>
-        <var-decl name='snapshot' type-id='type-id-65' visibility='default'/>
+        <var-decl name='snapshot' type-id='type-id-66' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='1088'>
         <var-decl name='response_number' type-id='type-id-9' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_messages' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-66'>
+    <class-decl name='raftcore_messages' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-67'>
       <data-member access='public' layout-offset-in-bits='0'>
-        <var-decl name='items' type-id='type-id-67' visibility='default'/>
+        <var-decl name='items' type-id='type-id-68' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='64'>
         <var-decl name='count' type-id='type-id-12' visibility='default'/>
@@ -859,7 +865,7 @@
         <var-decl name='stride' type-id='type-id-12' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_metric_values' size-in-bits='896' is-struct='yes' visibility='default' id='type-id-68'>
+    <class-decl name='raftcore_metric_values' size-in-bits='896' is-struct='yes' visibility='default' id='type-id-69'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='struct_size' type-id='type-id-12' visibility='default'/>
       </data-member>
@@ -906,7 +912,7 @@
         <var-decl name='authority_days' type-id='type-id-5' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_metrics' size-in-bits='6848' is-struct='yes' visibility='default' id='type-id-69'>
+    <class-decl name='raftcore_metrics' size-in-bits='6848' is-struct='yes' visibility='default' id='type-id-70'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='struct_size' type-id='type-id-12' visibility='default'/>
       </data-member>
@@ -941,21 +947,21 @@
         <var-decl name='sends_skipped' type-id='type-id-9' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='704'>
-        <var-decl name='received' type-id='type-id-70' visibility='default'/>
+        <var-decl name='received' type-id='type-id-71' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='2752'>
-        <var-decl name='sent' type-id='type-id-70' visibility='default'/>
+        <var-decl name='sent' type-id='type-id-71' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='4800'>
-        <var-decl name='refused' type-id='type-id-70' visibility='default'/>
+        <var-decl name='refused' type-id='type-id-71' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_new_group' size-in-bits='256' is-struct='yes' visibility='default' id='type-id-71'>
+    <class-decl name='raftcore_new_group' size-in-bits='256' is-struct='yes' visibility='default' id='type-id-72'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='id' type-id='type-id-9' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='64'>
-        <var-decl name='machine' type-id='type-id-72' visibility='default'/>
+        <var-decl name='machine' type-id='type-id-73' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='128'>
         <var-decl name='members' type-id='type-id-53' visibility='default'/>
@@ -964,9 +970,9 @@
         <var-decl name='member_count' type-id='type-id-12' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_new_groups' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-73'>
+    <class-decl name='raftcore_new_groups' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-74'>
       <data-member access='public' layout-offset-in-bits='0'>
-        <var-decl name='items' type-id='type-id-74' visibility='default'/>
+        <var-decl name='items' type-id='type-id-75' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='64'>
         <var-decl name='count' type-id='type-id-12' visibility='default'/>
@@ -975,7 +981,7 @@
         <var-decl name='stride' type-id='type-id-12' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_node_state' size-in-bits='896' is-struct='yes' visibility='default' id='type-id-75'>
+    <class-decl name='raftcore_node_state' size-in-bits='896' is-struct='yes' visibility='default' id='type-id-76'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='struct_size' type-id='type-id-12' visibility='default'/>
       </data-member>
@@ -1013,7 +1019,7 @@
         <var-decl name='uncommitted_bytes' type-id='type-id-9' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='768'>
-        <var-decl name='role' type-id='type-id-76' visibility='default'/>
+        <var-decl name='role' type-id='type-id-77' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='800'>
         <var-decl name='faulted' type-id='type-id-14' visibility='default'/>
@@ -1025,7 +1031,7 @@
         <var-decl name='reserved' type-id='type-id-14' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_peer' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-77'>
+    <class-decl name='raftcore_peer' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-78'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='id' type-id='type-id-9' visibility='default'/>
       </data-member>
@@ -1033,7 +1039,7 @@
         <var-decl name='context' type-id='type-id-15' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_progress' size-in-bits='576' is-struct='yes' visibility='default' id='type-id-78'>
+    <class-decl name='raftcore_progress' size-in-bits='576' is-struct='yes' visibility='default' id='type-id-79'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='id' type-id='type-id-9' visibility='default'/>
       </data-member>
@@ -1053,7 +1059,7 @@
         <var-decl name='inflight_bytes' type-id='type-id-9' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='384'>
-        <var-decl name='state' type-id='type-id-79' visibility='default'/>
+        <var-decl name='state' type-id='type-id-80' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='416'>
         <var-decl name='is_learner' type-id='type-id-14' visibility='default'/>
@@ -1071,9 +1077,9 @@
         <var-decl name='reserved' type-id='type-id-14' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_progresses' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-80'>
+    <class-decl name='raftcore_progresses' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-81'>
       <data-member access='public' layout-offset-in-bits='0'>
-        <var-decl name='items' type-id='type-id-81' visibility='default'/>
+        <var-decl name='items' type-id='type-id-82' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='64'>
         <var-decl name='count' type-id='type-id-12' visibility='default'/>
@@ -1082,15 +1088,15 @@
         <var-decl name='stride' type-id='type-id-12' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_proposed' size-in-bits='384' is-struct='yes' visibility='default' id='type-id-82'>
+    <class-decl name='raftcore_proposed' size-in-bits='384' is-struct='yes' visibility='default' id='type-id-83'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='struct_size' type-id='type-id-12' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='64'>
-        <var-decl name='outcome' type-id='type-id-83' visibility='default'/>
+        <var-decl name='outcome' type-id='type-id-84' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='96'>
-        <var-decl name='replace_reason' type-id='type-id-84' visibility='default'/>
+        <var-decl name='replace_reason' type-id='type-id-85' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='128'>
         <var-decl name='term' type-id='type-id-9' visibility='default'/>
@@ -1105,7 +1111,7 @@
         <var-decl name='leader' type-id='type-id-9' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_read_state' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-85'>
+    <class-decl name='raftcore_read_state' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-86'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='index' type-id='type-id-9' visibility='default'/>
       </data-member>
@@ -1113,9 +1119,9 @@
         <var-decl name='context' type-id='type-id-15' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_read_states' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-86'>
+    <class-decl name='raftcore_read_states' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-87'>
       <data-member access='public' layout-offset-in-bits='0'>
-        <var-decl name='items' type-id='type-id-87' visibility='default'/>
+        <var-decl name='items' type-id='type-id-88' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='64'>
         <var-decl name='count' type-id='type-id-12' visibility='default'/>
@@ -1124,7 +1130,7 @@
         <var-decl name='stride' type-id='type-id-12' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_ready' size-in-bits='1536' is-struct='yes' visibility='default' id='type-id-88'>
+    <class-decl name='raftcore_ready' size-in-bits='1536' is-struct='yes' visibility='default' id='type-id-89'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='struct_size' type-id='type-id-12' visibility='default'/>
       </data-member>
@@ -1132,28 +1138,28 @@
         <var-decl name='number' type-id='type-id-9' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='128'>
-        <var-decl name='soft_state' type-id='type-id-89' visibility='default'/>
+        <var-decl name='soft_state' type-id='type-id-90' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='192'>
-        <var-decl name='hard_state' type-id='type-id-90' visibility='default'/>
+        <var-decl name='hard_state' type-id='type-id-91' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='256'>
-        <var-decl name='snapshot' type-id='type-id-65' visibility='default'/>
+        <var-decl name='snapshot' type-id='type-id-66' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='320'>
-        <var-decl name='entries' type-id='type-id-64' visibility='default'/>
+        <var-decl name='entries' type-id='type-id-65' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='512'>
-        <var-decl name='committed' type-id='type-id-64' visibility='default'/>
+        <var-decl name='committed' type-id='type-id-65' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='704'>
-        <var-decl name='messages' type-id='type-id-91' visibility='default'/>
+        <var-decl name='messages' type-id='type-id-92' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='896'>
-        <var-decl name='messages_after_sync' type-id='type-id-91' visibility='default'/>
+        <var-decl name='messages_after_sync' type-id='type-id-92' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='1088'>
-        <var-decl name='read_states' type-id='type-id-92' visibility='default'/>
+        <var-decl name='read_states' type-id='type-id-93' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='1280'>
         <var-decl name='must_sync' type-id='type-id-14' visibility='default'/>
@@ -1162,10 +1168,10 @@
         <var-decl name='reserved' type-id='type-id-14' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='1344'>
-        <var-decl name='messages_after_apply' type-id='type-id-91' visibility='default'/>
+        <var-decl name='messages_after_apply' type-id='type-id-92' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_record' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-93'>
+    <class-decl name='raftcore_record' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-94'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='key' type-id='type-id-9' visibility='default'/>
       </data-member>
@@ -1173,7 +1179,7 @@
         <var-decl name='value' type-id='type-id-15' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_recovered' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-94'>
+    <class-decl name='raftcore_recovered' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-95'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='group' type-id='type-id-9' visibility='default'/>
       </data-member>
@@ -1184,9 +1190,9 @@
         <var-decl name='last' type-id='type-id-9' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_recoveries' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-95'>
+    <class-decl name='raftcore_recoveries' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-96'>
       <data-member access='public' layout-offset-in-bits='0'>
-        <var-decl name='items' type-id='type-id-96' visibility='default'/>
+        <var-decl name='items' type-id='type-id-97' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='64'>
         <var-decl name='count' type-id='type-id-12' visibility='default'/>
@@ -1195,7 +1201,7 @@
         <var-decl name='stride' type-id='type-id-12' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_restored' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-97'>
+    <class-decl name='raftcore_restored' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-98'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='struct_size' type-id='type-id-12' visibility='default'/>
       </data-member>
@@ -1206,7 +1212,7 @@
         <var-decl name='index' type-id='type-id-9' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_simulation_options' size-in-bits='384' is-struct='yes' visibility='default' id='type-id-98'>
+    <class-decl name='raftcore_simulation_options' size-in-bits='384' is-struct='yes' visibility='default' id='type-id-99'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='struct_size' type-id='type-id-12' visibility='default'/>
       </data-member>
@@ -1214,10 +1220,10 @@
         <var-decl name='user_data' type-id='type-id-20' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='128'>
-        <var-decl name='make_machine' type-id='type-id-99' visibility='default'/>
+        <var-decl name='make_machine' type-id='type-id-100' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='192'>
-        <var-decl name='digest' type-id='type-id-100' visibility='default'/>
+        <var-decl name='digest' type-id='type-id-101' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='256'>
         <var-decl name='seed' type-id='type-id-9' visibility='default'/>
@@ -1229,7 +1235,7 @@
         <var-decl name='ignore_results' type-id='type-id-14' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_slice' size-in-bits='128' is-struct='yes' visibility='default' id='type-id-101'>
+    <class-decl name='raftcore_slice' size-in-bits='128' is-struct='yes' visibility='default' id='type-id-102'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='data' type-id='type-id-19' visibility='default'/>
       </data-member>
@@ -1237,7 +1243,7 @@
         <var-decl name='len' type-id='type-id-12' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_snapshot' size-in-bits='384' is-struct='yes' visibility='default' id='type-id-102'>
+    <class-decl name='raftcore_snapshot' size-in-bits='384' is-struct='yes' visibility='default' id='type-id-103'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='struct_size' type-id='type-id-12' visibility='default'/>
       </data-member>
@@ -1254,18 +1260,18 @@
         <var-decl name='data' type-id='type-id-15' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_soft_state' size-in-bits='128' is-struct='yes' visibility='default' id='type-id-103'>
+    <class-decl name='raftcore_soft_state' size-in-bits='128' is-struct='yes' visibility='default' id='type-id-104'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='leader' type-id='type-id-9' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='64'>
-        <var-decl name='role' type-id='type-id-76' visibility='default'/>
+        <var-decl name='role' type-id='type-id-77' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='96'>
         <var-decl name='reserved' type-id='type-id-14' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_state_machine' size-in-bits='1152' is-struct='yes' visibility='default' id='type-id-104'>
+    <class-decl name='raftcore_state_machine' size-in-bits='1152' is-struct='yes' visibility='default' id='type-id-105'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='struct_size' type-id='type-id-12' visibility='default'/>
       </data-member>
@@ -1273,49 +1279,49 @@
         <var-decl name='user_data' type-id='type-id-20' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='128'>
-        <var-decl name='apply' type-id='type-id-105' visibility='default'/>
+        <var-decl name='apply' type-id='type-id-106' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='192'>
-        <var-decl name='read' type-id='type-id-106' visibility='default'/>
+        <var-decl name='read' type-id='type-id-107' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='256'>
-        <var-decl name='save' type-id='type-id-100' visibility='default'/>
+        <var-decl name='save' type-id='type-id-101' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='320'>
-        <var-decl name='restore' type-id='type-id-107' visibility='default'/>
+        <var-decl name='restore' type-id='type-id-108' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='384'>
         <var-decl name='finalizer' type-id='type-id-47' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='448'>
-        <var-decl name='apply_many' type-id='type-id-108' visibility='default'/>
+        <var-decl name='apply_many' type-id='type-id-109' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='512'>
-        <var-decl name='freeze' type-id='type-id-109' visibility='default'/>
+        <var-decl name='freeze' type-id='type-id-110' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='576'>
-        <var-decl name='save_frozen' type-id='type-id-100' visibility='default'/>
+        <var-decl name='save_frozen' type-id='type-id-101' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='640'>
         <var-decl name='free_frozen' type-id='type-id-47' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='704'>
-        <var-decl name='persist' type-id='type-id-110' visibility='default'/>
+        <var-decl name='persist' type-id='type-id-111' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='768'>
-        <var-decl name='persisted' type-id='type-id-100' visibility='default'/>
+        <var-decl name='persisted' type-id='type-id-101' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='832'>
-        <var-decl name='next_deadline' type-id='type-id-111' visibility='default'/>
+        <var-decl name='next_deadline' type-id='type-id-112' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='896'>
-        <var-decl name='on_deadline' type-id='type-id-112' visibility='default'/>
+        <var-decl name='on_deadline' type-id='type-id-113' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='960'>
-        <var-decl name='on_version' type-id='type-id-113' visibility='default'/>
+        <var-decl name='on_version' type-id='type-id-114' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='1024'>
-        <var-decl name='state_digest' type-id='type-id-100' visibility='default'/>
+        <var-decl name='state_digest' type-id='type-id-101' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='1088'>
         <var-decl name='machine_version' type-id='type-id-14' visibility='default'/>
@@ -1324,7 +1330,7 @@
         <var-decl name='reserved' type-id='type-id-14' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_storage_callbacks' size-in-bits='576' is-struct='yes' visibility='default' id='type-id-114'>
+    <class-decl name='raftcore_storage_callbacks' size-in-bits='576' is-struct='yes' visibility='default' id='type-id-115'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='struct_size' type-id='type-id-12' visibility='default'/>
       </data-member>
@@ -1332,28 +1338,28 @@
         <var-decl name='user_data' type-id='type-id-20' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='128'>
-        <var-decl name='initial_state' type-id='type-id-115' visibility='default'/>
+        <var-decl name='initial_state' type-id='type-id-116' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='192'>
-        <var-decl name='entries' type-id='type-id-116' visibility='default'/>
+        <var-decl name='entries' type-id='type-id-117' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='256'>
-        <var-decl name='term' type-id='type-id-117' visibility='default'/>
+        <var-decl name='term' type-id='type-id-118' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='320'>
-        <var-decl name='first_index' type-id='type-id-118' visibility='default'/>
+        <var-decl name='first_index' type-id='type-id-119' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='384'>
-        <var-decl name='last_index' type-id='type-id-118' visibility='default'/>
+        <var-decl name='last_index' type-id='type-id-119' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='448'>
-        <var-decl name='snapshot' type-id='type-id-119' visibility='default'/>
+        <var-decl name='snapshot' type-id='type-id-120' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='512'>
         <var-decl name='finalizer' type-id='type-id-47' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_verification' size-in-bits='384' is-struct='yes' visibility='default' id='type-id-120'>
+    <class-decl name='raftcore_verification' size-in-bits='384' is-struct='yes' visibility='default' id='type-id-121'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='struct_size' type-id='type-id-12' visibility='default'/>
       </data-member>
@@ -1367,312 +1373,313 @@
         <var-decl name='silent' type-id='type-id-16' visibility='default'/>
       </data-member>
     </class-decl>
-    <typedef-decl name='__int32_t' type-id='type-id-6' id='type-id-121'/>
-    <typedef-decl name='__int64_t' type-id='type-id-7' id='type-id-122'/>
-    <typedef-decl name='__uint32_t' type-id='type-id-123' id='type-id-124'/>
-    <typedef-decl name='__uint64_t' type-id='type-id-3' id='type-id-125'/>
-    <typedef-decl name='__uint8_t' type-id='type-id-126' id='type-id-127'/>
-    <typedef-decl name='int32_t' type-id='type-id-121' id='type-id-42'/>
-    <typedef-decl name='int64_t' type-id='type-id-122' id='type-id-59'/>
-    <typedef-decl name='raftcore_address' type-id='type-id-8' id='type-id-128'/>
-    <typedef-decl name='raftcore_answer' type-id='type-id-11' id='type-id-129'/>
-    <typedef-decl name='raftcore_answer_fn' type-id='type-id-130' id='type-id-131'/>
-    <typedef-decl name='raftcore_applied' type-id='type-id-17' id='type-id-132'/>
-    <typedef-decl name='raftcore_apply_fn' type-id='type-id-133' id='type-id-105'/>
-    <typedef-decl name='raftcore_apply_many_fn' type-id='type-id-134' id='type-id-108'/>
-    <typedef-decl name='raftcore_buffer' type-id='type-id-18' id='type-id-135'/>
-    <typedef-decl name='raftcore_client_fn' type-id='type-id-136' id='type-id-137'/>
-    <typedef-decl name='raftcore_command' type-id='type-id-21' id='type-id-138'/>
-    <typedef-decl name='raftcore_commands' type-id='type-id-22' id='type-id-139'/>
-    <typedef-decl name='raftcore_conf_change' type-id='type-id-24' id='type-id-140'/>
+    <typedef-decl name='__int32_t' type-id='type-id-6' id='type-id-122'/>
+    <typedef-decl name='__int64_t' type-id='type-id-7' id='type-id-123'/>
+    <typedef-decl name='__uint32_t' type-id='type-id-124' id='type-id-125'/>
+    <typedef-decl name='__uint64_t' type-id='type-id-3' id='type-id-126'/>
+    <typedef-decl name='__uint8_t' type-id='type-id-127' id='type-id-128'/>
+    <typedef-decl name='int32_t' type-id='type-id-122' id='type-id-42'/>
+    <typedef-decl name='int64_t' type-id='type-id-123' id='type-id-59'/>
+    <typedef-decl name='raftcore_address' type-id='type-id-8' id='type-id-129'/>
+    <typedef-decl name='raftcore_answer' type-id='type-id-11' id='type-id-130'/>
+    <typedef-decl name='raftcore_answer_fn' type-id='type-id-131' id='type-id-132'/>
+    <typedef-decl name='raftcore_applied' type-id='type-id-17' id='type-id-133'/>
+    <typedef-decl name='raftcore_apply_fn' type-id='type-id-134' id='type-id-106'/>
+    <typedef-decl name='raftcore_apply_many_fn' type-id='type-id-135' id='type-id-109'/>
+    <typedef-decl name='raftcore_buffer' type-id='type-id-18' id='type-id-136'/>
+    <typedef-decl name='raftcore_client_fn' type-id='type-id-137' id='type-id-138'/>
+    <typedef-decl name='raftcore_command' type-id='type-id-21' id='type-id-139'/>
+    <typedef-decl name='raftcore_commands' type-id='type-id-22' id='type-id-140'/>
+    <typedef-decl name='raftcore_conf_change' type-id='type-id-24' id='type-id-141'/>
     <typedef-decl name='raftcore_conf_change_form' type-id='type-id-42' id='type-id-25'/>
     <typedef-decl name='raftcore_conf_change_kind' type-id='type-id-42' id='type-id-29'/>
-    <typedef-decl name='raftcore_conf_change_step' type-id='type-id-28' id='type-id-141'/>
-    <typedef-decl name='raftcore_conf_state' type-id='type-id-30' id='type-id-142'/>
-    <typedef-decl name='raftcore_config' type-id='type-id-31' id='type-id-143'/>
-    <typedef-decl name='raftcore_details' type-id='type-id-33' id='type-id-144'/>
-    <typedef-decl name='raftcore_entries' type-id='type-id-37' id='type-id-64'/>
-    <typedef-decl name='raftcore_entries_fn' type-id='type-id-145' id='type-id-116'/>
-    <typedef-decl name='raftcore_entry' type-id='type-id-39' id='type-id-146'/>
+    <typedef-decl name='raftcore_conf_change_step' type-id='type-id-28' id='type-id-142'/>
+    <typedef-decl name='raftcore_conf_state' type-id='type-id-30' id='type-id-143'/>
+    <typedef-decl name='raftcore_config' type-id='type-id-31' id='type-id-144'/>
+    <typedef-decl name='raftcore_details' type-id='type-id-33' id='type-id-145'/>
+    <typedef-decl name='raftcore_entries' type-id='type-id-37' id='type-id-65'/>
+    <typedef-decl name='raftcore_entries_fn' type-id='type-id-146' id='type-id-117'/>
+    <typedef-decl name='raftcore_entry' type-id='type-id-39' id='type-id-147'/>
     <typedef-decl name='raftcore_entry_kind' type-id='type-id-42' id='type-id-40'/>
-    <typedef-decl name='raftcore_error' type-id='type-id-41' id='type-id-147'/>
-    <typedef-decl name='raftcore_event' type-id='type-id-43' id='type-id-148'/>
-    <typedef-decl name='raftcore_event_fn' type-id='type-id-149' id='type-id-54'/>
+    <typedef-decl name='raftcore_error' type-id='type-id-41' id='type-id-148'/>
+    <typedef-decl name='raftcore_event' type-id='type-id-43' id='type-id-149'/>
+    <typedef-decl name='raftcore_event_fn' type-id='type-id-150' id='type-id-54'/>
     <typedef-decl name='raftcore_event_kind' type-id='type-id-42' id='type-id-44'/>
-    <typedef-decl name='raftcore_finalizer_fn' type-id='type-id-150' id='type-id-47'/>
+    <typedef-decl name='raftcore_finalizer_fn' type-id='type-id-151' id='type-id-47'/>
     <typedef-decl name='raftcore_first_start' type-id='type-id-42' id='type-id-55'/>
-    <typedef-decl name='raftcore_folder' type-id='type-id-151' id='type-id-152'/>
-    <typedef-decl name='raftcore_folder_options' type-id='type-id-45' id='type-id-153'/>
-    <typedef-decl name='raftcore_folder_state' type-id='type-id-48' id='type-id-154'/>
-    <typedef-decl name='raftcore_freeze_fn' type-id='type-id-155' id='type-id-109'/>
-    <typedef-decl name='raftcore_group' type-id='type-id-156' id='type-id-157'/>
-    <typedef-decl name='raftcore_group_state' type-id='type-id-49' id='type-id-158'/>
-    <typedef-decl name='raftcore_hard_state' type-id='type-id-51' id='type-id-159'/>
-    <typedef-decl name='raftcore_host' type-id='type-id-160' id='type-id-161'/>
-    <typedef-decl name='raftcore_host_options' type-id='type-id-52' id='type-id-162'/>
+    <typedef-decl name='raftcore_folder' type-id='type-id-152' id='type-id-153'/>
+    <typedef-decl name='raftcore_folder_options' type-id='type-id-45' id='type-id-154'/>
+    <typedef-decl name='raftcore_folder_state' type-id='type-id-48' id='type-id-155'/>
+    <typedef-decl name='raftcore_freeze_fn' type-id='type-id-156' id='type-id-110'/>
+    <typedef-decl name='raftcore_group' type-id='type-id-157' id='type-id-158'/>
+    <typedef-decl name='raftcore_group_state' type-id='type-id-49' id='type-id-159'/>
+    <typedef-decl name='raftcore_hard_state' type-id='type-id-51' id='type-id-160'/>
+    <typedef-decl name='raftcore_health' type-id='type-id-42' id='type-id-60'/>
+    <typedef-decl name='raftcore_host' type-id='type-id-161' id='type-id-162'/>
+    <typedef-decl name='raftcore_host_options' type-id='type-id-52' id='type-id-163'/>
     <typedef-decl name='raftcore_ids' type-id='type-id-56' id='type-id-16'/>
-    <typedef-decl name='raftcore_index_fn' type-id='type-id-163' id='type-id-118'/>
-    <typedef-decl name='raftcore_initial_state_fn' type-id='type-id-164' id='type-id-115'/>
-    <typedef-decl name='raftcore_input' type-id='type-id-165' id='type-id-166'/>
-    <typedef-decl name='raftcore_log_fn' type-id='type-id-167' id='type-id-46'/>
-    <typedef-decl name='raftcore_log_level' type-id='type-id-42' id='type-id-168'/>
-    <typedef-decl name='raftcore_make_machine_fn' type-id='type-id-169' id='type-id-99'/>
-    <typedef-decl name='raftcore_member' type-id='type-id-58' id='type-id-170'/>
-    <typedef-decl name='raftcore_member_fn' type-id='type-id-171' id='type-id-172'/>
-    <typedef-decl name='raftcore_members' type-id='type-id-60' id='type-id-50'/>
-    <typedef-decl name='raftcore_message' type-id='type-id-62' id='type-id-173'/>
-    <typedef-decl name='raftcore_message_kind' type-id='type-id-42' id='type-id-63'/>
-    <typedef-decl name='raftcore_messages' type-id='type-id-66' id='type-id-91'/>
-    <typedef-decl name='raftcore_metric_values' type-id='type-id-68' id='type-id-174'/>
-    <typedef-decl name='raftcore_metrics' type-id='type-id-69' id='type-id-175'/>
-    <typedef-decl name='raftcore_new_group' type-id='type-id-71' id='type-id-176'/>
-    <typedef-decl name='raftcore_new_groups' type-id='type-id-73' id='type-id-177'/>
-    <typedef-decl name='raftcore_next_deadline_fn' type-id='type-id-178' id='type-id-111'/>
-    <typedef-decl name='raftcore_node' type-id='type-id-179' id='type-id-180'/>
-    <typedef-decl name='raftcore_node_state' type-id='type-id-75' id='type-id-181'/>
-    <typedef-decl name='raftcore_number_fn' type-id='type-id-171' id='type-id-182'/>
-    <typedef-decl name='raftcore_on_deadline_fn' type-id='type-id-183' id='type-id-112'/>
-    <typedef-decl name='raftcore_on_version_fn' type-id='type-id-184' id='type-id-113'/>
-    <typedef-decl name='raftcore_outcome' type-id='type-id-42' id='type-id-83'/>
-    <typedef-decl name='raftcore_output' type-id='type-id-185' id='type-id-186'/>
-    <typedef-decl name='raftcore_peer' type-id='type-id-77' id='type-id-187'/>
-    <typedef-decl name='raftcore_persist_fn' type-id='type-id-188' id='type-id-110'/>
-    <typedef-decl name='raftcore_progress' type-id='type-id-78' id='type-id-189'/>
-    <typedef-decl name='raftcore_progress_state' type-id='type-id-42' id='type-id-79'/>
-    <typedef-decl name='raftcore_progresses' type-id='type-id-80' id='type-id-36'/>
-    <typedef-decl name='raftcore_proposed' type-id='type-id-82' id='type-id-190'/>
-    <typedef-decl name='raftcore_read_fn' type-id='type-id-191' id='type-id-106'/>
+    <typedef-decl name='raftcore_index_fn' type-id='type-id-164' id='type-id-119'/>
+    <typedef-decl name='raftcore_initial_state_fn' type-id='type-id-165' id='type-id-116'/>
+    <typedef-decl name='raftcore_input' type-id='type-id-166' id='type-id-167'/>
+    <typedef-decl name='raftcore_log_fn' type-id='type-id-168' id='type-id-46'/>
+    <typedef-decl name='raftcore_log_level' type-id='type-id-42' id='type-id-169'/>
+    <typedef-decl name='raftcore_make_machine_fn' type-id='type-id-170' id='type-id-100'/>
+    <typedef-decl name='raftcore_member' type-id='type-id-58' id='type-id-171'/>
+    <typedef-decl name='raftcore_member_fn' type-id='type-id-172' id='type-id-173'/>
+    <typedef-decl name='raftcore_members' type-id='type-id-61' id='type-id-50'/>
+    <typedef-decl name='raftcore_message' type-id='type-id-63' id='type-id-174'/>
+    <typedef-decl name='raftcore_message_kind' type-id='type-id-42' id='type-id-64'/>
+    <typedef-decl name='raftcore_messages' type-id='type-id-67' id='type-id-92'/>
+    <typedef-decl name='raftcore_metric_values' type-id='type-id-69' id='type-id-175'/>
+    <typedef-decl name='raftcore_metrics' type-id='type-id-70' id='type-id-176'/>
+    <typedef-decl name='raftcore_new_group' type-id='type-id-72' id='type-id-177'/>
+    <typedef-decl name='raftcore_new_groups' type-id='type-id-74' id='type-id-178'/>
+    <typedef-decl name='raftcore_next_deadline_fn' type-id='type-id-179' id='type-id-112'/>
+    <typedef-decl name='raftcore_node' type-id='type-id-180' id='type-id-181'/>
+    <typedef-decl name='raftcore_node_state' type-id='type-id-76' id='type-id-182'/>
+    <typedef-decl name='raftcore_number_fn' type-id='type-id-172' id='type-id-183'/>
+    <typedef-decl name='raftcore_on_deadline_fn' type-id='type-id-184' id='type-id-113'/>
+    <typedef-decl name='raftcore_on_version_fn' type-id='type-id-185' id='type-id-114'/>
+    <typedef-decl name='raftcore_outcome' type-id='type-id-42' id='type-id-84'/>
+    <typedef-decl name='raftcore_output' type-id='type-id-186' id='type-id-187'/>
+    <typedef-decl name='raftcore_peer' type-id='type-id-78' id='type-id-188'/>
+    <typedef-decl name='raftcore_persist_fn' type-id='type-id-189' id='type-id-111'/>
+    <typedef-decl name='raftcore_progress' type-id='type-id-79' id='type-id-190'/>
+    <typedef-decl name='raftcore_progress_state' type-id='type-id-42' id='type-id-80'/>
+    <typedef-decl name='raftcore_progresses' type-id='type-id-81' id='type-id-36'/>
+    <typedef-decl name='raftcore_proposed' type-id='type-id-83' id='type-id-191'/>
+    <typedef-decl name='raftcore_read_fn' type-id='type-id-192' id='type-id-107'/>
     <typedef-decl name='raftcore_read_only' type-id='type-id-42' id='type-id-32'/>
-    <typedef-decl name='raftcore_read_state' type-id='type-id-85' id='type-id-192'/>
-    <typedef-decl name='raftcore_read_states' type-id='type-id-86' id='type-id-92'/>
-    <typedef-decl name='raftcore_reader_fn' type-id='type-id-193' id='type-id-194'/>
-    <typedef-decl name='raftcore_ready' type-id='type-id-88' id='type-id-195'/>
-    <typedef-decl name='raftcore_record' type-id='type-id-93' id='type-id-196'/>
-    <typedef-decl name='raftcore_recovered' type-id='type-id-94' id='type-id-197'/>
-    <typedef-decl name='raftcore_recoveries' type-id='type-id-95' id='type-id-198'/>
-    <typedef-decl name='raftcore_replace_reason' type-id='type-id-42' id='type-id-84'/>
-    <typedef-decl name='raftcore_restore_fn' type-id='type-id-199' id='type-id-107'/>
-    <typedef-decl name='raftcore_restored' type-id='type-id-97' id='type-id-200'/>
-    <typedef-decl name='raftcore_role' type-id='type-id-42' id='type-id-76'/>
-    <typedef-decl name='raftcore_save_fn' type-id='type-id-201' id='type-id-100'/>
-    <typedef-decl name='raftcore_session' type-id='type-id-202' id='type-id-203'/>
-    <typedef-decl name='raftcore_session_fn' type-id='type-id-204' id='type-id-205'/>
-    <typedef-decl name='raftcore_simulation' type-id='type-id-206' id='type-id-207'/>
-    <typedef-decl name='raftcore_simulation_options' type-id='type-id-98' id='type-id-208'/>
-    <typedef-decl name='raftcore_sink_fn' type-id='type-id-188' id='type-id-209'/>
-    <typedef-decl name='raftcore_slice' type-id='type-id-101' id='type-id-15'/>
-    <typedef-decl name='raftcore_snapshot' type-id='type-id-102' id='type-id-210'/>
-    <typedef-decl name='raftcore_snapshot_fn' type-id='type-id-211' id='type-id-119'/>
-    <typedef-decl name='raftcore_snapshot_reader' type-id='type-id-212' id='type-id-213'/>
-    <typedef-decl name='raftcore_snapshot_status' type-id='type-id-42' id='type-id-214'/>
-    <typedef-decl name='raftcore_snapshot_writer' type-id='type-id-215' id='type-id-216'/>
-    <typedef-decl name='raftcore_soft_state' type-id='type-id-103' id='type-id-217'/>
-    <typedef-decl name='raftcore_source_fn' type-id='type-id-218' id='type-id-219'/>
-    <typedef-decl name='raftcore_state_machine' type-id='type-id-104' id='type-id-220'/>
+    <typedef-decl name='raftcore_read_state' type-id='type-id-86' id='type-id-193'/>
+    <typedef-decl name='raftcore_read_states' type-id='type-id-87' id='type-id-93'/>
+    <typedef-decl name='raftcore_reader_fn' type-id='type-id-194' id='type-id-195'/>
+    <typedef-decl name='raftcore_ready' type-id='type-id-89' id='type-id-196'/>
+    <typedef-decl name='raftcore_record' type-id='type-id-94' id='type-id-197'/>
+    <typedef-decl name='raftcore_recovered' type-id='type-id-95' id='type-id-198'/>
+    <typedef-decl name='raftcore_recoveries' type-id='type-id-96' id='type-id-199'/>
+    <typedef-decl name='raftcore_replace_reason' type-id='type-id-42' id='type-id-85'/>
+    <typedef-decl name='raftcore_restore_fn' type-id='type-id-200' id='type-id-108'/>
+    <typedef-decl name='raftcore_restored' type-id='type-id-98' id='type-id-201'/>
+    <typedef-decl name='raftcore_role' type-id='type-id-42' id='type-id-77'/>
+    <typedef-decl name='raftcore_save_fn' type-id='type-id-202' id='type-id-101'/>
+    <typedef-decl name='raftcore_session' type-id='type-id-203' id='type-id-204'/>
+    <typedef-decl name='raftcore_session_fn' type-id='type-id-205' id='type-id-206'/>
+    <typedef-decl name='raftcore_simulation' type-id='type-id-207' id='type-id-208'/>
+    <typedef-decl name='raftcore_simulation_options' type-id='type-id-99' id='type-id-209'/>
+    <typedef-decl name='raftcore_sink_fn' type-id='type-id-189' id='type-id-210'/>
+    <typedef-decl name='raftcore_slice' type-id='type-id-102' id='type-id-15'/>
+    <typedef-decl name='raftcore_snapshot' type-id='type-id-103' id='type-id-211'/>
+    <typedef-decl name='raftcore_snapshot_fn' type-id='type-id-212' id='type-id-120'/>
+    <typedef-decl name='raftcore_snapshot_reader' type-id='type-id-213' id='type-id-214'/>
+    <typedef-decl name='raftcore_snapshot_status' type-id='type-id-42' id='type-id-215'/>
+    <typedef-decl name='raftcore_snapshot_writer' type-id='type-id-216' id='type-id-217'/>
+    <typedef-decl name='raftcore_soft_state' type-id='type-id-104' id='type-id-218'/>
+    <typedef-decl name='raftcore_source_fn' type-id='type-id-219' id='type-id-220'/>
+    <typedef-decl name='raftcore_state_machine' type-id='type-id-105' id='type-id-221'/>
     <typedef-decl name='raftcore_status' type-id='type-id-42' id='type-id-13'/>
-    <typedef-decl name='raftcore_storage' type-id='type-id-221' id='type-id-222'/>
-    <typedef-decl name='raftcore_storage_callbacks' type-id='type-id-114' id='type-id-223'/>
-    <typedef-decl name='raftcore_term_fn' type-id='type-id-224' id='type-id-117'/>
+    <typedef-decl name='raftcore_storage' type-id='type-id-222' id='type-id-223'/>
+    <typedef-decl name='raftcore_storage_callbacks' type-id='type-id-115' id='type-id-224'/>
+    <typedef-decl name='raftcore_term_fn' type-id='type-id-225' id='type-id-118'/>
     <typedef-decl name='raftcore_transition' type-id='type-id-42' id='type-id-26'/>
-    <typedef-decl name='raftcore_verification' type-id='type-id-120' id='type-id-225'/>
-    <typedef-decl name='raftcore_verification_fn' type-id='type-id-226' id='type-id-227'/>
+    <typedef-decl name='raftcore_verification' type-id='type-id-121' id='type-id-226'/>
+    <typedef-decl name='raftcore_verification_fn' type-id='type-id-227' id='type-id-228'/>
     <typedef-decl name='size_t' type-id='type-id-3' id='type-id-12'/>
-    <typedef-decl name='uint32_t' type-id='type-id-124' id='type-id-14'/>
-    <typedef-decl name='uint64_t' type-id='type-id-125' id='type-id-9'/>
-    <typedef-decl name='uint8_t' type-id='type-id-127' id='type-id-228'/>
-    <array-type-def dimensions='1' type-id='type-id-9' size-in-bits='2048' id='type-id-70'>
-      <subrange length='32' type-id='type-id-3' id='type-id-229'/>
+    <typedef-decl name='uint32_t' type-id='type-id-125' id='type-id-14'/>
+    <typedef-decl name='uint64_t' type-id='type-id-126' id='type-id-9'/>
+    <typedef-decl name='uint8_t' type-id='type-id-128' id='type-id-229'/>
+    <array-type-def dimensions='1' type-id='type-id-9' size-in-bits='2048' id='type-id-71'>
+      <subrange length='32' type-id='type-id-3' id='type-id-230'/>
     </array-type-def>
-    <type-decl name='unsigned char' size-in-bits='8' id='type-id-126'/>
-    <type-decl name='unsigned int' size-in-bits='32' id='type-id-123'/>
+    <type-decl name='unsigned char' size-in-bits='8' id='type-id-127'/>
+    <type-decl name='unsigned int' size-in-bits='32' id='type-id-124'/>
     <type-decl name='unsigned long int' size-in-bits='64' id='type-id-3'/>
-    <qualified-type-def type-id='type-id-1' const='yes' id='type-id-230'/>
-    <pointer-type-def type-id='type-id-230' size-in-bits='64' id='type-id-10'/>
-    <qualified-type-def type-id='type-id-10' const='yes' id='type-id-231'/>
-    <pointer-type-def type-id='type-id-231' size-in-bits='64' id='type-id-232'/>
-    <qualified-type-def type-id='type-id-42' const='yes' id='type-id-233'/>
-    <pointer-type-def type-id='type-id-233' size-in-bits='64' id='type-id-234'/>
+    <qualified-type-def type-id='type-id-1' const='yes' id='type-id-231'/>
+    <pointer-type-def type-id='type-id-231' size-in-bits='64' id='type-id-10'/>
+    <qualified-type-def type-id='type-id-10' const='yes' id='type-id-232'/>
+    <pointer-type-def type-id='type-id-232' size-in-bits='64' id='type-id-233'/>
+    <qualified-type-def type-id='type-id-42' const='yes' id='type-id-234'/>
     <pointer-type-def type-id='type-id-234' size-in-bits='64' id='type-id-235'/>
-    <qualified-type-def type-id='type-id-128' const='yes' id='type-id-236'/>
-    <pointer-type-def type-id='type-id-236' size-in-bits='64' id='type-id-53'/>
+    <pointer-type-def type-id='type-id-235' size-in-bits='64' id='type-id-236'/>
     <qualified-type-def type-id='type-id-129' const='yes' id='type-id-237'/>
-    <pointer-type-def type-id='type-id-237' size-in-bits='64' id='type-id-238'/>
-    <qualified-type-def type-id='type-id-138' const='yes' id='type-id-239'/>
-    <pointer-type-def type-id='type-id-239' size-in-bits='64' id='type-id-23'/>
+    <pointer-type-def type-id='type-id-237' size-in-bits='64' id='type-id-53'/>
+    <qualified-type-def type-id='type-id-130' const='yes' id='type-id-238'/>
+    <pointer-type-def type-id='type-id-238' size-in-bits='64' id='type-id-239'/>
     <qualified-type-def type-id='type-id-139' const='yes' id='type-id-240'/>
-    <pointer-type-def type-id='type-id-240' size-in-bits='64' id='type-id-241'/>
-    <qualified-type-def type-id='type-id-140' const='yes' id='type-id-242'/>
-    <pointer-type-def type-id='type-id-242' size-in-bits='64' id='type-id-243'/>
-    <qualified-type-def type-id='type-id-141' const='yes' id='type-id-244'/>
-    <pointer-type-def type-id='type-id-244' size-in-bits='64' id='type-id-27'/>
+    <pointer-type-def type-id='type-id-240' size-in-bits='64' id='type-id-23'/>
+    <qualified-type-def type-id='type-id-140' const='yes' id='type-id-241'/>
+    <pointer-type-def type-id='type-id-241' size-in-bits='64' id='type-id-242'/>
+    <qualified-type-def type-id='type-id-141' const='yes' id='type-id-243'/>
+    <pointer-type-def type-id='type-id-243' size-in-bits='64' id='type-id-244'/>
     <qualified-type-def type-id='type-id-142' const='yes' id='type-id-245'/>
-    <pointer-type-def type-id='type-id-245' size-in-bits='64' id='type-id-35'/>
+    <pointer-type-def type-id='type-id-245' size-in-bits='64' id='type-id-27'/>
     <qualified-type-def type-id='type-id-143' const='yes' id='type-id-246'/>
-    <pointer-type-def type-id='type-id-246' size-in-bits='64' id='type-id-247'/>
-    <qualified-type-def type-id='type-id-64' const='yes' id='type-id-248'/>
-    <pointer-type-def type-id='type-id-248' size-in-bits='64' id='type-id-249'/>
-    <qualified-type-def type-id='type-id-146' const='yes' id='type-id-250'/>
-    <pointer-type-def type-id='type-id-250' size-in-bits='64' id='type-id-38'/>
-    <qualified-type-def type-id='type-id-148' const='yes' id='type-id-251'/>
-    <pointer-type-def type-id='type-id-251' size-in-bits='64' id='type-id-252'/>
-    <qualified-type-def type-id='type-id-152' const='yes' id='type-id-253'/>
-    <pointer-type-def type-id='type-id-253' size-in-bits='64' id='type-id-254'/>
-    <qualified-type-def type-id='type-id-153' const='yes' id='type-id-255'/>
-    <pointer-type-def type-id='type-id-255' size-in-bits='64' id='type-id-256'/>
-    <qualified-type-def type-id='type-id-157' const='yes' id='type-id-257'/>
-    <pointer-type-def type-id='type-id-257' size-in-bits='64' id='type-id-258'/>
-    <qualified-type-def type-id='type-id-159' const='yes' id='type-id-259'/>
-    <pointer-type-def type-id='type-id-259' size-in-bits='64' id='type-id-90'/>
-    <qualified-type-def type-id='type-id-161' const='yes' id='type-id-260'/>
-    <pointer-type-def type-id='type-id-260' size-in-bits='64' id='type-id-261'/>
-    <qualified-type-def type-id='type-id-162' const='yes' id='type-id-262'/>
-    <pointer-type-def type-id='type-id-262' size-in-bits='64' id='type-id-263'/>
-    <qualified-type-def type-id='type-id-170' const='yes' id='type-id-264'/>
-    <pointer-type-def type-id='type-id-264' size-in-bits='64' id='type-id-61'/>
-    <qualified-type-def type-id='type-id-173' const='yes' id='type-id-265'/>
-    <pointer-type-def type-id='type-id-265' size-in-bits='64' id='type-id-67'/>
-    <qualified-type-def type-id='type-id-91' const='yes' id='type-id-266'/>
-    <pointer-type-def type-id='type-id-266' size-in-bits='64' id='type-id-267'/>
-    <qualified-type-def type-id='type-id-176' const='yes' id='type-id-268'/>
-    <pointer-type-def type-id='type-id-268' size-in-bits='64' id='type-id-74'/>
+    <pointer-type-def type-id='type-id-246' size-in-bits='64' id='type-id-35'/>
+    <qualified-type-def type-id='type-id-144' const='yes' id='type-id-247'/>
+    <pointer-type-def type-id='type-id-247' size-in-bits='64' id='type-id-248'/>
+    <qualified-type-def type-id='type-id-65' const='yes' id='type-id-249'/>
+    <pointer-type-def type-id='type-id-249' size-in-bits='64' id='type-id-250'/>
+    <qualified-type-def type-id='type-id-147' const='yes' id='type-id-251'/>
+    <pointer-type-def type-id='type-id-251' size-in-bits='64' id='type-id-38'/>
+    <qualified-type-def type-id='type-id-149' const='yes' id='type-id-252'/>
+    <pointer-type-def type-id='type-id-252' size-in-bits='64' id='type-id-253'/>
+    <qualified-type-def type-id='type-id-153' const='yes' id='type-id-254'/>
+    <pointer-type-def type-id='type-id-254' size-in-bits='64' id='type-id-255'/>
+    <qualified-type-def type-id='type-id-154' const='yes' id='type-id-256'/>
+    <pointer-type-def type-id='type-id-256' size-in-bits='64' id='type-id-257'/>
+    <qualified-type-def type-id='type-id-158' const='yes' id='type-id-258'/>
+    <pointer-type-def type-id='type-id-258' size-in-bits='64' id='type-id-259'/>
+    <qualified-type-def type-id='type-id-160' const='yes' id='type-id-260'/>
+    <pointer-type-def type-id='type-id-260' size-in-bits='64' id='type-id-91'/>
+    <qualified-type-def type-id='type-id-162' const='yes' id='type-id-261'/>
+    <pointer-type-def type-id='type-id-261' size-in-bits='64' id='type-id-262'/>
+    <qualified-type-def type-id='type-id-163' const='yes' id='type-id-263'/>
+    <pointer-type-def type-id='type-id-263' size-in-bits='64' id='type-id-264'/>
+    <qualified-type-def type-id='type-id-171' const='yes' id='type-id-265'/>
+    <pointer-type-def type-id='type-id-265' size-in-bits='64' id='type-id-62'/>
+    <qualified-type-def type-id='type-id-174' const='yes' id='type-id-266'/>
+    <pointer-type-def type-id='type-id-266' size-in-bits='64' id='type-id-68'/>
+    <qualified-type-def type-id='type-id-92' const='yes' id='type-id-267'/>
+    <pointer-type-def type-id='type-id-267' size-in-bits='64' id='type-id-268'/>
     <qualified-type-def type-id='type-id-177' const='yes' id='type-id-269'/>
-    <pointer-type-def type-id='type-id-269' size-in-bits='64' id='type-id-270'/>
-    <qualified-type-def type-id='type-id-180' const='yes' id='type-id-271'/>
-    <pointer-type-def type-id='type-id-271' size-in-bits='64' id='type-id-272'/>
-    <qualified-type-def type-id='type-id-181' const='yes' id='type-id-273'/>
-    <pointer-type-def type-id='type-id-273' size-in-bits='64' id='type-id-34'/>
-    <qualified-type-def type-id='type-id-187' const='yes' id='type-id-274'/>
-    <pointer-type-def type-id='type-id-274' size-in-bits='64' id='type-id-275'/>
-    <qualified-type-def type-id='type-id-189' const='yes' id='type-id-276'/>
-    <pointer-type-def type-id='type-id-276' size-in-bits='64' id='type-id-81'/>
-    <qualified-type-def type-id='type-id-192' const='yes' id='type-id-277'/>
-    <pointer-type-def type-id='type-id-277' size-in-bits='64' id='type-id-87'/>
-    <qualified-type-def type-id='type-id-195' const='yes' id='type-id-278'/>
-    <pointer-type-def type-id='type-id-278' size-in-bits='64' id='type-id-279'/>
+    <pointer-type-def type-id='type-id-269' size-in-bits='64' id='type-id-75'/>
+    <qualified-type-def type-id='type-id-178' const='yes' id='type-id-270'/>
+    <pointer-type-def type-id='type-id-270' size-in-bits='64' id='type-id-271'/>
+    <qualified-type-def type-id='type-id-181' const='yes' id='type-id-272'/>
+    <pointer-type-def type-id='type-id-272' size-in-bits='64' id='type-id-273'/>
+    <qualified-type-def type-id='type-id-182' const='yes' id='type-id-274'/>
+    <pointer-type-def type-id='type-id-274' size-in-bits='64' id='type-id-34'/>
+    <qualified-type-def type-id='type-id-188' const='yes' id='type-id-275'/>
+    <pointer-type-def type-id='type-id-275' size-in-bits='64' id='type-id-276'/>
+    <qualified-type-def type-id='type-id-190' const='yes' id='type-id-277'/>
+    <pointer-type-def type-id='type-id-277' size-in-bits='64' id='type-id-82'/>
+    <qualified-type-def type-id='type-id-193' const='yes' id='type-id-278'/>
+    <pointer-type-def type-id='type-id-278' size-in-bits='64' id='type-id-88'/>
+    <qualified-type-def type-id='type-id-196' const='yes' id='type-id-279'/>
     <pointer-type-def type-id='type-id-279' size-in-bits='64' id='type-id-280'/>
-    <qualified-type-def type-id='type-id-196' const='yes' id='type-id-281'/>
-    <pointer-type-def type-id='type-id-281' size-in-bits='64' id='type-id-282'/>
-    <qualified-type-def type-id='type-id-197' const='yes' id='type-id-283'/>
-    <pointer-type-def type-id='type-id-283' size-in-bits='64' id='type-id-96'/>
-    <qualified-type-def type-id='type-id-208' const='yes' id='type-id-284'/>
-    <pointer-type-def type-id='type-id-284' size-in-bits='64' id='type-id-285'/>
-    <qualified-type-def type-id='type-id-15' const='yes' id='type-id-286'/>
-    <pointer-type-def type-id='type-id-286' size-in-bits='64' id='type-id-287'/>
-    <qualified-type-def type-id='type-id-210' const='yes' id='type-id-288'/>
-    <pointer-type-def type-id='type-id-288' size-in-bits='64' id='type-id-65'/>
-    <qualified-type-def type-id='type-id-217' const='yes' id='type-id-289'/>
-    <pointer-type-def type-id='type-id-289' size-in-bits='64' id='type-id-89'/>
-    <qualified-type-def type-id='type-id-220' const='yes' id='type-id-290'/>
-    <pointer-type-def type-id='type-id-290' size-in-bits='64' id='type-id-72'/>
-    <pointer-type-def type-id='type-id-291' size-in-bits='64' id='type-id-169'/>
-    <qualified-type-def type-id='type-id-222' const='yes' id='type-id-292'/>
-    <pointer-type-def type-id='type-id-292' size-in-bits='64' id='type-id-293'/>
-    <qualified-type-def type-id='type-id-223' const='yes' id='type-id-294'/>
-    <pointer-type-def type-id='type-id-294' size-in-bits='64' id='type-id-295'/>
-    <qualified-type-def type-id='type-id-225' const='yes' id='type-id-296'/>
-    <pointer-type-def type-id='type-id-296' size-in-bits='64' id='type-id-297'/>
-    <qualified-type-def type-id='type-id-9' const='yes' id='type-id-298'/>
-    <pointer-type-def type-id='type-id-298' size-in-bits='64' id='type-id-57'/>
-    <qualified-type-def type-id='type-id-228' const='yes' id='type-id-299'/>
-    <pointer-type-def type-id='type-id-299' size-in-bits='64' id='type-id-19'/>
-    <pointer-type-def type-id='type-id-42' size-in-bits='64' id='type-id-300'/>
-    <pointer-type-def type-id='type-id-132' size-in-bits='64' id='type-id-301'/>
-    <pointer-type-def type-id='type-id-135' size-in-bits='64' id='type-id-302'/>
-    <pointer-type-def type-id='type-id-140' size-in-bits='64' id='type-id-303'/>
-    <pointer-type-def type-id='type-id-303' size-in-bits='64' id='type-id-304'/>
-    <pointer-type-def type-id='type-id-142' size-in-bits='64' id='type-id-305'/>
-    <pointer-type-def type-id='type-id-305' size-in-bits='64' id='type-id-306'/>
-    <pointer-type-def type-id='type-id-143' size-in-bits='64' id='type-id-307'/>
+    <pointer-type-def type-id='type-id-280' size-in-bits='64' id='type-id-281'/>
+    <qualified-type-def type-id='type-id-197' const='yes' id='type-id-282'/>
+    <pointer-type-def type-id='type-id-282' size-in-bits='64' id='type-id-283'/>
+    <qualified-type-def type-id='type-id-198' const='yes' id='type-id-284'/>
+    <pointer-type-def type-id='type-id-284' size-in-bits='64' id='type-id-97'/>
+    <qualified-type-def type-id='type-id-209' const='yes' id='type-id-285'/>
+    <pointer-type-def type-id='type-id-285' size-in-bits='64' id='type-id-286'/>
+    <qualified-type-def type-id='type-id-15' const='yes' id='type-id-287'/>
+    <pointer-type-def type-id='type-id-287' size-in-bits='64' id='type-id-288'/>
+    <qualified-type-def type-id='type-id-211' const='yes' id='type-id-289'/>
+    <pointer-type-def type-id='type-id-289' size-in-bits='64' id='type-id-66'/>
+    <qualified-type-def type-id='type-id-218' const='yes' id='type-id-290'/>
+    <pointer-type-def type-id='type-id-290' size-in-bits='64' id='type-id-90'/>
+    <qualified-type-def type-id='type-id-221' const='yes' id='type-id-291'/>
+    <pointer-type-def type-id='type-id-291' size-in-bits='64' id='type-id-73'/>
+    <pointer-type-def type-id='type-id-292' size-in-bits='64' id='type-id-170'/>
+    <qualified-type-def type-id='type-id-223' const='yes' id='type-id-293'/>
+    <pointer-type-def type-id='type-id-293' size-in-bits='64' id='type-id-294'/>
+    <qualified-type-def type-id='type-id-224' const='yes' id='type-id-295'/>
+    <pointer-type-def type-id='type-id-295' size-in-bits='64' id='type-id-296'/>
+    <qualified-type-def type-id='type-id-226' const='yes' id='type-id-297'/>
+    <pointer-type-def type-id='type-id-297' size-in-bits='64' id='type-id-298'/>
+    <qualified-type-def type-id='type-id-9' const='yes' id='type-id-299'/>
+    <pointer-type-def type-id='type-id-299' size-in-bits='64' id='type-id-57'/>
+    <qualified-type-def type-id='type-id-229' const='yes' id='type-id-300'/>
+    <pointer-type-def type-id='type-id-300' size-in-bits='64' id='type-id-19'/>
+    <pointer-type-def type-id='type-id-42' size-in-bits='64' id='type-id-301'/>
+    <pointer-type-def type-id='type-id-133' size-in-bits='64' id='type-id-302'/>
+    <pointer-type-def type-id='type-id-136' size-in-bits='64' id='type-id-303'/>
+    <pointer-type-def type-id='type-id-141' size-in-bits='64' id='type-id-304'/>
+    <pointer-type-def type-id='type-id-304' size-in-bits='64' id='type-id-305'/>
+    <pointer-type-def type-id='type-id-143' size-in-bits='64' id='type-id-306'/>
+    <pointer-type-def type-id='type-id-306' size-in-bits='64' id='type-id-307'/>
     <pointer-type-def type-id='type-id-144' size-in-bits='64' id='type-id-308'/>
-    <pointer-type-def type-id='type-id-308' size-in-bits='64' id='type-id-309'/>
-    <pointer-type-def type-id='type-id-64' size-in-bits='64' id='type-id-310'/>
-    <pointer-type-def type-id='type-id-310' size-in-bits='64' id='type-id-311'/>
-    <pointer-type-def type-id='type-id-40' size-in-bits='64' id='type-id-312'/>
-    <pointer-type-def type-id='type-id-147' size-in-bits='64' id='type-id-313'/>
-    <pointer-type-def type-id='type-id-152' size-in-bits='64' id='type-id-314'/>
-    <pointer-type-def type-id='type-id-314' size-in-bits='64' id='type-id-315'/>
-    <pointer-type-def type-id='type-id-154' size-in-bits='64' id='type-id-316'/>
-    <pointer-type-def type-id='type-id-157' size-in-bits='64' id='type-id-317'/>
-    <pointer-type-def type-id='type-id-317' size-in-bits='64' id='type-id-318'/>
-    <pointer-type-def type-id='type-id-158' size-in-bits='64' id='type-id-319'/>
-    <pointer-type-def type-id='type-id-319' size-in-bits='64' id='type-id-320'/>
-    <pointer-type-def type-id='type-id-159' size-in-bits='64' id='type-id-321'/>
-    <pointer-type-def type-id='type-id-161' size-in-bits='64' id='type-id-322'/>
-    <pointer-type-def type-id='type-id-322' size-in-bits='64' id='type-id-323'/>
-    <pointer-type-def type-id='type-id-16' size-in-bits='64' id='type-id-324'/>
-    <pointer-type-def type-id='type-id-324' size-in-bits='64' id='type-id-325'/>
-    <pointer-type-def type-id='type-id-166' size-in-bits='64' id='type-id-326'/>
-    <pointer-type-def type-id='type-id-173' size-in-bits='64' id='type-id-327'/>
-    <pointer-type-def type-id='type-id-327' size-in-bits='64' id='type-id-328'/>
-    <pointer-type-def type-id='type-id-63' size-in-bits='64' id='type-id-329'/>
-    <pointer-type-def type-id='type-id-174' size-in-bits='64' id='type-id-330'/>
+    <pointer-type-def type-id='type-id-145' size-in-bits='64' id='type-id-309'/>
+    <pointer-type-def type-id='type-id-309' size-in-bits='64' id='type-id-310'/>
+    <pointer-type-def type-id='type-id-65' size-in-bits='64' id='type-id-311'/>
+    <pointer-type-def type-id='type-id-311' size-in-bits='64' id='type-id-312'/>
+    <pointer-type-def type-id='type-id-40' size-in-bits='64' id='type-id-313'/>
+    <pointer-type-def type-id='type-id-148' size-in-bits='64' id='type-id-314'/>
+    <pointer-type-def type-id='type-id-153' size-in-bits='64' id='type-id-315'/>
+    <pointer-type-def type-id='type-id-315' size-in-bits='64' id='type-id-316'/>
+    <pointer-type-def type-id='type-id-155' size-in-bits='64' id='type-id-317'/>
+    <pointer-type-def type-id='type-id-158' size-in-bits='64' id='type-id-318'/>
+    <pointer-type-def type-id='type-id-318' size-in-bits='64' id='type-id-319'/>
+    <pointer-type-def type-id='type-id-159' size-in-bits='64' id='type-id-320'/>
+    <pointer-type-def type-id='type-id-320' size-in-bits='64' id='type-id-321'/>
+    <pointer-type-def type-id='type-id-160' size-in-bits='64' id='type-id-322'/>
+    <pointer-type-def type-id='type-id-162' size-in-bits='64' id='type-id-323'/>
+    <pointer-type-def type-id='type-id-323' size-in-bits='64' id='type-id-324'/>
+    <pointer-type-def type-id='type-id-16' size-in-bits='64' id='type-id-325'/>
+    <pointer-type-def type-id='type-id-325' size-in-bits='64' id='type-id-326'/>
+    <pointer-type-def type-id='type-id-167' size-in-bits='64' id='type-id-327'/>
+    <pointer-type-def type-id='type-id-174' size-in-bits='64' id='type-id-328'/>
+    <pointer-type-def type-id='type-id-328' size-in-bits='64' id='type-id-329'/>
+    <pointer-type-def type-id='type-id-64' size-in-bits='64' id='type-id-330'/>
     <pointer-type-def type-id='type-id-175' size-in-bits='64' id='type-id-331'/>
-    <pointer-type-def type-id='type-id-180' size-in-bits='64' id='type-id-332'/>
-    <qualified-type-def type-id='type-id-332' const='yes' id='type-id-333'/>
-    <pointer-type-def type-id='type-id-333' size-in-bits='64' id='type-id-334'/>
-    <pointer-type-def type-id='type-id-332' size-in-bits='64' id='type-id-335'/>
-    <pointer-type-def type-id='type-id-181' size-in-bits='64' id='type-id-336'/>
-    <pointer-type-def type-id='type-id-186' size-in-bits='64' id='type-id-337'/>
-    <pointer-type-def type-id='type-id-190' size-in-bits='64' id='type-id-338'/>
-    <pointer-type-def type-id='type-id-198' size-in-bits='64' id='type-id-339'/>
-    <pointer-type-def type-id='type-id-339' size-in-bits='64' id='type-id-340'/>
-    <pointer-type-def type-id='type-id-200' size-in-bits='64' id='type-id-341'/>
-    <pointer-type-def type-id='type-id-203' size-in-bits='64' id='type-id-342'/>
-    <pointer-type-def type-id='type-id-342' size-in-bits='64' id='type-id-343'/>
-    <pointer-type-def type-id='type-id-207' size-in-bits='64' id='type-id-344'/>
-    <pointer-type-def type-id='type-id-344' size-in-bits='64' id='type-id-345'/>
-    <pointer-type-def type-id='type-id-210' size-in-bits='64' id='type-id-346'/>
-    <pointer-type-def type-id='type-id-346' size-in-bits='64' id='type-id-347'/>
-    <pointer-type-def type-id='type-id-213' size-in-bits='64' id='type-id-348'/>
-    <pointer-type-def type-id='type-id-348' size-in-bits='64' id='type-id-349'/>
-    <pointer-type-def type-id='type-id-216' size-in-bits='64' id='type-id-350'/>
-    <pointer-type-def type-id='type-id-350' size-in-bits='64' id='type-id-351'/>
-    <pointer-type-def type-id='type-id-13' size-in-bits='64' id='type-id-352'/>
-    <pointer-type-def type-id='type-id-222' size-in-bits='64' id='type-id-353'/>
-    <pointer-type-def type-id='type-id-353' size-in-bits='64' id='type-id-354'/>
-    <pointer-type-def type-id='type-id-225' size-in-bits='64' id='type-id-355'/>
-    <pointer-type-def type-id='type-id-355' size-in-bits='64' id='type-id-356'/>
-    <pointer-type-def type-id='type-id-12' size-in-bits='64' id='type-id-357'/>
-    <pointer-type-def type-id='type-id-358' size-in-bits='64' id='type-id-183'/>
-    <pointer-type-def type-id='type-id-359' size-in-bits='64' id='type-id-133'/>
-    <pointer-type-def type-id='type-id-360' size-in-bits='64' id='type-id-164'/>
-    <pointer-type-def type-id='type-id-361' size-in-bits='64' id='type-id-199'/>
-    <pointer-type-def type-id='type-id-362' size-in-bits='64' id='type-id-201'/>
-    <pointer-type-def type-id='type-id-363' size-in-bits='64' id='type-id-211'/>
-    <pointer-type-def type-id='type-id-364' size-in-bits='64' id='type-id-188'/>
-    <pointer-type-def type-id='type-id-365' size-in-bits='64' id='type-id-184'/>
-    <pointer-type-def type-id='type-id-366' size-in-bits='64' id='type-id-145'/>
-    <pointer-type-def type-id='type-id-367' size-in-bits='64' id='type-id-224'/>
-    <pointer-type-def type-id='type-id-368' size-in-bits='64' id='type-id-163'/>
-    <pointer-type-def type-id='type-id-369' size-in-bits='64' id='type-id-218'/>
-    <pointer-type-def type-id='type-id-370' size-in-bits='64' id='type-id-178'/>
-    <pointer-type-def type-id='type-id-14' size-in-bits='64' id='type-id-371'/>
-    <pointer-type-def type-id='type-id-9' size-in-bits='64' id='type-id-372'/>
-    <pointer-type-def type-id='type-id-373' size-in-bits='64' id='type-id-150'/>
-    <pointer-type-def type-id='type-id-374' size-in-bits='64' id='type-id-130'/>
-    <pointer-type-def type-id='type-id-375' size-in-bits='64' id='type-id-226'/>
-    <pointer-type-def type-id='type-id-376' size-in-bits='64' id='type-id-204'/>
-    <pointer-type-def type-id='type-id-377' size-in-bits='64' id='type-id-171'/>
-    <pointer-type-def type-id='type-id-378' size-in-bits='64' id='type-id-134'/>
-    <pointer-type-def type-id='type-id-379' size-in-bits='64' id='type-id-149'/>
-    <pointer-type-def type-id='type-id-380' size-in-bits='64' id='type-id-136'/>
-    <pointer-type-def type-id='type-id-381' size-in-bits='64' id='type-id-193'/>
-    <pointer-type-def type-id='type-id-382' size-in-bits='64' id='type-id-167'/>
-    <pointer-type-def type-id='type-id-383' size-in-bits='64' id='type-id-191'/>
-    <pointer-type-def type-id='type-id-384' size-in-bits='64' id='type-id-20'/>
-    <pointer-type-def type-id='type-id-385' size-in-bits='64' id='type-id-155'/>
-    <class-decl name='raftcore_folder' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-151'/>
-    <class-decl name='raftcore_group' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-156'/>
-    <class-decl name='raftcore_host' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-160'/>
-    <class-decl name='raftcore_input' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-165'/>
-    <class-decl name='raftcore_node' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-179'/>
-    <class-decl name='raftcore_output' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-185'/>
-    <class-decl name='raftcore_session' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-202'/>
-    <class-decl name='raftcore_simulation' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-206'/>
-    <class-decl name='raftcore_snapshot_reader' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-212'/>
-    <class-decl name='raftcore_snapshot_writer' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-215'/>
-    <class-decl name='raftcore_storage' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-221'/>
-    <type-decl name='void' id='type-id-384'/>
+    <pointer-type-def type-id='type-id-176' size-in-bits='64' id='type-id-332'/>
+    <pointer-type-def type-id='type-id-181' size-in-bits='64' id='type-id-333'/>
+    <qualified-type-def type-id='type-id-333' const='yes' id='type-id-334'/>
+    <pointer-type-def type-id='type-id-334' size-in-bits='64' id='type-id-335'/>
+    <pointer-type-def type-id='type-id-333' size-in-bits='64' id='type-id-336'/>
+    <pointer-type-def type-id='type-id-182' size-in-bits='64' id='type-id-337'/>
+    <pointer-type-def type-id='type-id-187' size-in-bits='64' id='type-id-338'/>
+    <pointer-type-def type-id='type-id-191' size-in-bits='64' id='type-id-339'/>
+    <pointer-type-def type-id='type-id-199' size-in-bits='64' id='type-id-340'/>
+    <pointer-type-def type-id='type-id-340' size-in-bits='64' id='type-id-341'/>
+    <pointer-type-def type-id='type-id-201' size-in-bits='64' id='type-id-342'/>
+    <pointer-type-def type-id='type-id-204' size-in-bits='64' id='type-id-343'/>
+    <pointer-type-def type-id='type-id-343' size-in-bits='64' id='type-id-344'/>
+    <pointer-type-def type-id='type-id-208' size-in-bits='64' id='type-id-345'/>
+    <pointer-type-def type-id='type-id-345' size-in-bits='64' id='type-id-346'/>
+    <pointer-type-def type-id='type-id-211' size-in-bits='64' id='type-id-347'/>
+    <pointer-type-def type-id='type-id-347' size-in-bits='64' id='type-id-348'/>
+    <pointer-type-def type-id='type-id-214' size-in-bits='64' id='type-id-349'/>
+    <pointer-type-def type-id='type-id-349' size-in-bits='64' id='type-id-350'/>
+    <pointer-type-def type-id='type-id-217' size-in-bits='64' id='type-id-351'/>
+    <pointer-type-def type-id='type-id-351' size-in-bits='64' id='type-id-352'/>
+    <pointer-type-def type-id='type-id-13' size-in-bits='64' id='type-id-353'/>
+    <pointer-type-def type-id='type-id-223' size-in-bits='64' id='type-id-354'/>
+    <pointer-type-def type-id='type-id-354' size-in-bits='64' id='type-id-355'/>
+    <pointer-type-def type-id='type-id-226' size-in-bits='64' id='type-id-356'/>
+    <pointer-type-def type-id='type-id-356' size-in-bits='64' id='type-id-357'/>
+    <pointer-type-def type-id='type-id-12' size-in-bits='64' id='type-id-358'/>
+    <pointer-type-def type-id='type-id-359' size-in-bits='64' id='type-id-184'/>
+    <pointer-type-def type-id='type-id-360' size-in-bits='64' id='type-id-134'/>
+    <pointer-type-def type-id='type-id-361' size-in-bits='64' id='type-id-165'/>
+    <pointer-type-def type-id='type-id-362' size-in-bits='64' id='type-id-200'/>
+    <pointer-type-def type-id='type-id-363' size-in-bits='64' id='type-id-202'/>
+    <pointer-type-def type-id='type-id-364' size-in-bits='64' id='type-id-212'/>
+    <pointer-type-def type-id='type-id-365' size-in-bits='64' id='type-id-189'/>
+    <pointer-type-def type-id='type-id-366' size-in-bits='64' id='type-id-185'/>
+    <pointer-type-def type-id='type-id-367' size-in-bits='64' id='type-id-146'/>
+    <pointer-type-def type-id='type-id-368' size-in-bits='64' id='type-id-225'/>
+    <pointer-type-def type-id='type-id-369' size-in-bits='64' id='type-id-164'/>
+    <pointer-type-def type-id='type-id-370' size-in-bits='64' id='type-id-219'/>
+    <pointer-type-def type-id='type-id-371' size-in-bits='64' id='type-id-179'/>
+    <pointer-type-def type-id='type-id-14' size-in-bits='64' id='type-id-372'/>
+    <pointer-type-def type-id='type-id-9' size-in-bits='64' id='type-id-373'/>
+    <pointer-type-def type-id='type-id-374' size-in-bits='64' id='type-id-151'/>
+    <pointer-type-def type-id='type-id-375' size-in-bits='64' id='type-id-131'/>
+    <pointer-type-def type-id='type-id-376' size-in-bits='64' id='type-id-227'/>
+    <pointer-type-def type-id='type-id-377' size-in-bits='64' id='type-id-205'/>
+    <pointer-type-def type-id='type-id-378' size-in-bits='64' id='type-id-172'/>
+    <pointer-type-def type-id='type-id-379' size-in-bits='64' id='type-id-135'/>
+    <pointer-type-def type-id='type-id-380' size-in-bits='64' id='type-id-150'/>
+    <pointer-type-def type-id='type-id-381' size-in-bits='64' id='type-id-137'/>
+    <pointer-type-def type-id='type-id-382' size-in-bits='64' id='type-id-194'/>
+    <pointer-type-def type-id='type-id-383' size-in-bits='64' id='type-id-168'/>
+    <pointer-type-def type-id='type-id-384' size-in-bits='64' id='type-id-192'/>
+    <pointer-type-def type-id='type-id-385' size-in-bits='64' id='type-id-20'/>
+    <pointer-type-def type-id='type-id-386' size-in-bits='64' id='type-id-156'/>
+    <class-decl name='raftcore_folder' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-152'/>
+    <class-decl name='raftcore_group' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-157'/>
+    <class-decl name='raftcore_host' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-161'/>
+    <class-decl name='raftcore_input' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-166'/>
+    <class-decl name='raftcore_node' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-180'/>
+    <class-decl name='raftcore_output' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-186'/>
+    <class-decl name='raftcore_session' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-203'/>
+    <class-decl name='raftcore_simulation' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-207'/>
+    <class-decl name='raftcore_snapshot_reader' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-213'/>
+    <class-decl name='raftcore_snapshot_writer' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-216'/>
+    <class-decl name='raftcore_storage' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-222'/>
+    <type-decl name='void' id='type-id-385'/>
     <function-decl name='raftcore_version' mangled-name='raftcore_version' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_version'>
       <return type-id='type-id-10'/>
     </function-decl>
@@ -1687,1582 +1694,1582 @@
       <return type-id='type-id-10'/>
     </function-decl>
     <function-decl name='raftcore_buffer_free' mangled-name='raftcore_buffer_free' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_buffer_free'>
-      <parameter type-id='type-id-302'/>
-      <return type-id='type-id-384'/>
+      <parameter type-id='type-id-303'/>
+      <return type-id='type-id-385'/>
     </function-decl>
     <function-decl name='raftcore_entry_encode' mangled-name='raftcore_entry_encode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_entry_encode'>
       <parameter type-id='type-id-38'/>
-      <parameter type-id='type-id-302'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-303'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_entries_decode' mangled-name='raftcore_entries_decode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_entries_decode'>
-      <parameter type-id='type-id-287'/>
+      <parameter type-id='type-id-288'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-311'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-312'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_hard_state_encode' mangled-name='raftcore_hard_state_encode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_hard_state_encode'>
-      <parameter type-id='type-id-90'/>
-      <parameter type-id='type-id-302'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-91'/>
+      <parameter type-id='type-id-303'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_hard_state_decode' mangled-name='raftcore_hard_state_decode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_hard_state_decode'>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-321'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-322'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_entries_destroy' mangled-name='raftcore_entries_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_entries_destroy'>
-      <parameter type-id='type-id-310'/>
-      <return type-id='type-id-384'/>
+      <parameter type-id='type-id-311'/>
+      <return type-id='type-id-385'/>
     </function-decl>
     <function-decl name='raftcore_conf_change_decode' mangled-name='raftcore_conf_change_decode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_conf_change_decode'>
       <parameter type-id='type-id-40'/>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-304'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-305'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_conf_change_encode' mangled-name='raftcore_conf_change_encode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_conf_change_encode'>
-      <parameter type-id='type-id-243'/>
-      <parameter type-id='type-id-302'/>
-      <parameter type-id='type-id-312'/>
+      <parameter type-id='type-id-244'/>
+      <parameter type-id='type-id-303'/>
       <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_conf_change_destroy' mangled-name='raftcore_conf_change_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_conf_change_destroy'>
-      <parameter type-id='type-id-303'/>
-      <return type-id='type-id-384'/>
+      <parameter type-id='type-id-304'/>
+      <return type-id='type-id-385'/>
     </function-decl>
     <function-decl name='raftcore_conf_state_encode' mangled-name='raftcore_conf_state_encode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_conf_state_encode'>
       <parameter type-id='type-id-35'/>
-      <parameter type-id='type-id-302'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-303'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_conf_state_decode' mangled-name='raftcore_conf_state_decode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_conf_state_decode'>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-306'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-307'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_conf_state_destroy' mangled-name='raftcore_conf_state_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_conf_state_destroy'>
-      <parameter type-id='type-id-305'/>
-      <return type-id='type-id-384'/>
+      <parameter type-id='type-id-306'/>
+      <return type-id='type-id-385'/>
     </function-decl>
     <function-decl name='raftcore_snapshot_encode' mangled-name='raftcore_snapshot_encode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_snapshot_encode'>
-      <parameter type-id='type-id-65'/>
-      <parameter type-id='type-id-302'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-66'/>
+      <parameter type-id='type-id-303'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_snapshot_decode' mangled-name='raftcore_snapshot_decode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_snapshot_decode'>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-347'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-348'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_snapshot_destroy' mangled-name='raftcore_snapshot_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_snapshot_destroy'>
-      <parameter type-id='type-id-346'/>
-      <return type-id='type-id-384'/>
+      <parameter type-id='type-id-347'/>
+      <return type-id='type-id-385'/>
     </function-decl>
     <function-decl name='raftcore_message_kind_of' mangled-name='raftcore_message_kind_of' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_message_kind_of'>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-329'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-330'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_message_decode' mangled-name='raftcore_message_decode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_message_decode'>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-328'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-329'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_message_encode' mangled-name='raftcore_message_encode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_message_encode'>
-      <parameter type-id='type-id-67'/>
-      <parameter type-id='type-id-302'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-68'/>
+      <parameter type-id='type-id-303'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_message_destroy' mangled-name='raftcore_message_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_message_destroy'>
-      <parameter type-id='type-id-327'/>
-      <return type-id='type-id-384'/>
+      <parameter type-id='type-id-328'/>
+      <return type-id='type-id-385'/>
     </function-decl>
     <function-decl name='raftcore_message_describe' mangled-name='raftcore_message_describe' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_message_describe'>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-302'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-303'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_config_init' mangled-name='raftcore_config_init' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_config_init'>
-      <parameter type-id='type-id-307'/>
+      <parameter type-id='type-id-308'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_storage_create_memory' mangled-name='raftcore_storage_create_memory' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_create_memory'>
       <parameter type-id='type-id-35'/>
-      <parameter type-id='type-id-354'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-355'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_storage_destroy' mangled-name='raftcore_storage_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_destroy'>
-      <parameter type-id='type-id-353'/>
-      <return type-id='type-id-384'/>
+      <parameter type-id='type-id-354'/>
+      <return type-id='type-id-385'/>
     </function-decl>
     <function-decl name='raftcore_storage_set_shared' mangled-name='raftcore_storage_set_shared' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_set_shared'>
-      <parameter type-id='type-id-353'/>
+      <parameter type-id='type-id-354'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_storage_append' mangled-name='raftcore_storage_append' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_append'>
-      <parameter type-id='type-id-353'/>
-      <parameter type-id='type-id-249'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-354'/>
+      <parameter type-id='type-id-250'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_storage_set_conf_state' mangled-name='raftcore_storage_set_conf_state' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_set_conf_state'>
-      <parameter type-id='type-id-353'/>
+      <parameter type-id='type-id-354'/>
       <parameter type-id='type-id-35'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_storage_set_hard_state' mangled-name='raftcore_storage_set_hard_state' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_set_hard_state'>
-      <parameter type-id='type-id-353'/>
-      <parameter type-id='type-id-90'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-354'/>
+      <parameter type-id='type-id-91'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_storage_apply_snapshot' mangled-name='raftcore_storage_apply_snapshot' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_apply_snapshot'>
-      <parameter type-id='type-id-353'/>
-      <parameter type-id='type-id-65'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-354'/>
+      <parameter type-id='type-id-66'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_storage_create_snapshot' mangled-name='raftcore_storage_create_snapshot' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_create_snapshot'>
-      <parameter type-id='type-id-353'/>
+      <parameter type-id='type-id-354'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-35'/>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-347'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-348'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_storage_compact' mangled-name='raftcore_storage_compact' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_compact'>
-      <parameter type-id='type-id-353'/>
+      <parameter type-id='type-id-354'/>
       <parameter type-id='type-id-9'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_storage_first_index' mangled-name='raftcore_storage_first_index' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_first_index'>
-      <parameter type-id='type-id-293'/>
-      <parameter type-id='type-id-372'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-294'/>
+      <parameter type-id='type-id-373'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_storage_last_index' mangled-name='raftcore_storage_last_index' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_last_index'>
-      <parameter type-id='type-id-293'/>
-      <parameter type-id='type-id-372'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-294'/>
+      <parameter type-id='type-id-373'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_storage_term' mangled-name='raftcore_storage_term' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_term'>
-      <parameter type-id='type-id-293'/>
+      <parameter type-id='type-id-294'/>
       <parameter type-id='type-id-9'/>
-      <parameter type-id='type-id-372'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-373'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_storage_entries' mangled-name='raftcore_storage_entries' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_entries'>
-      <parameter type-id='type-id-293'/>
+      <parameter type-id='type-id-294'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-9'/>
-      <parameter type-id='type-id-311'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-312'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_storage_initial_state' mangled-name='raftcore_storage_initial_state' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_initial_state'>
-      <parameter type-id='type-id-293'/>
-      <parameter type-id='type-id-321'/>
-      <parameter type-id='type-id-306'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-294'/>
+      <parameter type-id='type-id-322'/>
+      <parameter type-id='type-id-307'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_storage_snapshot' mangled-name='raftcore_storage_snapshot' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_snapshot'>
-      <parameter type-id='type-id-293'/>
-      <parameter type-id='type-id-347'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-294'/>
+      <parameter type-id='type-id-348'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_storage_create_callbacks' mangled-name='raftcore_storage_create_callbacks' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_create_callbacks'>
-      <parameter type-id='type-id-295'/>
-      <parameter type-id='type-id-354'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-296'/>
+      <parameter type-id='type-id-355'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_storage_open' mangled-name='raftcore_storage_open' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_open'>
       <parameter type-id='type-id-10'/>
-      <parameter type-id='type-id-256'/>
+      <parameter type-id='type-id-257'/>
       <parameter type-id='type-id-35'/>
-      <parameter type-id='type-id-354'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-355'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_folder_open' mangled-name='raftcore_folder_open' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_folder_open'>
       <parameter type-id='type-id-10'/>
-      <parameter type-id='type-id-256'/>
-      <parameter type-id='type-id-315'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-257'/>
+      <parameter type-id='type-id-316'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_folder_destroy' mangled-name='raftcore_folder_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_folder_destroy'>
-      <parameter type-id='type-id-314'/>
-      <return type-id='type-id-384'/>
+      <parameter type-id='type-id-315'/>
+      <return type-id='type-id-385'/>
     </function-decl>
     <function-decl name='raftcore_storage_folder' mangled-name='raftcore_storage_folder' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_folder'>
-      <parameter type-id='type-id-293'/>
-      <parameter type-id='type-id-315'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-294'/>
+      <parameter type-id='type-id-316'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_folder_create_group' mangled-name='raftcore_folder_create_group' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_folder_create_group'>
-      <parameter type-id='type-id-314'/>
+      <parameter type-id='type-id-315'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-35'/>
-      <parameter type-id='type-id-354'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-355'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_folder_open_group' mangled-name='raftcore_folder_open_group' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_folder_open_group'>
-      <parameter type-id='type-id-314'/>
+      <parameter type-id='type-id-315'/>
       <parameter type-id='type-id-9'/>
-      <parameter type-id='type-id-354'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-355'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_folder_delete_group' mangled-name='raftcore_folder_delete_group' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_folder_delete_group'>
-      <parameter type-id='type-id-314'/>
+      <parameter type-id='type-id-315'/>
       <parameter type-id='type-id-9'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_folder_groups' mangled-name='raftcore_folder_groups' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_folder_groups'>
-      <parameter type-id='type-id-254'/>
-      <parameter type-id='type-id-325'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-255'/>
+      <parameter type-id='type-id-326'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_ids_destroy' mangled-name='raftcore_ids_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_ids_destroy'>
-      <parameter type-id='type-id-324'/>
-      <return type-id='type-id-384'/>
+      <parameter type-id='type-id-325'/>
+      <return type-id='type-id-385'/>
     </function-decl>
     <function-decl name='raftcore_folder_sync' mangled-name='raftcore_folder_sync' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_folder_sync'>
+      <parameter type-id='type-id-315'/>
       <parameter type-id='type-id-314'/>
-      <parameter type-id='type-id-313'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_folder_status' mangled-name='raftcore_folder_status' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_folder_status'>
-      <parameter type-id='type-id-254'/>
-      <parameter type-id='type-id-316'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-255'/>
+      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_storage_write_records' mangled-name='raftcore_storage_write_records' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_write_records'>
-      <parameter type-id='type-id-353'/>
-      <parameter type-id='type-id-282'/>
+      <parameter type-id='type-id-354'/>
+      <parameter type-id='type-id-283'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_storage_record' mangled-name='raftcore_storage_record' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_record'>
-      <parameter type-id='type-id-293'/>
+      <parameter type-id='type-id-294'/>
       <parameter type-id='type-id-9'/>
-      <parameter type-id='type-id-302'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-303'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_storage_write_membership' mangled-name='raftcore_storage_write_membership' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_write_membership'>
-      <parameter type-id='type-id-353'/>
+      <parameter type-id='type-id-354'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-35'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_snapshot_is_reference' mangled-name='raftcore_snapshot_is_reference' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_snapshot_is_reference'>
-      <parameter type-id='type-id-65'/>
+      <parameter type-id='type-id-66'/>
       <return type-id='type-id-42'/>
     </function-decl>
     <function-decl name='raftcore_storage_write_snapshot' mangled-name='raftcore_storage_write_snapshot' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_write_snapshot'>
-      <parameter type-id='type-id-353'/>
-      <parameter type-id='type-id-65'/>
-      <parameter type-id='type-id-351'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-354'/>
+      <parameter type-id='type-id-66'/>
+      <parameter type-id='type-id-352'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_snapshot_writer_write' mangled-name='raftcore_snapshot_writer_write' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_snapshot_writer_write'>
-      <parameter type-id='type-id-350'/>
+      <parameter type-id='type-id-351'/>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_snapshot_writer_finish' mangled-name='raftcore_snapshot_writer_finish' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_snapshot_writer_finish'>
-      <parameter type-id='type-id-350'/>
-      <parameter type-id='type-id-347'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-351'/>
+      <parameter type-id='type-id-348'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_snapshot_writer_destroy' mangled-name='raftcore_snapshot_writer_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_snapshot_writer_destroy'>
-      <parameter type-id='type-id-350'/>
-      <return type-id='type-id-384'/>
+      <parameter type-id='type-id-351'/>
+      <return type-id='type-id-385'/>
     </function-decl>
     <function-decl name='raftcore_storage_store_snapshot' mangled-name='raftcore_storage_store_snapshot' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_store_snapshot'>
-      <parameter type-id='type-id-353'/>
-      <parameter type-id='type-id-65'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-354'/>
+      <parameter type-id='type-id-66'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_storage_open_snapshot' mangled-name='raftcore_storage_open_snapshot' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_open_snapshot'>
-      <parameter type-id='type-id-293'/>
-      <parameter type-id='type-id-65'/>
-      <parameter type-id='type-id-349'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-294'/>
+      <parameter type-id='type-id-66'/>
+      <parameter type-id='type-id-350'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_snapshot_reader_read' mangled-name='raftcore_snapshot_reader_read' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_snapshot_reader_read'>
-      <parameter type-id='type-id-348'/>
+      <parameter type-id='type-id-349'/>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-357'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-358'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_snapshot_reader_seek' mangled-name='raftcore_snapshot_reader_seek' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_snapshot_reader_seek'>
-      <parameter type-id='type-id-348'/>
+      <parameter type-id='type-id-349'/>
       <parameter type-id='type-id-9'/>
-      <parameter type-id='type-id-372'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-373'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_snapshot_reader_destroy' mangled-name='raftcore_snapshot_reader_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_snapshot_reader_destroy'>
-      <parameter type-id='type-id-348'/>
-      <return type-id='type-id-384'/>
+      <parameter type-id='type-id-349'/>
+      <return type-id='type-id-385'/>
     </function-decl>
     <function-decl name='raftcore_node_create' mangled-name='raftcore_node_create' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_create'>
-      <parameter type-id='type-id-247'/>
-      <parameter type-id='type-id-353'/>
-      <parameter type-id='type-id-335'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-248'/>
+      <parameter type-id='type-id-354'/>
+      <parameter type-id='type-id-336'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_destroy' mangled-name='raftcore_node_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_destroy'>
-      <parameter type-id='type-id-332'/>
-      <return type-id='type-id-384'/>
+      <parameter type-id='type-id-333'/>
+      <return type-id='type-id-385'/>
     </function-decl>
     <function-decl name='raftcore_node_bootstrap' mangled-name='raftcore_node_bootstrap' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_bootstrap'>
-      <parameter type-id='type-id-332'/>
-      <parameter type-id='type-id-275'/>
+      <parameter type-id='type-id-333'/>
+      <parameter type-id='type-id-276'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_recover_lost_quorum' mangled-name='raftcore_node_recover_lost_quorum' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_recover_lost_quorum'>
-      <parameter type-id='type-id-332'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-333'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_tick' mangled-name='raftcore_node_tick' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_tick'>
-      <parameter type-id='type-id-332'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-333'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_tick_quiesced' mangled-name='raftcore_node_tick_quiesced' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_tick_quiesced'>
-      <parameter type-id='type-id-332'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-333'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_campaign' mangled-name='raftcore_node_campaign' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_campaign'>
-      <parameter type-id='type-id-332'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-333'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_transfer_leader' mangled-name='raftcore_node_transfer_leader' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_transfer_leader'>
-      <parameter type-id='type-id-332'/>
+      <parameter type-id='type-id-333'/>
       <parameter type-id='type-id-9'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_forget_leader' mangled-name='raftcore_node_forget_leader' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_forget_leader'>
-      <parameter type-id='type-id-332'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-333'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_report_unreachable' mangled-name='raftcore_node_report_unreachable' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_report_unreachable'>
-      <parameter type-id='type-id-332'/>
+      <parameter type-id='type-id-333'/>
       <parameter type-id='type-id-9'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_report_snapshot' mangled-name='raftcore_node_report_snapshot' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_report_snapshot'>
-      <parameter type-id='type-id-332'/>
+      <parameter type-id='type-id-333'/>
       <parameter type-id='type-id-9'/>
-      <parameter type-id='type-id-214'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-215'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_retry_appends' mangled-name='raftcore_node_retry_appends' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_retry_appends'>
-      <parameter type-id='type-id-332'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-333'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_propose' mangled-name='raftcore_node_propose' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_propose'>
-      <parameter type-id='type-id-332'/>
+      <parameter type-id='type-id-333'/>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-338'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-339'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_propose_many' mangled-name='raftcore_node_propose_many' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_propose_many'>
-      <parameter type-id='type-id-332'/>
-      <parameter type-id='type-id-287'/>
+      <parameter type-id='type-id-333'/>
+      <parameter type-id='type-id-288'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-338'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-339'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_propose_packed' mangled-name='raftcore_node_propose_packed' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_propose_packed'>
-      <parameter type-id='type-id-332'/>
+      <parameter type-id='type-id-333'/>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-57'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-338'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-339'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_propose_conf_change' mangled-name='raftcore_node_propose_conf_change' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_propose_conf_change'>
-      <parameter type-id='type-id-332'/>
-      <parameter type-id='type-id-243'/>
-      <parameter type-id='type-id-338'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-333'/>
+      <parameter type-id='type-id-244'/>
+      <parameter type-id='type-id-339'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_propose_conf_change_entry' mangled-name='raftcore_node_propose_conf_change_entry' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_propose_conf_change_entry'>
-      <parameter type-id='type-id-332'/>
+      <parameter type-id='type-id-333'/>
       <parameter type-id='type-id-40'/>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-338'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-339'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_apply_conf_change_entry' mangled-name='raftcore_node_apply_conf_change_entry' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_apply_conf_change_entry'>
-      <parameter type-id='type-id-332'/>
+      <parameter type-id='type-id-333'/>
       <parameter type-id='type-id-38'/>
-      <parameter type-id='type-id-306'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-307'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_apply_conf_change' mangled-name='raftcore_node_apply_conf_change' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_apply_conf_change'>
-      <parameter type-id='type-id-332'/>
-      <parameter type-id='type-id-243'/>
-      <parameter type-id='type-id-306'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-333'/>
+      <parameter type-id='type-id-244'/>
+      <parameter type-id='type-id-307'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_read_index' mangled-name='raftcore_node_read_index' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_read_index'>
-      <parameter type-id='type-id-332'/>
+      <parameter type-id='type-id-333'/>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_has_ready' mangled-name='raftcore_node_has_ready' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_has_ready'>
-      <parameter type-id='type-id-272'/>
+      <parameter type-id='type-id-273'/>
       <return type-id='type-id-42'/>
     </function-decl>
     <function-decl name='raftcore_node_ready' mangled-name='raftcore_node_ready' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_ready'>
-      <parameter type-id='type-id-332'/>
-      <parameter type-id='type-id-280'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-333'/>
+      <parameter type-id='type-id-281'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_advance' mangled-name='raftcore_node_advance' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_advance'>
-      <parameter type-id='type-id-332'/>
-      <parameter type-id='type-id-279'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-333'/>
+      <parameter type-id='type-id-280'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_next' mangled-name='raftcore_node_next' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_next'>
-      <parameter type-id='type-id-332'/>
-      <parameter type-id='type-id-279'/>
+      <parameter type-id='type-id-333'/>
       <parameter type-id='type-id-280'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-281'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_next_among' mangled-name='raftcore_node_next_among' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_next_among'>
-      <parameter type-id='type-id-332'/>
-      <parameter type-id='type-id-279'/>
-      <parameter type-id='type-id-334'/>
-      <parameter type-id='type-id-12'/>
+      <parameter type-id='type-id-333'/>
       <parameter type-id='type-id-280'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-335'/>
+      <parameter type-id='type-id-12'/>
+      <parameter type-id='type-id-281'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_describe_ready' mangled-name='raftcore_node_describe_ready' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_describe_ready'>
-      <parameter type-id='type-id-272'/>
-      <parameter type-id='type-id-279'/>
-      <parameter type-id='type-id-302'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-273'/>
+      <parameter type-id='type-id-280'/>
+      <parameter type-id='type-id-303'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_persist' mangled-name='raftcore_node_persist' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_persist'>
-      <parameter type-id='type-id-332'/>
-      <parameter type-id='type-id-279'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-333'/>
+      <parameter type-id='type-id-280'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_persist_parts' mangled-name='raftcore_node_persist_parts' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_persist_parts'>
-      <parameter type-id='type-id-332'/>
-      <parameter type-id='type-id-279'/>
+      <parameter type-id='type-id-333'/>
+      <parameter type-id='type-id-280'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_write' mangled-name='raftcore_node_write' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_write'>
-      <parameter type-id='type-id-332'/>
-      <parameter type-id='type-id-279'/>
-      <parameter type-id='type-id-282'/>
+      <parameter type-id='type-id-333'/>
+      <parameter type-id='type-id-280'/>
+      <parameter type-id='type-id-283'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_step' mangled-name='raftcore_node_step' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_step'>
-      <parameter type-id='type-id-332'/>
+      <parameter type-id='type-id-333'/>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_step_many' mangled-name='raftcore_node_step_many' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_step_many'>
-      <parameter type-id='type-id-332'/>
-      <parameter type-id='type-id-287'/>
+      <parameter type-id='type-id-333'/>
+      <parameter type-id='type-id-288'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-352'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-353'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_step_packed' mangled-name='raftcore_node_step_packed' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_step_packed'>
-      <parameter type-id='type-id-332'/>
+      <parameter type-id='type-id-333'/>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-57'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-352'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-353'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_step_messages' mangled-name='raftcore_node_step_messages' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_step_messages'>
-      <parameter type-id='type-id-332'/>
-      <parameter type-id='type-id-267'/>
-      <parameter type-id='type-id-352'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-333'/>
+      <parameter type-id='type-id-268'/>
+      <parameter type-id='type-id-353'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_step_message' mangled-name='raftcore_node_step_message' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_step_message'>
-      <parameter type-id='type-id-332'/>
-      <parameter type-id='type-id-67'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-333'/>
+      <parameter type-id='type-id-68'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_step_from' mangled-name='raftcore_node_step_from' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_step_from'>
-      <parameter type-id='type-id-332'/>
-      <parameter type-id='type-id-272'/>
-      <parameter type-id='type-id-279'/>
-      <parameter type-id='type-id-67'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-333'/>
+      <parameter type-id='type-id-273'/>
+      <parameter type-id='type-id-280'/>
+      <parameter type-id='type-id-68'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_deliver' mangled-name='raftcore_node_deliver' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_deliver'>
-      <parameter type-id='type-id-272'/>
-      <parameter type-id='type-id-279'/>
-      <parameter type-id='type-id-267'/>
-      <parameter type-id='type-id-334'/>
+      <parameter type-id='type-id-273'/>
+      <parameter type-id='type-id-280'/>
+      <parameter type-id='type-id-268'/>
+      <parameter type-id='type-id-335'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_propose_kept' mangled-name='raftcore_node_propose_kept' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_propose_kept'>
-      <parameter type-id='type-id-332'/>
+      <parameter type-id='type-id-333'/>
       <parameter type-id='type-id-57'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-338'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-339'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_step_kept' mangled-name='raftcore_node_step_kept' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_step_kept'>
-      <parameter type-id='type-id-332'/>
-      <parameter type-id='type-id-67'/>
+      <parameter type-id='type-id-333'/>
+      <parameter type-id='type-id-68'/>
       <parameter type-id='type-id-57'/>
       <parameter type-id='type-id-57'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-300'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-301'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_storage_response' mangled-name='raftcore_node_storage_response' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_storage_response'>
-      <parameter type-id='type-id-332'/>
+      <parameter type-id='type-id-333'/>
       <parameter type-id='type-id-9'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_release' mangled-name='raftcore_node_release' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_release'>
-      <parameter type-id='type-id-332'/>
-      <parameter type-id='type-id-279'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-333'/>
+      <parameter type-id='type-id-280'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_poll_ready' mangled-name='raftcore_node_poll_ready' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_poll_ready'>
-      <parameter type-id='type-id-332'/>
+      <parameter type-id='type-id-333'/>
       <parameter type-id='type-id-42'/>
-      <parameter type-id='type-id-280'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-281'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_wake' mangled-name='raftcore_node_wake' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_wake'>
-      <parameter type-id='type-id-332'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-333'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_ready_fd' mangled-name='raftcore_node_ready_fd' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_ready_fd'>
-      <parameter type-id='type-id-332'/>
-      <parameter type-id='type-id-300'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-333'/>
+      <parameter type-id='type-id-301'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_ready_word' mangled-name='raftcore_node_ready_word' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_ready_word'>
-      <parameter type-id='type-id-332'/>
-      <parameter type-id='type-id-235'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-333'/>
+      <parameter type-id='type-id-236'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_status' mangled-name='raftcore_node_status' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_status'>
-      <parameter type-id='type-id-272'/>
-      <parameter type-id='type-id-336'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-273'/>
+      <parameter type-id='type-id-337'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_details' mangled-name='raftcore_node_details' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_details'>
-      <parameter type-id='type-id-272'/>
-      <parameter type-id='type-id-309'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-273'/>
+      <parameter type-id='type-id-310'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_details_destroy' mangled-name='raftcore_details_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_details_destroy'>
-      <parameter type-id='type-id-308'/>
-      <return type-id='type-id-384'/>
+      <parameter type-id='type-id-309'/>
+      <return type-id='type-id-385'/>
     </function-decl>
     <function-decl name='raftcore_node_metrics' mangled-name='raftcore_node_metrics' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_metrics'>
-      <parameter type-id='type-id-272'/>
-      <parameter type-id='type-id-331'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-273'/>
+      <parameter type-id='type-id-332'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_set_log' mangled-name='raftcore_node_set_log' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_set_log'>
-      <parameter type-id='type-id-332'/>
-      <parameter type-id='type-id-168'/>
+      <parameter type-id='type-id-333'/>
+      <parameter type-id='type-id-169'/>
       <parameter type-id='type-id-46'/>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-47'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_role_text' mangled-name='raftcore_role_text' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_role_text'>
-      <parameter type-id='type-id-76'/>
+      <parameter type-id='type-id-77'/>
       <return type-id='type-id-10'/>
     </function-decl>
     <function-decl name='raftcore_progress_state_text' mangled-name='raftcore_progress_state_text' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_progress_state_text'>
-      <parameter type-id='type-id-79'/>
+      <parameter type-id='type-id-80'/>
       <return type-id='type-id-10'/>
     </function-decl>
     <function-decl name='raftcore_message_kind_text' mangled-name='raftcore_message_kind_text' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_message_kind_text'>
-      <parameter type-id='type-id-63'/>
+      <parameter type-id='type-id-64'/>
       <return type-id='type-id-10'/>
     </function-decl>
     <function-decl name='raftcore_node_describe' mangled-name='raftcore_node_describe' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_describe'>
-      <parameter type-id='type-id-272'/>
-      <parameter type-id='type-id-302'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-273'/>
+      <parameter type-id='type-id-303'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_entries_describe' mangled-name='raftcore_entries_describe' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_entries_describe'>
-      <parameter type-id='type-id-249'/>
-      <parameter type-id='type-id-302'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-250'/>
+      <parameter type-id='type-id-303'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_hard_state_describe' mangled-name='raftcore_hard_state_describe' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_hard_state_describe'>
-      <parameter type-id='type-id-90'/>
-      <parameter type-id='type-id-302'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-91'/>
+      <parameter type-id='type-id-303'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_conf_state_describe' mangled-name='raftcore_conf_state_describe' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_conf_state_describe'>
       <parameter type-id='type-id-35'/>
-      <parameter type-id='type-id-302'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-303'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_snapshot_describe' mangled-name='raftcore_snapshot_describe' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_snapshot_describe'>
-      <parameter type-id='type-id-65'/>
-      <parameter type-id='type-id-302'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-66'/>
+      <parameter type-id='type-id-303'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_conf_change_describe' mangled-name='raftcore_conf_change_describe' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_conf_change_describe'>
-      <parameter type-id='type-id-243'/>
-      <parameter type-id='type-id-302'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-244'/>
+      <parameter type-id='type-id-303'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_output_write' mangled-name='raftcore_output_write' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_output_write'>
-      <parameter type-id='type-id-337'/>
+      <parameter type-id='type-id-338'/>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_input_read' mangled-name='raftcore_input_read' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_input_read'>
-      <parameter type-id='type-id-326'/>
+      <parameter type-id='type-id-327'/>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-357'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-358'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_state_machine_fail' mangled-name='raftcore_state_machine_fail' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_state_machine_fail'>
       <parameter type-id='type-id-10'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_host_open' mangled-name='raftcore_host_open' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_host_open'>
       <parameter type-id='type-id-10'/>
-      <parameter type-id='type-id-263'/>
-      <parameter type-id='type-id-323'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-264'/>
+      <parameter type-id='type-id-324'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_host_close' mangled-name='raftcore_host_close' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_host_close'>
-      <parameter type-id='type-id-322'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-323'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_host_destroy' mangled-name='raftcore_host_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_host_destroy'>
-      <parameter type-id='type-id-322'/>
-      <return type-id='type-id-384'/>
+      <parameter type-id='type-id-323'/>
+      <return type-id='type-id-385'/>
     </function-decl>
     <function-decl name='raftcore_host_address' mangled-name='raftcore_host_address' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_host_address'>
-      <parameter type-id='type-id-261'/>
-      <parameter type-id='type-id-302'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-262'/>
+      <parameter type-id='type-id-303'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_host_metrics' mangled-name='raftcore_host_metrics' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_host_metrics'>
-      <parameter type-id='type-id-261'/>
-      <parameter type-id='type-id-302'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-262'/>
+      <parameter type-id='type-id-303'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_host_metric_values' mangled-name='raftcore_host_metric_values' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_host_metric_values'>
-      <parameter type-id='type-id-261'/>
-      <parameter type-id='type-id-330'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-262'/>
+      <parameter type-id='type-id-331'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_host_recover_lost_quorum' mangled-name='raftcore_host_recover_lost_quorum' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_host_recover_lost_quorum'>
-      <parameter type-id='type-id-232'/>
+      <parameter type-id='type-id-233'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-340'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-341'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_recoveries_destroy' mangled-name='raftcore_recoveries_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_recoveries_destroy'>
-      <parameter type-id='type-id-339'/>
-      <return type-id='type-id-384'/>
+      <parameter type-id='type-id-340'/>
+      <return type-id='type-id-385'/>
     </function-decl>
     <function-decl name='raftcore_group_open' mangled-name='raftcore_group_open' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_open'>
-      <parameter type-id='type-id-322'/>
+      <parameter type-id='type-id-323'/>
       <parameter type-id='type-id-9'/>
-      <parameter type-id='type-id-72'/>
-      <parameter type-id='type-id-318'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-73'/>
+      <parameter type-id='type-id-319'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_destroy' mangled-name='raftcore_group_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_destroy'>
-      <parameter type-id='type-id-317'/>
-      <return type-id='type-id-384'/>
+      <parameter type-id='type-id-318'/>
+      <return type-id='type-id-385'/>
     </function-decl>
     <function-decl name='raftcore_group_propose' mangled-name='raftcore_group_propose' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_propose'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-302'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-303'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_propose_async' mangled-name='raftcore_group_propose_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_propose_async'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-131'/>
+      <parameter type-id='type-id-132'/>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_propose_once' mangled-name='raftcore_group_propose_once' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_propose_once'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-302'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-303'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_propose_once_async' mangled-name='raftcore_group_propose_once_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_propose_once_async'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-131'/>
+      <parameter type-id='type-id-132'/>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_read' mangled-name='raftcore_group_read' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_read'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-302'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-303'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_read_async' mangled-name='raftcore_group_read_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_read_async'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-131'/>
+      <parameter type-id='type-id-132'/>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_read_fn' mangled-name='raftcore_group_read_fn' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_read_fn'>
-      <parameter type-id='type-id-317'/>
-      <parameter type-id='type-id-194'/>
+      <parameter type-id='type-id-318'/>
+      <parameter type-id='type-id-195'/>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-47'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-302'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-303'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_read_fn_async' mangled-name='raftcore_group_read_fn_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_read_fn_async'>
-      <parameter type-id='type-id-317'/>
-      <parameter type-id='type-id-194'/>
+      <parameter type-id='type-id-318'/>
+      <parameter type-id='type-id-195'/>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-47'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-131'/>
+      <parameter type-id='type-id-132'/>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_local' mangled-name='raftcore_group_local' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_local'>
-      <parameter type-id='type-id-258'/>
+      <parameter type-id='type-id-259'/>
       <parameter type-id='type-id-9'/>
-      <parameter type-id='type-id-318'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-319'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_index' mangled-name='raftcore_group_index' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_index'>
-      <parameter type-id='type-id-258'/>
-      <parameter type-id='type-id-372'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-259'/>
+      <parameter type-id='type-id-373'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_barrier' mangled-name='raftcore_group_barrier' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_barrier'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-372'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-373'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_barrier_async' mangled-name='raftcore_group_barrier_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_barrier_async'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-182'/>
+      <parameter type-id='type-id-183'/>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_wait_for_newer' mangled-name='raftcore_group_wait_for_newer' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_wait_for_newer'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-372'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-373'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_wait_for_newer_async' mangled-name='raftcore_group_wait_for_newer_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_wait_for_newer_async'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-182'/>
+      <parameter type-id='type-id-183'/>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_open_session' mangled-name='raftcore_group_open_session' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_open_session'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-343'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-344'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_open_session_async' mangled-name='raftcore_group_open_session_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_open_session_async'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-205'/>
+      <parameter type-id='type-id-206'/>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_session_destroy' mangled-name='raftcore_session_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_session_destroy'>
-      <parameter type-id='type-id-342'/>
-      <return type-id='type-id-384'/>
+      <parameter type-id='type-id-343'/>
+      <return type-id='type-id-385'/>
     </function-decl>
     <function-decl name='raftcore_session_propose' mangled-name='raftcore_session_propose' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_session_propose'>
-      <parameter type-id='type-id-342'/>
+      <parameter type-id='type-id-343'/>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-372'/>
-      <parameter type-id='type-id-302'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-373'/>
+      <parameter type-id='type-id-303'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_session_propose_async' mangled-name='raftcore_session_propose_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_session_propose_async'>
-      <parameter type-id='type-id-342'/>
+      <parameter type-id='type-id-343'/>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-372'/>
-      <parameter type-id='type-id-131'/>
+      <parameter type-id='type-id-373'/>
+      <parameter type-id='type-id-132'/>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_session_repeat' mangled-name='raftcore_session_repeat' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_session_repeat'>
-      <parameter type-id='type-id-342'/>
+      <parameter type-id='type-id-343'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-302'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-303'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_session_repeat_async' mangled-name='raftcore_session_repeat_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_session_repeat_async'>
-      <parameter type-id='type-id-342'/>
+      <parameter type-id='type-id-343'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-131'/>
+      <parameter type-id='type-id-132'/>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_add_member' mangled-name='raftcore_group_add_member' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_add_member'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-10'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-372'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-373'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_add_member_async' mangled-name='raftcore_group_add_member_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_add_member_async'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-10'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-172'/>
+      <parameter type-id='type-id-173'/>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_add_learner' mangled-name='raftcore_group_add_learner' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_add_learner'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-10'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-372'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-373'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_add_learner_async' mangled-name='raftcore_group_add_learner_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_add_learner_async'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-10'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-172'/>
+      <parameter type-id='type-id-173'/>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_remove_member' mangled-name='raftcore_group_remove_member' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_remove_member'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_remove_member_async' mangled-name='raftcore_group_remove_member_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_remove_member_async'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-131'/>
+      <parameter type-id='type-id-132'/>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_wait_until_voter' mangled-name='raftcore_group_wait_until_voter' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_wait_until_voter'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_wait_until_voter_async' mangled-name='raftcore_group_wait_until_voter_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_wait_until_voter_async'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-131'/>
+      <parameter type-id='type-id-132'/>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_replace_member' mangled-name='raftcore_group_replace_member' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_replace_member'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-10'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_replace_member_async' mangled-name='raftcore_group_replace_member_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_replace_member_async'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-10'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-131'/>
+      <parameter type-id='type-id-132'/>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_transfer_leadership' mangled-name='raftcore_group_transfer_leadership' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_transfer_leadership'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_transfer_leadership_async' mangled-name='raftcore_group_transfer_leadership_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_transfer_leadership_async'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-131'/>
+      <parameter type-id='type-id-132'/>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_watch_leadership' mangled-name='raftcore_group_watch_leadership' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_watch_leadership'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-372'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-373'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_watch_leadership_async' mangled-name='raftcore_group_watch_leadership_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_watch_leadership_async'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-182'/>
+      <parameter type-id='type-id-183'/>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_hand_over' mangled-name='raftcore_group_hand_over' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_hand_over'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_hand_over_async' mangled-name='raftcore_group_hand_over_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_hand_over_async'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-131'/>
+      <parameter type-id='type-id-132'/>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_snapshot' mangled-name='raftcore_group_snapshot' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_snapshot'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-372'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-373'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_snapshot_async' mangled-name='raftcore_group_snapshot_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_snapshot_async'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-182'/>
+      <parameter type-id='type-id-183'/>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_wait_until_safe_to_stop' mangled-name='raftcore_group_wait_until_safe_to_stop' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_wait_until_safe_to_stop'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_wait_until_safe_to_stop_async' mangled-name='raftcore_group_wait_until_safe_to_stop_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_wait_until_safe_to_stop_async'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-131'/>
+      <parameter type-id='type-id-132'/>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_backup' mangled-name='raftcore_group_backup' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_backup'>
-      <parameter type-id='type-id-317'/>
-      <parameter type-id='type-id-209'/>
+      <parameter type-id='type-id-318'/>
+      <parameter type-id='type-id-210'/>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-372'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-373'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_backup_async' mangled-name='raftcore_group_backup_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_backup_async'>
-      <parameter type-id='type-id-317'/>
-      <parameter type-id='type-id-209'/>
+      <parameter type-id='type-id-318'/>
+      <parameter type-id='type-id-210'/>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-182'/>
+      <parameter type-id='type-id-183'/>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_host_restore_backup' mangled-name='raftcore_host_restore_backup' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_host_restore_backup'>
-      <parameter type-id='type-id-219'/>
+      <parameter type-id='type-id-220'/>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-10'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-53'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-341'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-342'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_upgrade' mangled-name='raftcore_group_upgrade' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_upgrade'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-371'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-372'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_upgrade_async' mangled-name='raftcore_group_upgrade_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_upgrade_async'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-182'/>
+      <parameter type-id='type-id-183'/>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_verify' mangled-name='raftcore_group_verify' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_verify'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-356'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-357'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_verify_async' mangled-name='raftcore_group_verify_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_verify_async'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-227'/>
+      <parameter type-id='type-id-228'/>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_verification_destroy' mangled-name='raftcore_verification_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_verification_destroy'>
-      <parameter type-id='type-id-355'/>
-      <return type-id='type-id-384'/>
+      <parameter type-id='type-id-356'/>
+      <return type-id='type-id-385'/>
     </function-decl>
     <function-decl name='raftcore_group_failed_command' mangled-name='raftcore_group_failed_command' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_failed_command'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-302'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-303'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_failed_command_async' mangled-name='raftcore_group_failed_command_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_failed_command_async'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-131'/>
+      <parameter type-id='type-id-132'/>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_skip_command' mangled-name='raftcore_group_skip_command' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_skip_command'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_skip_command_async' mangled-name='raftcore_group_skip_command_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_skip_command_async'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-131'/>
+      <parameter type-id='type-id-132'/>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_host_inspect_survivor' mangled-name='raftcore_host_inspect_survivor' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_host_inspect_survivor'>
       <parameter type-id='type-id-10'/>
-      <parameter type-id='type-id-302'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-303'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_host_recover_survivor' mangled-name='raftcore_host_recover_survivor' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_host_recover_survivor'>
       <parameter type-id='type-id-10'/>
-      <parameter type-id='type-id-287'/>
+      <parameter type-id='type-id-288'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-340'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-341'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_open_many' mangled-name='raftcore_group_open_many' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_open_many'>
-      <parameter type-id='type-id-322'/>
-      <parameter type-id='type-id-270'/>
-      <parameter type-id='type-id-318'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-323'/>
+      <parameter type-id='type-id-271'/>
+      <parameter type-id='type-id-319'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_close' mangled-name='raftcore_group_close' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_close'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_close_async' mangled-name='raftcore_group_close_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_close_async'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-131'/>
+      <parameter type-id='type-id-132'/>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_delete' mangled-name='raftcore_group_delete' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_delete'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_delete_async' mangled-name='raftcore_group_delete_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_delete_async'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-14'/>
-      <parameter type-id='type-id-131'/>
+      <parameter type-id='type-id-132'/>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_status' mangled-name='raftcore_group_status' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_status'>
-      <parameter type-id='type-id-258'/>
-      <parameter type-id='type-id-320'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-259'/>
+      <parameter type-id='type-id-321'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_state_destroy' mangled-name='raftcore_group_state_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_state_destroy'>
-      <parameter type-id='type-id-319'/>
-      <return type-id='type-id-384'/>
+      <parameter type-id='type-id-320'/>
+      <return type-id='type-id-385'/>
     </function-decl>
     <function-decl name='raftcore_group_status_json' mangled-name='raftcore_group_status_json' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_status_json'>
-      <parameter type-id='type-id-258'/>
-      <parameter type-id='type-id-302'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-259'/>
+      <parameter type-id='type-id-303'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_simulation_create' mangled-name='raftcore_simulation_create' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_simulation_create'>
-      <parameter type-id='type-id-285'/>
-      <parameter type-id='type-id-345'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-286'/>
+      <parameter type-id='type-id-346'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_simulation_destroy' mangled-name='raftcore_simulation_destroy' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_simulation_destroy'>
-      <parameter type-id='type-id-344'/>
-      <return type-id='type-id-384'/>
+      <parameter type-id='type-id-345'/>
+      <return type-id='type-id-385'/>
     </function-decl>
     <function-decl name='raftcore_simulation_run' mangled-name='raftcore_simulation_run' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_simulation_run'>
-      <parameter type-id='type-id-344'/>
+      <parameter type-id='type-id-345'/>
       <parameter type-id='type-id-9'/>
-      <parameter type-id='type-id-137'/>
+      <parameter type-id='type-id-138'/>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_simulation_step' mangled-name='raftcore_simulation_step' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_simulation_step'>
-      <parameter type-id='type-id-344'/>
-      <parameter type-id='type-id-372'/>
-      <parameter type-id='type-id-372'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-345'/>
+      <parameter type-id='type-id-373'/>
+      <parameter type-id='type-id-373'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_simulation_check' mangled-name='raftcore_simulation_check' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_simulation_check'>
-      <parameter type-id='type-id-344'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-345'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_simulation_report' mangled-name='raftcore_simulation_report' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_simulation_report'>
-      <parameter type-id='type-id-344'/>
-      <parameter type-id='type-id-372'/>
-      <parameter type-id='type-id-302'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-345'/>
+      <parameter type-id='type-id-373'/>
+      <parameter type-id='type-id-303'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_simulation_group' mangled-name='raftcore_simulation_group' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_simulation_group'>
-      <parameter type-id='type-id-344'/>
+      <parameter type-id='type-id-345'/>
       <parameter type-id='type-id-9'/>
-      <parameter type-id='type-id-318'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-319'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_simulation_leader' mangled-name='raftcore_simulation_leader' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_simulation_leader'>
-      <parameter type-id='type-id-344'/>
-      <parameter type-id='type-id-372'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-345'/>
+      <parameter type-id='type-id-373'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_simulation_advance' mangled-name='raftcore_simulation_advance' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_simulation_advance'>
-      <parameter type-id='type-id-344'/>
+      <parameter type-id='type-id-345'/>
       <parameter type-id='type-id-9'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_simulation_cut' mangled-name='raftcore_simulation_cut' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_simulation_cut'>
-      <parameter type-id='type-id-344'/>
+      <parameter type-id='type-id-345'/>
       <parameter type-id='type-id-9'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_simulation_heal' mangled-name='raftcore_simulation_heal' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_simulation_heal'>
-      <parameter type-id='type-id-344'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-345'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_simulation_crash' mangled-name='raftcore_simulation_crash' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_simulation_crash'>
-      <parameter type-id='type-id-344'/>
+      <parameter type-id='type-id-345'/>
       <parameter type-id='type-id-9'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_simulation_restart' mangled-name='raftcore_simulation_restart' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_simulation_restart'>
-      <parameter type-id='type-id-344'/>
+      <parameter type-id='type-id-345'/>
       <parameter type-id='type-id-9'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_binding_take_call' mangled-name='raftcore_binding_take_call' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_binding_take_call'>
       <return type-id='type-id-9'/>
     </function-decl>
     <function-decl name='raftcore_binding_cancel' mangled-name='raftcore_binding_cancel' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_binding_cancel'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-9'/>
-      <return type-id='type-id-384'/>
+      <return type-id='type-id-385'/>
     </function-decl>
     <function-decl name='raftcore_binding_report_failed_task' mangled-name='raftcore_binding_report_failed_task' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_binding_report_failed_task'>
-      <parameter type-id='type-id-317'/>
+      <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-9'/>
-      <return type-id='type-id-384'/>
+      <return type-id='type-id-385'/>
     </function-decl>
-    <function-type size-in-bits='64' id='type-id-291'>
+    <function-type size-in-bits='64' id='type-id-292'>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-9'/>
-      <return type-id='type-id-72'/>
+      <return type-id='type-id-73'/>
     </function-type>
-    <function-type size-in-bits='64' id='type-id-364'>
+    <function-type size-in-bits='64' id='type-id-365'>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-15'/>
-      <return type-id='type-id-13'/>
-    </function-type>
-    <function-type size-in-bits='64' id='type-id-358'>
-      <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-23'/>
       <return type-id='type-id-13'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-359'>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-23'/>
-      <parameter type-id='type-id-337'/>
       <return type-id='type-id-13'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-360'>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-321'/>
-      <parameter type-id='type-id-305'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-23'/>
+      <parameter type-id='type-id-338'/>
       <return type-id='type-id-13'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-361'>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-326'/>
+      <parameter type-id='type-id-322'/>
+      <parameter type-id='type-id-306'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-362'>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-337'/>
+      <parameter type-id='type-id-327'/>
       <return type-id='type-id-13'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-363'>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-346'/>
-      <parameter type-id='type-id-313'/>
+      <parameter type-id='type-id-338'/>
+      <return type-id='type-id-13'/>
+    </function-type>
+    <function-type size-in-bits='64' id='type-id-364'>
+      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-347'/>
+      <parameter type-id='type-id-314'/>
+      <return type-id='type-id-13'/>
+    </function-type>
+    <function-type size-in-bits='64' id='type-id-369'>
+      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-373'/>
+      <parameter type-id='type-id-314'/>
+      <return type-id='type-id-13'/>
+    </function-type>
+    <function-type size-in-bits='64' id='type-id-366'>
+      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-14'/>
       <return type-id='type-id-13'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-368'>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-372'/>
-      <parameter type-id='type-id-313'/>
-      <return type-id='type-id-13'/>
-    </function-type>
-    <function-type size-in-bits='64' id='type-id-365'>
-      <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-14'/>
+      <parameter type-id='type-id-9'/>
+      <parameter type-id='type-id-373'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-367'>
       <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-9'/>
-      <parameter type-id='type-id-372'/>
-      <parameter type-id='type-id-313'/>
-      <return type-id='type-id-13'/>
-    </function-type>
-    <function-type size-in-bits='64' id='type-id-366'>
-      <parameter type-id='type-id-20'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-9'/>
-      <parameter type-id='type-id-9'/>
-      <parameter type-id='type-id-310'/>
-      <parameter type-id='type-id-313'/>
-      <return type-id='type-id-13'/>
-    </function-type>
-    <function-type size-in-bits='64' id='type-id-369'>
-      <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-357'/>
+      <parameter type-id='type-id-311'/>
+      <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-370'>
       <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-12'/>
+      <parameter type-id='type-id-358'/>
+      <return type-id='type-id-13'/>
+    </function-type>
+    <function-type size-in-bits='64' id='type-id-371'>
+      <parameter type-id='type-id-20'/>
       <return type-id='type-id-9'/>
-    </function-type>
-    <function-type size-in-bits='64' id='type-id-373'>
-      <parameter type-id='type-id-20'/>
-      <return type-id='type-id-384'/>
-    </function-type>
-    <function-type size-in-bits='64' id='type-id-383'>
-      <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-15'/>
-      <parameter type-id='type-id-337'/>
-      <return type-id='type-id-384'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-374'>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-238'/>
-      <return type-id='type-id-384'/>
+      <return type-id='type-id-385'/>
+    </function-type>
+    <function-type size-in-bits='64' id='type-id-384'>
+      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-15'/>
+      <parameter type-id='type-id-338'/>
+      <return type-id='type-id-385'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-375'>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-238'/>
-      <parameter type-id='type-id-297'/>
-      <return type-id='type-id-384'/>
+      <parameter type-id='type-id-239'/>
+      <return type-id='type-id-385'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-376'>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-238'/>
-      <parameter type-id='type-id-342'/>
-      <return type-id='type-id-384'/>
+      <parameter type-id='type-id-239'/>
+      <parameter type-id='type-id-298'/>
+      <return type-id='type-id-385'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-377'>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-238'/>
-      <parameter type-id='type-id-9'/>
-      <return type-id='type-id-384'/>
+      <parameter type-id='type-id-239'/>
+      <parameter type-id='type-id-343'/>
+      <return type-id='type-id-385'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-378'>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-241'/>
-      <parameter type-id='type-id-301'/>
-      <return type-id='type-id-384'/>
+      <parameter type-id='type-id-239'/>
+      <parameter type-id='type-id-9'/>
+      <return type-id='type-id-385'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-379'>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-252'/>
-      <return type-id='type-id-384'/>
-    </function-type>
-    <function-type size-in-bits='64' id='type-id-382'>
-      <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-168'/>
-      <parameter type-id='type-id-10'/>
-      <parameter type-id='type-id-12'/>
-      <return type-id='type-id-384'/>
+      <parameter type-id='type-id-242'/>
+      <parameter type-id='type-id-302'/>
+      <return type-id='type-id-385'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-380'>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-317'/>
-      <parameter type-id='type-id-9'/>
-      <return type-id='type-id-384'/>
+      <parameter type-id='type-id-253'/>
+      <return type-id='type-id-385'/>
+    </function-type>
+    <function-type size-in-bits='64' id='type-id-383'>
+      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-169'/>
+      <parameter type-id='type-id-10'/>
+      <parameter type-id='type-id-12'/>
+      <return type-id='type-id-385'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-381'>
       <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-337'/>
-      <return type-id='type-id-384'/>
+      <parameter type-id='type-id-318'/>
+      <parameter type-id='type-id-9'/>
+      <return type-id='type-id-385'/>
     </function-type>
-    <function-type size-in-bits='64' id='type-id-385'>
+    <function-type size-in-bits='64' id='type-id-382'>
+      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-338'/>
+      <return type-id='type-id-385'/>
+    </function-type>
+    <function-type size-in-bits='64' id='type-id-386'>
       <parameter type-id='type-id-20'/>
       <return type-id='type-id-20'/>
     </function-type>
