@@ -177,6 +177,23 @@ fn stopping_is_not_safe_while_another_voter_has_a_full_disk() {
 }
 
 #[test]
+fn a_member_that_is_cut_off_is_not_ready_when_it_has_applied_what_it_has() {
+    let mut engines = Engines::founded(3);
+    engines.hang(3, true);
+    // Until it has applied this change it cannot campaign, and so keeps its leader.
+    engines.start(4);
+    engines.add_member(1, 4);
+    engines.run(2 * ELECTION_TIMEOUT);
+    [1, 2].into_iter().for_each(|host| engines.stop(host));
+    engines.run(5 * ELECTION_TIMEOUT);
+    engines.hang(3, false);
+    for _ in 0..20 {
+        assert!(!engines.status(3).is_ready);
+        engines.run(TICK);
+    }
+}
+
+#[test]
 fn a_member_that_waits_for_a_snapshot_is_never_ready() {
     let mut engines = Engines::founded_with(3, 1, |options| {
         (options.snapshot_entries, options.snapshot_bytes_per_second) = (5, 1 << 20);

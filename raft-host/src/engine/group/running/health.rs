@@ -60,11 +60,17 @@ impl Running {
         }
     }
 
+    /// Whether this member has a leader to keep up with, and a state.
+    fn is_following(&self) -> bool {
+        let is_led = self.is_leader() || self.leader().is_some() && !self.rest.has_lost_leader();
+        is_led && !self.work.is_restoring
+    }
+
     fn tick_own_lag(&mut self, context: &Context) {
         if self.leader().is_none() {
             self.health.leader_commit = Index::ZERO;
         }
-        if self.leader().is_none() || self.work.is_restoring {
+        if !self.is_following() {
             self.health.lag = None;
             return;
         }
@@ -184,12 +190,11 @@ impl Running {
     }
 
     pub(super) fn observe_self(&self, context: &Context) -> Observation {
-        let is_following = self.leader().is_some() && !self.work.is_restoring;
         Observation {
             is_lost: false,
             is_host_live: true,
             is_running: true,
-            lag: self.health.lag.filter(|_| is_following).unwrap_or_default(),
+            lag: self.health.lag.filter(|_| self.is_following()).unwrap_or_default(),
             vitals: self.vitals(context),
         }
     }

@@ -50,6 +50,12 @@ impl Rest {
     pub(super) const fn has_missed_heartbeats(&self) -> bool {
         self.silent_ticks >= QUIET_TICKS
     }
+
+    /// Whether a follower has not heard its leader for an election timeout. A node that cannot
+    /// campaign, for example before it has applied a change of members, still names that leader.
+    pub(super) const fn has_lost_leader(&self) -> bool {
+        self.silent_ticks >= TICKS_PER_ELECTION
+    }
 }
 
 impl Running {
