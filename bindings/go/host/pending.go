@@ -87,10 +87,12 @@ func wait[T any](ctx context.Context, h *capi.Host, start func() *Pending[T]) (T
 		}
 	}
 	result, err := pending.result(ctx, isInTime || pending.call().IsDone())
-	if !isInTime {
-		pending.call().Cancel()
-	} else if err == nil {
+	if isInTime && err == nil {
 		pending.call().Recycle()
+	}
+	// The host ends an overdue call itself, and counts it as a timeout.
+	if !isInTime && !isOverdue {
+		pending.call().Cancel()
 	}
 	if isOverdue {
 		blameDeadline(err)
