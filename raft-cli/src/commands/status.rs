@@ -132,6 +132,8 @@ pub(super) fn state(group: &Value, host: &Value) -> String {
         "stopped".to_owned()
     } else if group["is_ready"] == true {
         "ready".to_owned()
+    } else if host["is_stalled"] == true {
+        "stalled".to_owned()
     } else if host["is_space_short"] == true {
         "disk full".to_owned()
     } else if !waits_for.is_empty() {
@@ -209,6 +211,13 @@ mod tests {
         assert_eq!(remarks(-1, 21), "The certificate has expired: renew it.");
         assert!(remarks(20, 21).starts_with("The certificate expires in 20 to 21 days"));
         assert!(remarks(21, -1).starts_with("The authority has expired"));
+    }
+
+    #[test]
+    fn a_stalled_host_does_not_blame_the_other_members() {
+        let group = json!({ "member": 1, "leader": null, "is_ready": false });
+        assert_eq!(state(&group, &json!({ "is_stalled": true })), "stalled");
+        assert_eq!(state(&group, &json!({})), "no leader");
     }
 
     #[test]

@@ -109,6 +109,10 @@ impl Board {
         lock(&self.0).engine.is_stalled = is_stalled;
     }
 
+    pub(crate) fn is_stalled(&self) -> bool {
+        lock(&self.0).engine.is_stalled
+    }
+
     /// `None` if the group is not open.
     pub(crate) fn status(&self, group: u64) -> Option<Status> {
         let contents = lock(&self.0);

@@ -82,6 +82,7 @@ fn status(link: &Link, wanted: &[u64]) -> String {
         ("host", &link.host),
         ("address", &address),
         ("is_space_short", &is_space_short),
+        ("is_stalled", &link.board.is_stalled()),
         ("certificate_days", &json::optional(certificate_days.map(f64::floor))),
         ("authority_days", &json::optional(authority_days.map(f64::floor))),
         ("warnings", &warnings),
