@@ -216,6 +216,7 @@ impl Simulator {
         self.hosts[CLONE].databases = self.hosts[host].databases.as_ref().map(copy_databases);
         self.mount(CLONE, self.world.hosts[host].disk.copy(), None);
         self.switch_on(CLONE);
+        self.hold_leader_for_clone(host);
         self.operator.racing = Some(host);
         self.quiet_until = self.world.now + self.plan.progress_bound();
         self.operator.end = self.operator.end.max(self.quiet_until + SECONDS);

@@ -8,7 +8,9 @@
 //!    * An old copy meets only witnesses until it is refused. A copy of a group's only voter needs
 //!      no other host, so none is made.
 //!    * A copy without a witness meets nobody until all other members have what it forgot.
-//!    * A clone of a running host starts while all members are connected.
+//!    * A clone of a running host starts while all members are connected. If the original leads, it
+//!      stands still until the clone has reached them: it sends entries before it stores them, so
+//!      no witness can tell the clone from a restart.
 //!    * A wiped lone founder starts while a member dials it. Founders that are all wiped cannot
 //!      know of their group, so the last of them is started as a joiner.
 //! 3. **Wrong clocks are a minority of the voters.** Otherwise `at.time` only never decreases.
@@ -106,6 +108,15 @@ impl Simulator {
         self.world.network.firewalled.is_none()
             && self.world.network.cuts.is_empty()
             && members().all(|host| self.is_healthy(host))
+    }
+
+    /// Limit 2 for the original of a live clone.
+    pub(super) fn hold_leader_for_clone(&mut self, host: usize) {
+        let state = &self.hosts[host];
+        let leads = |group| state.status(group).is_some_and(|it| it.leader == Some(state.id));
+        if (0..GROUPS).any(leads) {
+            self.pause(host, self.plan.timeout);
+        }
     }
 
     /// Limit 2 for founders. Returns whether the host may start now.
