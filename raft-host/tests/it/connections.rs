@@ -1,8 +1,11 @@
 //! Connections between two engines, and what a peer can send on them.
 
+use raftcore_host::FirstStart;
 use raftcore_host::engine::{Ask, CommandKind};
+use raftcore_log::SimDisk;
 
-use crate::pair::{ACCEPTED, DIALED, RAFT, Side, deliver, frame, run};
+use crate::engines::{Engines, TICK};
+use crate::pair::{ACCEPTED, DIALED, ELECTION_TIMEOUT, RAFT, Side, deliver, frame, run};
 use crate::support::List;
 
 /// Pairs that have dialed each other: one after the other in both orders, and at the same time.
@@ -123,4 +126,34 @@ fn a_snapshot_that_takes_the_place_of_another_closes_its_connection() {
         connection
     });
     assert_eq!(side.outside.closed, [first]);
+}
+
+#[test]
+fn a_lone_founder_that_is_replaced_without_closing_its_connections_founds_no_second_group() {
+    let mut engines = Engines::founded(1);
+    for host in [2, 3] {
+        engines.start(host);
+        engines.add_member(1, host);
+    }
+    engines.write(1, "a");
+    engines.run(10 * ELECTION_TIMEOUT);
+    [2, 3].into_iter().for_each(|host| engines.hold(1, host, true));
+    engines.stop(1);
+    engines.disks.insert(1, SimDisk::new(99));
+    engines.controls.remove(&1);
+    engines.options.first_start = FirstStart::Auto;
+    engines.start(1);
+    engines.run(10 * ELECTION_TIMEOUT);
+    assert_eq!(engines.status(1).member, 0);
+    assert!(engines.warnings(1).contains("had another folder"), "{}", engines.warnings(1));
+}
+
+#[test]
+fn a_connection_that_delivers_nothing_is_replaced_after_an_election_timeout() {
+    let mut engines = Engines::founded(2);
+    engines.hold(1, 2, true);
+    engines.run(ELECTION_TIMEOUT + 3 * TICK);
+    let leader = engines.status(2).members.iter().find(|member| member.host == 1).unwrap();
+    assert!(leader.last_contact.unwrap() < ELECTION_TIMEOUT);
+    engines.write(2, "a");
 }

@@ -88,11 +88,16 @@ impl Peer {
 
     /// A host is dialed until all its wanted folders are connected. If a folder is unknown, until
     /// it is known who is at each address.
+    ///
+    /// A silent connection does not count. Another machine may have the address by now, and a
+    /// founder with an empty folder waits only a short time for the members of its group.
     fn needs_dial(&self, address: &Address) -> bool {
-        let is_connected =
-            |folder: &Option<FolderId>| folder.is_some_and(|f| self.connected(f).is_some());
-        let has_all = !self.wanted.is_empty() && self.wanted.iter().all(is_connected);
-        !has_all && self.link_at(address).is_none()
+        let is_live = |folder: &Option<FolderId>| {
+            let link = folder.and_then(|folder| self.connected(folder));
+            link.is_some_and(|link| !link.is_silent)
+        };
+        let has_all = !self.wanted.is_empty() && self.wanted.iter().all(is_live);
+        !has_all && !is_live(&address.leads_to)
     }
 }
 
