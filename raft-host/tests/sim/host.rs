@@ -70,6 +70,8 @@ pub(crate) struct HostState {
     pub(crate) late_group: Option<(usize, u64)>,
     /// When it last had enough space, as far as it says.
     pub(crate) had_space_at: u64,
+    /// The most bytes of entries that have waited to be applied lately, and when that was.
+    pub(crate) waited: (u64, u64),
     /// What its log had in memory then.
     pub(crate) bytes_in_memory: u64,
 }
@@ -109,6 +111,7 @@ impl HostState {
             is_closed: [false; GROUPS],
             late_group: None,
             had_space_at: 0,
+            waited: (0, 0),
             bytes_in_memory: 0,
         }
     }

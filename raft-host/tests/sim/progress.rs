@@ -176,15 +176,17 @@ impl Simulator {
             let last = hosts_in(callers).map(|host| successes[host][access as usize]);
             let last = last.fold(since, u64::max);
             // Callers act at random. A call must have begun late enough to succeed, and have ended.
+            // Each host must have had one, because some may be cut off from the leader.
             let bound = self.plan.progress_bound();
-            let was_tried = |&(time, host, of, kind): &(u64, usize, usize, usize)| {
-                (of, kind) == (group, access as usize)
-                    && hosts_in(callers & healthy).any(|caller| caller == host)
-                    && time > last + bound / 2
-                    && time + self.plan.call_timeout() <= self.world.now
+            let was_tried = |caller: usize| {
+                self.clients.begun.iter().any(|&(time, host, of, kind)| {
+                    (host, of, kind) == (caller, group, access as usize)
+                        && time > last + bound / 2
+                        && time + self.plan.call_timeout() <= self.world.now
+                })
             };
             check!(
-                self.world.now <= last + bound || !self.clients.begun.iter().any(was_tried),
+                self.world.now <= last + bound || !hosts_in(callers & healthy).all(was_tried),
                 "progress",
                 "group {}: no {access:?} at hosts {:?} since {} though {:?} are healthy; {}",
                 group + 1,

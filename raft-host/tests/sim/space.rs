@@ -64,11 +64,16 @@ impl Simulator {
         let (memory, used) = (state.bytes_in_memory, disk.used());
         check!(memory <= 16 * MEMORY_BYTES, "memory", "{state} has {memory} bytes in memory");
         // Beyond the limit for a backlog, each host's window may wait to be committed or applied.
-        // The log may take twice the space of what it needs.
-        let waiting = |it: &Status| it.last.saturating_sub(it.applied).min(HOSTS as u64 * WINDOW);
+        // One entry can hold a window. The log may take twice the space of what it needs.
+        let waiting = |it: &Status| it.last.saturating_sub(it.applied).min(HOSTS as u64) * WINDOW;
         let entry_bytes = ENTRY_BYTES + self.plan.command_filling() as u64;
         let windows = 2 * entry_bytes * state.statuses.iter().map(waiting).sum::<u64>();
-        let most = self.sizes.most(&self.plan) + windows;
+        // Once they are applied, they stay until the next snapshot is stored.
+        let (peak, since) = state.waited;
+        let is_recent = peak > windows && self.world.now <= since + 2 * self.plan.timeout;
+        self.hosts[host].waited = if is_recent { (peak, since) } else { (windows, self.world.now) };
+        let state = &self.hosts[host];
+        let most = self.sizes.most(&self.plan) + state.waited.0;
         check!(used <= most, "disk", "{state} uses {used} bytes");
         check!(
             self.world.now <= state.had_space_at + self.plan.progress_bound(),

@@ -87,7 +87,9 @@ impl Simulator {
             let status = self.hosts[host].status(group);
             let failed = status
                 .and_then(|it| it.failed_command.filter(|n| !it.skipped_commands.contains(n)));
-            if let Some(command) = failed.filter(|_| self.world.is_up(host)) {
+            // A refused copy takes no calls. It needs another cure.
+            let takes_calls = self.world.is_up(host) && self.engine_stop(host).is_none();
+            if let Some(command) = failed.filter(|_| takes_calls) {
                 trace!(self, "operator: skips command {command} on {}", self.hosts[host]);
                 self.inquire(host, group, Call::Skip, OperationKind::SkipCommand(command));
                 is_skipping = true;
