@@ -211,4 +211,13 @@ MISTAKES = [
     ("a host that is silent is not dialed", "connections::a_lone_founder_that_is_replaced",
      "peers/directory.rs", "link.is_some_and(|link| !link.is_silent)\n        };",
      "link.is_some()\n        };"),
+    ("a leader stays that cannot commit", "health::a_leader_that_needs_a_full_member_hands",
+     "group/running/hand_over.rs", "&& self.can_commit(context);",
+     "&& (self.can_commit(context) || true);"),
+    ("leadership circles when nobody can commit", "health::a_leader_that_needs_a_full_member_stays",
+     "group/running/hand_over.rs", "live_voters > own", "live_voters >= own"),
+    ("a snapshot alone makes a member ready", "health::a_snapshot_does_not_make",
+     "group/running/health.rs", " && self.health.leader_commit.is_some();", ";"),
+    ("a snapshot waits although the disk has space again", "space::a_snapshot_that_has_failed",
+     "host/space.rs", "if !is_short {", "if false {"),
 ]

@@ -44,6 +44,8 @@ pub(crate) struct Engines {
     groups: u64,
     pub(crate) disks: BTreeMap<u64, SimDisk>,
     wires: Vec<Wire>,
+    /// The pairs of hosts that cannot connect.
+    parted: Vec<[u64; 2]>,
     calls: u64,
 }
 
@@ -70,6 +72,7 @@ impl Engines {
             groups,
             disks: (1..=hosts).map(|host| (host, SimDisk::new(host))).collect(),
             wires: Vec::new(),
+            parted: Vec::new(),
             calls: 0,
         };
         (1..=hosts).for_each(|host| engines.start(host));
@@ -143,6 +146,12 @@ impl Engines {
             (wire.from.1, wire.bytes, wire.is_held) = (None, Vec::new(), false);
         }
         self.settle();
+    }
+
+    /// The same, and they cannot connect again.
+    pub(crate) fn part(&mut self, hosts: [u64; 2]) {
+        self.parted.push(hosts);
+        self.cut(hosts);
     }
 
     /// Lets another program take all free space of a host's disk, or give it back.
@@ -329,7 +338,9 @@ impl Engines {
     }
 
     fn dial(&mut self, host: u64, connection: u64, other: u64) {
-        let Some(callee) = self.sides.get_mut(&other) else {
+        let is_parted =
+            self.parted.iter().any(|pair| pair.contains(&host) && pair.contains(&other));
+        let Some(callee) = self.sides.get_mut(&other).filter(|_| !is_parted) else {
             self.refused_dials += 1;
             return self.side(host).engine.on_closed(connection, "refused");
         };

@@ -76,6 +76,28 @@ fn a_full_leader_hands_over_to_a_member_that_may_reach_more_voters() {
 }
 
 #[test]
+fn a_leader_that_needs_a_full_member_hands_over_to_one_that_reaches_more_voters() {
+    let mut engines = Engines::founded(5);
+    fill_disks(&mut engines, &[2]);
+    [4, 5].into_iter().for_each(|host| engines.part([1, host]));
+    engines.run(4 * ELECTION_TIMEOUT);
+    assert_eq!(engines.status(5).leader, Some(3));
+    engines.write(5, "a");
+    assert!(engines.warnings(1).contains("reaches too few voters"), "{}", engines.warnings(1));
+}
+
+#[test]
+fn a_leader_that_needs_a_full_member_stays_if_nobody_reaches_more_voters() {
+    let mut engines = Engines::founded(5);
+    fill_disks(&mut engines, &[2]);
+    let term = engines.status(1).term;
+    [4, 5].into_iter().for_each(|host| engines.stop(host));
+    engines.propose(1, "a");
+    engines.run(20 * ELECTION_TIMEOUT);
+    assert_eq!(engines.status(1).term, term);
+}
+
+#[test]
 fn commands_are_refused_while_a_majority_has_no_room_and_nobody_hands_over() {
     for full in [&[1, 2, 3][..], &[1, 2], &[2, 3]] {
         let mut engines = Engines::founded(3);
@@ -205,6 +227,29 @@ fn a_member_that_waits_for_a_snapshot_is_never_ready() {
     let took = engines.run_until(|engines| engines.status(3).is_ready);
     assert!(took > 2 * ELECTION_TIMEOUT, "the snapshot takes a while: {took:?}");
     assert_eq!(engines.status(3).commands, commands);
+}
+
+#[test]
+fn a_snapshot_does_not_make_a_member_ready_that_has_heard_nothing_else_for_a_while() {
+    let mut engines = Engines::founded_with(3, 1, |options| options.snapshot_entries = 5);
+    engines.stop(3);
+    (0..20).for_each(|_| engines.write(1, "x"));
+    engines.start(3);
+    // The snapshot arrives, but is not stored yet.
+    engines.hang(3, true);
+    engines.run(ELECTION_TIMEOUT);
+    (0..20).for_each(|_| engines.write(1, "y"));
+    for host in [1, 2] {
+        engines.hold(3, host, true);
+        engines.sides.remove(&host);
+    }
+    engines.run_until(|engines| engines.status(3).leader.is_none());
+    engines.hang(3, false);
+    engines.run_until(|engines| engines.status(3).commands > 0);
+    for _ in 0..20 {
+        assert!(!engines.status(3).is_ready);
+        engines.run(TICK);
+    }
 }
 
 #[test]

@@ -342,6 +342,18 @@ fn a_disk_that_has_space_for_a_moment_still_counts_as_full() {
 }
 
 #[test]
+fn a_snapshot_that_has_failed_is_made_as_soon_as_the_disk_has_space() {
+    let mut load = Load::new(1, 1, small_files);
+    load.fill_from_outside();
+    load.engines.run(5 * ELECTION_TIMEOUT);
+    assert!(load.count_warnings(1, "no snapshot was made") > 0);
+    assert_eq!(load.snapshot_files(1), 0);
+    load.disk(1).set_capacity(None);
+    load.engines.run(3 * ELECTION_TIMEOUT);
+    assert_eq!(load.snapshot_files(1), 1);
+}
+
+#[test]
 fn a_command_that_is_longer_than_the_reserve_shows_that_the_disk_is_full() {
     let mut load = Load::new(1, 1, small_files);
     load.disk(1).set_capacity(Some(load.disk(1).used()));

@@ -17,6 +17,8 @@ pub(crate) struct Vitals {
     pub(crate) has_backlog: bool,
     /// It has stopped, or its group was closed. This is its last report.
     pub(crate) has_ended: bool,
+    /// The voters whose hosts it hears, with itself.
+    pub(crate) live_voters: u32,
 }
 
 impl Vitals {
@@ -26,6 +28,7 @@ impl Vitals {
         for flag in [self.is_disk_full, self.has_backlog, self.has_ended] {
             out.put_u8(flag.into());
         }
+        out.put_u32(self.live_voters);
     }
 
     pub(super) fn take(from: &mut Take<'_>) -> Option<Self> {
@@ -35,6 +38,7 @@ impl Vitals {
             is_disk_full: from.u8()? == 1,
             has_backlog: from.u8()? == 1,
             has_ended: from.u8()? == 1,
+            live_voters: from.u32()?,
         })
     }
 }

@@ -69,10 +69,14 @@ impl Running {
     fn hand_over_if_unwell(&mut self, context: &mut Context) {
         let (now, timeout, health) =
             (context.now(), context.election_timeout(), self.own_health(context));
-        let better =
-            if health == Health::Healthy { Vec::new() } else { self.better_voters(context) };
+        let is_well = health == Health::Healthy && self.can_commit(context);
+        let better = match health {
+            _ if is_well => Vec::new(),
+            Health::Healthy => self.better_connected_voters(context),
+            _ => self.better_voters(context),
+        };
         let Some(state) = self.leadership.as_mut().map(|it| &mut it.hand_over) else { return };
-        state.unwell_since = (health != Health::Healthy).then(|| state.unwell_since.unwrap_or(now));
+        state.unwell_since = (!is_well).then(|| state.unwell_since.unwrap_or(now));
         state.better_since = (!better.is_empty()).then(|| state.better_since.unwrap_or(now));
         let (Some(unwell), Some(overtaken)) = (state.unwell_since, state.better_since) else {
             return;
@@ -83,11 +87,28 @@ impl Running {
             let cause = match health {
                 Health::DiskFull => "its disk is full",
                 Health::SlowDisk => "its disk is slow",
+                Health::Healthy => "it reaches too few voters that take entries",
                 _ => "committed entries wait for its state machine",
             };
             context.warn(self.tag.group, format!("this member hands over, because {cause}"));
             self.hand_over_among(|member| better.contains(&member), context);
         }
+    }
+
+    /// Whether a majority takes entries. A voter with a full disk or a backlog does not, but it
+    /// answers heartbeats. So Raft keeps a leader that is cut off from the voters that do.
+    fn can_commit(&self, context: &Context) -> bool {
+        self.is_majority(|voter| {
+            let seen = self.observe(voter, context);
+            seen.health(context.election_timeout()).can_store() && !seen.vitals.has_backlog
+        })
+    }
+
+    /// The healthy voters that reach more voters than this member.
+    fn better_connected_voters(&self, context: &Context) -> Vec<MemberId> {
+        let own = self.observe_self(context).vitals.live_voters;
+        let reaches_more = |voter: &&Member| self.observe(voter, context).vitals.live_voters > own;
+        self.successors(context).filter(reaches_more).map(|voter| voter.id).collect()
     }
 
     /// The voters that would lead better than this member.

@@ -18,8 +18,9 @@ use crate::status::Health;
 /// What a member knows of itself.
 #[derive(Default)]
 pub(super) struct OwnHealth {
-    /// The highest commit index that the leader has named. The node's may be lower.
-    pub(super) leader_commit: Index,
+    /// The highest commit index that the leader has named. The node's may be lower. A snapshot
+    /// names none.
+    pub(super) leader_commit: Option<Index>,
     /// `None` until the member has had a leader for a tick.
     lag: Option<Lag>,
     /// Its last report, and whether the next one goes with the next answer to a heartbeat.
@@ -28,6 +29,10 @@ pub(super) struct OwnHealth {
 }
 
 impl OwnHealth {
+    pub(super) fn on_leader_commit(&mut self, index: Index) {
+        self.leader_commit = self.leader_commit.max(Some(index));
+    }
+
     pub(super) fn keeps_up(&self) -> bool {
         self.lag.is_some_and(|lag| lag.keeps_up())
     }
@@ -62,13 +67,14 @@ impl Running {
 
     /// Whether this member has a leader to keep up with, and a state.
     fn is_following(&self) -> bool {
-        let is_led = self.is_leader() || self.leader().is_some() && !self.rest.has_lost_leader();
+        let hears_leader = self.leader().is_some() && !self.rest.has_lost_leader();
+        let is_led = self.is_leader() || hears_leader && self.health.leader_commit.is_some();
         is_led && !self.work.is_restoring
     }
 
     fn tick_own_lag(&mut self, context: &Context) {
         if self.leader().is_none() {
-            self.health.leader_commit = Index::ZERO;
+            self.health.leader_commit = None;
         }
         if !self.is_following() {
             self.health.lag = None;
@@ -115,12 +121,16 @@ impl Running {
 
     fn vitals(&self, context: &Context) -> Vitals {
         let sync_time = context.disk.sync_times.current(context.now(), context.election_timeout());
+        let is_live = |voter: &&Member| {
+            voter.id == self.own || context.peers.directory.is_live(self.route_of(voter))
+        };
         Vitals {
             applied: if self.work.is_restoring { Index::ZERO } else { self.applied.position.index },
             sync_time: if sync_time < context.tick() { Duration::ZERO } else { sync_time },
             is_disk_full: context.disk.is_space_short,
             has_backlog: self.backlog.is_too_long,
             has_ended: false,
+            live_voters: self.voters().filter(is_live).count() as u32,
         }
     }
 

@@ -55,9 +55,7 @@ impl Running {
             GroupFrame::Vitals { member, vitals } => {
                 self.on_vitals(sender.endpoint, member, vitals);
             }
-            GroupFrame::Committed { index } => {
-                self.health.leader_commit = self.health.leader_commit.max(Index(index));
-            }
+            GroupFrame::Committed { index } => self.health.on_leader_commit(Index(index)),
             GroupFrame::Removed { member: Some(member) } if member == self.own => {
                 return Err(Failure::Removed);
             }
@@ -158,8 +156,10 @@ impl Running {
             _ => {}
         }
         self.wake_for(from, &message.body, context);
-        if let Body::Append(append) = &message.body {
-            self.health.leader_commit = self.health.leader_commit.max(append.commit);
+        match &message.body {
+            Body::Append(append) => self.health.on_leader_commit(append.commit),
+            Body::Heartbeat(heartbeat) => self.health.on_leader_commit(heartbeat.commit),
+            _ => {}
         }
         if let Body::Append(append) = &mut message.body
             && !context.disk.space.admit_first_of(&mut append.entries)

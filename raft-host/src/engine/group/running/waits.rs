@@ -62,7 +62,8 @@ impl Running {
 
     /// The last entry that is known to be committed, and the last that is applied.
     pub(crate) fn indexes(&self) -> (Index, Index) {
-        let commit = self.node.hard_state().commit.max(self.health.leader_commit);
+        let commit =
+            self.node.hard_state().commit.max(self.health.leader_commit.unwrap_or_default());
         (commit, self.applied.position.index)
     }
 
