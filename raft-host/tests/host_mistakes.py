@@ -220,4 +220,6 @@ MISTAKES = [
      "group/running/health.rs", " && self.health.leader_commit.is_some();", ";"),
     ("a snapshot waits although the disk has space again", "space::a_snapshot_that_has_failed",
      "host/space.rs", "if !is_short {", "if false {"),
+    ("replaced connections stay open", "connections::connections_to_a_host_that_falls_silent",
+     "peers/mod.rs", "&& has_lasted(other)", "&& false"),
 ]

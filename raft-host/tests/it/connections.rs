@@ -157,3 +157,17 @@ fn a_connection_that_delivers_nothing_is_replaced_after_an_election_timeout() {
     assert!(leader.last_contact.unwrap() < ELECTION_TIMEOUT);
     engines.write(2, "a");
 }
+
+#[test]
+fn connections_to_a_host_that_falls_silent_again_and_again_do_not_pile_up() {
+    for (silent, other) in [(1, 2), (2, 1)] {
+        let mut engines = Engines::founded(2);
+        for _ in 0..30 {
+            engines.hold(silent, other, true);
+            engines.run(ELECTION_TIMEOUT + 3 * TICK);
+            engines.hold(silent, other, false);
+        }
+        assert!(engines.connections() <= 6, "{} connections", engines.connections());
+        engines.write(2, "a");
+    }
+}

@@ -252,6 +252,11 @@ impl Engines {
         self.sides.values().flat_map(|side| &side.outside.metrics.groups).all(|it| it.is_resting)
     }
 
+    /// How many connections are open between all hosts.
+    pub(crate) fn connections(&self) -> usize {
+        self.wires.iter().filter(|wire| wire.from.1.and(wire.to.1).is_some()).count() / 2
+    }
+
     pub(crate) fn disk_operations(&self) -> u64 {
         self.disks.values().map(SimDisk::operations).sum()
     }

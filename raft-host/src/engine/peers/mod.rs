@@ -174,10 +174,20 @@ impl Peers {
 
     /// Whether this host is to close a connection, because another one has worked for a while.
     fn is_spare(&self, id: ConnectionId, connection: &Connection, now: Duration) -> bool {
-        let endpoint = connection.carries_groups().filter(|other| self.local.host > other.host);
-        let used = endpoint.and_then(|endpoint| self.directory.link(endpoint.into())?.connection);
-        let used = used.filter(|used| *used != id).and_then(|used| self.connections.get(&used));
-        used.is_some_and(|used| now > used.created + self.silence_limit())
+        let Some(endpoint) = connection.carries_groups() else { return false };
+        let used = self.directory.link(endpoint.into()).and_then(|link| link.connection);
+        let Some(used) = used.filter(|used| *used != id) else { return false };
+        let has_lasted = |other: &Connection| now > other.created + self.silence_limit();
+        // If a host falls silent again and again, the connection in use is always new. Then both
+        // sides close the old ones. They may disagree on the order of those that began together.
+        let has_replaced_it = |(other_id, other): (&ConnectionId, &Connection)| {
+            *other_id != used
+                && other.carries_groups() == Some(endpoint)
+                && other.created > connection.created + self.election_timeout
+                && has_lasted(other)
+        };
+        self.local.host > endpoint.host && self.connections.get(&used).is_some_and(has_lasted)
+            || self.connections.iter().any(has_replaced_it)
     }
 
     pub(crate) fn on_accepted(&mut self, now: Duration) -> ConnectionId {
