@@ -207,6 +207,72 @@ fn the_log_for_a_member_that_loads_a_snapshot_does_not_fill_the_leader() {
 }
 
 #[test]
+fn a_full_leader_stops_sending_a_snapshot_that_it_has_replaced() {
+    let mut load = loading_member();
+    load.write(3);
+    load.engines.fill_disk(1, true);
+    load.engines.propose(1, &"x".repeat(3 * FILE as usize));
+    load.engines.run(3 * TICK);
+    let warning = "a snapshot did not reach host 3: the disk of this host is full";
+    assert!(load.count_warnings(1, warning) > 0, "{:#?}", load.warnings(1));
+}
+
+#[test]
+fn a_full_disk_frees_the_part_of_a_snapshot_whose_sender_is_gone() {
+    let mut load = Load::new(3, 2, |options| {
+        frequent_snapshots(options);
+        // Only the first of two chunks arrives.
+        options.snapshot_bytes_per_second = KIB;
+    });
+    load.engines.stop(3);
+    let rows = 3 * STATE / ROW;
+    (0..4 * rows).for_each(|row| drop(load.try_set(1, row % rows).unwrap()));
+    load.engines.start(3);
+    load.engines.run(5 * ELECTION_TIMEOUT);
+    load.engines.operate(2, OperationKind::Close { deletes: false });
+    load.engines.stop(1);
+    load.engines.run(3 * ELECTION_TIMEOUT);
+    let before = load.disk(3).used();
+    assert!(before > 2 * STATE, "the sender may come back");
+    load.engines.fill_disk(3, true);
+    let command = vec![b'x'; 3 * FILE as usize];
+    load.engines.ask_in(2, 3, Ask::Propose(CommandKind::Plain, command));
+    load.engines.run(3 * TICK);
+    assert!(load.disk(3).used() < STATE, "{} of {before} bytes", load.disk(3).used());
+}
+
+#[test]
+fn a_volume_of_the_size_in_the_guide_is_enough_with_the_log_of_a_closed_group() {
+    for logged in [STATE / 4, STATE, 2 * STATE] {
+        let mut load = Load::new(1, 2, small_files);
+        // The entries of both groups share the files.
+        for row in 0..logged / ROW {
+            load.try_set(2, 0).unwrap();
+            load.try_set(1, row % (STATE / ROW)).unwrap();
+        }
+        let close = load.engines.operate(1, OperationKind::Close { deletes: false });
+        load.engines.wait(close).unwrap();
+        load.disk(1).set_capacity(Some(VOLUME + 3 * logged));
+        (0..10 * STATE / ROW).for_each(|row| drop(load.try_set(2, row % (STATE / ROW)).unwrap()));
+        assert_eq!(load.count_warnings(1, "disk"), 0, "{:#?}", load.warnings(1));
+    }
+}
+
+#[test]
+fn a_closed_group_drops_the_log_that_its_snapshot_covers() {
+    let mut load = Load::new(1, 2, small_files);
+    (0..4 * STATE / ROW).for_each(|_| drop(load.try_set(1, 0).unwrap()));
+    for kind in [OperationKind::Snapshot, OperationKind::Close { deletes: false }] {
+        let call = load.engines.operate(1, kind);
+        load.engines.wait(call).unwrap();
+    }
+    assert!(load.disk(1).used() > 4 * STATE);
+    load.engines.fill_disk(1, true);
+    load.write_to_second_group(STATE);
+    assert!(load.disk(1).used() < 2 * STATE, "{} bytes", load.disk(1).used());
+}
+
+#[test]
 fn a_member_that_stalls_after_its_snapshot_does_not_keep_the_log_of_the_leader() {
     let mut load = loading_member();
     load.engines.hang(3, false);
