@@ -229,4 +229,6 @@ MISTAKES = [
      "host/space.rs", "if !is_short {", "if false {"),
     ("replaced connections stay open", "connections::connections_to_a_host_that_falls_silent",
      "peers/mod.rs", "&& has_lasted(other)", "&& false"),
+    ("a member without a leader forwards nothing again", "connections::commands_are_forwarded",
+     "group/running/receive.rs", "self.leader().is_none_or(", "self.leader().is_some_and("),
 ]

@@ -171,3 +171,15 @@ fn connections_to_a_host_that_falls_silent_again_and_again_do_not_pile_up() {
         engines.write(2, "a");
     }
 }
+
+#[test]
+fn commands_are_forwarded_again_if_the_connection_changes_while_no_leader_is_known() {
+    let mut engines = Engines::founded(3);
+    // The leader rests, and does not hear that host 2 misses it.
+    engines.hold(2, 1, true);
+    engines.propose(2, "a");
+    engines.run_until(|engines| engines.status(2).leader.is_none());
+    engines.cut([1, 2]);
+    engines.write(2, "b");
+    assert_eq!(engines.commands(2), "a b");
+}

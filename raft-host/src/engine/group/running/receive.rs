@@ -205,9 +205,10 @@ impl Running {
         true
     }
 
-    /// Frames for an endpoint leave by another connection than before.
+    /// Frames for an endpoint leave by another connection than before. A member that has given up
+    /// its leader may hear from it again in the same term.
     pub(crate) fn on_connected(&mut self, endpoint: Endpoint) {
-        if self.leader().is_some_and(|leader| leader.leads_to(endpoint)) {
+        if self.leader().is_none_or(|leader| leader.leads_to(endpoint)) {
             self.calls.proposals.forward_again();
         }
     }
