@@ -7,8 +7,12 @@ use raftcore_host::testing::parts::{MILLIS, address_text};
 
 use crate::clients::Access;
 use crate::failure::check;
+use crate::plan::Feature;
 use crate::roster::place;
 use crate::simulator::{Event, GROUPS, HOSTS, Simulator, seconds};
+
+/// About what the callers write in two election timeouts.
+const MANY_ENTRIES: u64 = 25;
 
 #[derive(Debug, Default)]
 pub(crate) struct Progress {
@@ -138,6 +142,9 @@ impl Simulator {
             self.progress[group].leader_lacked_room = now;
         }
         for host in 0..HOSTS {
+            if self.works_off_slow_calls(host, group) {
+                self.progress[group].served_since[host] = None;
+            }
             self.check_leader(host, group);
         }
         let progress = &self.progress[group];
@@ -148,6 +155,13 @@ impl Simulator {
             let since = since.map(|since| since.max(progress.leader_lacked_room));
             since.inspect(|&since| self.check_success(group, members, 1 << host, since));
         }
+    }
+
+    /// Whether slow calls of its state machine have made a member fall behind. It is a slow member
+    /// then, whose own calls may time out.
+    fn works_off_slow_calls(&self, host: usize, group: usize) -> bool {
+        let waiting = self.hosts[host].status(group).map_or(0, |it| it.commit - it.applied);
+        self.has_faults && self.plan.has(Feature::SlowMachines) && waiting > MANY_ENTRIES
     }
 
     /// Every healthy member hears from a leader, also while nobody calls.

@@ -24,9 +24,6 @@ impl Engine {
             let reason = if is_short { "the disk is full" } else { "the disk has space again" };
             self.context.out.event(Event::Warning { group: 0, reason: reason.to_owned() });
             self.groups.tick_all();
-            if !is_short {
-                self.groups.ids().into_iter().for_each(|id| self.retry_snapshot(id));
-            }
         }
     }
 
@@ -94,16 +91,11 @@ impl Engine {
         self.context.disk.request_sync();
         self.context.disk.space.on_freed();
         if pressure == Pressure::Exhausted {
-            self.retry_snapshot(id);
+            self.with_running(id, |group, _| {
+                group.on_room_for_snapshot();
+                Ok(())
+            });
         }
-    }
-
-    /// Ends the pause after a snapshot that has failed. A member may be waiting for it.
-    fn retry_snapshot(&mut self, id: GroupId) {
-        self.with_running(id, |group, _| {
-            group.on_room_for_snapshot();
-            Ok(())
-        });
     }
 
     /// Frees the files of snapshots whose sender is gone, and of replaced ones that are being sent.
