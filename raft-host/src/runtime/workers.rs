@@ -63,7 +63,7 @@ pub(super) fn start_watch(link: &Arc<Link>, election_timeout: Duration) -> io::R
 
 /// Why the engine may have missed the deadline of a call.
 fn overdue_reason(election_timeout: Duration) -> String {
-    let hang = "the disk of this host hangs";
+    let hang = "the disk of this host hangs, or its process was paused";
     if election_timeout < LONG_ELECTION_TIMEOUT {
         return format!("no answer in time: {hang}");
     }

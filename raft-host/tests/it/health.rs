@@ -244,6 +244,7 @@ fn a_snapshot_does_not_make_a_member_ready_that_has_heard_nothing_else_for_a_whi
         engines.sides.remove(&host);
     }
     engines.run_until(|engines| engines.status(3).leader.is_none());
+    engines.run(2 * TICK);
     engines.hang(3, false);
     engines.run_until(|engines| engines.status(3).commands > 0);
     for _ in 0..20 {

@@ -158,6 +158,17 @@ fn a_state_machine_that_hangs_does_not_fill_a_small_disk() {
 }
 
 #[test]
+fn the_leader_names_the_cause_when_the_state_machines_of_its_followers_hang() {
+    let mut engines = Engines::founded_with(3, 1, |options| options.snapshot_bytes = 10_000);
+    [2, 3].into_iter().for_each(|host| engines.hang(host, true));
+    engines.write(1, &format!("set:1:{}", "x".repeat(20_000)));
+    engines.run(2 * ELECTION_TIMEOUT);
+    let call = engines.propose(1, "a");
+    let reason = engines.wait(call).unwrap_err().reason;
+    assert!(reason.contains("too few voters take entries"), "{reason}");
+}
+
+#[test]
 fn commands_that_cannot_be_committed_do_not_fill_a_small_disk() {
     let mut engines = Engines::founded(2);
     (1..=2).for_each(|host| engines.disks[&host].set_capacity(Some(2 << 20)));

@@ -2,7 +2,7 @@
 //! the size of a disk holds.
 
 use raftcore_host::engine::{Ask, CommandKind, Job, OperationKind, Reader};
-use raftcore_host::{Answer, ErrorKind, Options};
+use raftcore_host::{Answer, ErrorKind, Health, Options};
 use raftcore_log::{Disk, SimDisk};
 
 use crate::engines::{Engines, TICK};
@@ -333,6 +333,9 @@ fn a_snapshot_that_can_never_fit_does_not_make_other_groups_save() {
         load.engines.run(ELECTION_TIMEOUT / 2);
     }
     assert!(load.count_warnings(3, "no room for a snapshot") > 0);
+    let groups = &load.engines.sides[&1].outside.metrics.groups;
+    let health = [0, 1].map(|group| groups[group].members[2].health.unwrap());
+    assert_eq!(health, [Health::DiskFull, Health::Healthy]);
     let events = &load.engines.sides[&3].outside.events;
     let made = events.iter().filter(|event| event.to_string().contains("made,")).count();
     assert!(made <= 2, "{made} snapshots for a log of little more than one file");
@@ -408,14 +411,14 @@ fn a_disk_that_has_space_for_a_moment_still_counts_as_full() {
 }
 
 #[test]
-fn a_snapshot_that_has_failed_is_made_as_soon_as_the_disk_has_space() {
+fn a_snapshot_that_has_failed_is_made_soon_after_the_disk_has_space() {
     let mut load = Load::new(1, 1, small_files);
     load.fill_from_outside();
     load.engines.run(5 * ELECTION_TIMEOUT);
     assert!(load.count_warnings(1, "no snapshot was made") > 0);
     assert_eq!(load.snapshot_files(1), 0);
     load.disk(1).set_capacity(None);
-    load.engines.run(3 * ELECTION_TIMEOUT);
+    load.engines.run(6 * ELECTION_TIMEOUT);
     assert_eq!(load.snapshot_files(1), 1);
 }
 

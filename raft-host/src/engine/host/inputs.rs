@@ -229,9 +229,10 @@ impl Engine {
                 if !self.incoming.has(tag.group) && !disk.space.claim_for_received(bytes) {
                     peers.send_on(sender.connection, &Frame::SnapshotDone { is_stored: false });
                     if !disk.space.has_room_for(bytes) {
-                        let reason =
-                            format!("the disk has no room for a snapshot of {bytes} bytes");
-                        self.context.warn(tag.group, reason);
+                        self.with_running(tag.group, |group, context| {
+                            group.on_no_room_for_snapshot(bytes, context);
+                            Ok(())
+                        });
                     }
                     return Ok(());
                 }

@@ -97,7 +97,7 @@ impl Running {
 
     /// Whether a majority takes entries. A voter with a full disk or a backlog does not, but it
     /// answers heartbeats. So Raft keeps a leader that is cut off from the voters that do.
-    fn can_commit(&self, context: &Context) -> bool {
+    pub(super) fn can_commit(&self, context: &Context) -> bool {
         self.is_majority(|voter| {
             let seen = self.observe(voter, context);
             seen.health(context.election_timeout()).can_store() && !seen.vitals.has_backlog

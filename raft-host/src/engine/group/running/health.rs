@@ -26,6 +26,8 @@ pub(super) struct OwnHealth {
     /// Its last report, and whether the next one goes with the next answer to a heartbeat.
     reported: Vitals,
     is_report_due: bool,
+    /// Until when its disk counts as full for this group, because a snapshot did not fit.
+    lacks_room_until: Duration,
 }
 
 impl OwnHealth {
@@ -63,6 +65,13 @@ impl Running {
         if self.rest.is_resting && self.vitals(context) != self.health.reported {
             self.send_vitals(context);
         }
+    }
+
+    /// The leader's snapshot does not fit on the disk. It is offered again at each heartbeat.
+    pub(crate) fn on_no_room_for_snapshot(&mut self, bytes: u64, context: &mut Context) {
+        self.health.lacks_room_until = context.now() + context.election_timeout();
+        let reason = format!("the disk has no room for a snapshot of {bytes} bytes");
+        context.warn(self.tag.group, reason);
     }
 
     /// Whether this member has a leader to keep up with, and a state.
@@ -127,7 +136,8 @@ impl Running {
         Vitals {
             applied: if self.work.is_restoring { Index::ZERO } else { self.applied.position.index },
             sync_time: if sync_time < context.tick() { Duration::ZERO } else { sync_time },
-            is_disk_full: context.disk.is_space_short,
+            is_disk_full: context.disk.is_space_short
+                || context.now() < self.health.lacks_room_until,
             has_backlog: self.backlog.is_too_long,
             has_ended: false,
             live_voters: self.voters().filter(is_live).count() as u32,

@@ -23,6 +23,8 @@ use crate::state_machine::Frozen;
 
 /// A group with fewer entries than this, and no command, counts as new.
 const NEW_GROUP_ENTRIES: u64 = 100;
+/// Limit for the pause after a snapshot has failed. A member may be waiting for it.
+const RETRY_ELECTION_TIMEOUTS: u32 = 5;
 
 impl Running {
     pub(super) fn mark(&self, context: &Context) -> Vec<u8> {
@@ -168,8 +170,9 @@ impl Running {
             }
             Err(failure) => {
                 context.disk.space.has_snapshot_failed |= failure.is_disk_full();
-                self.snapshots
-                    .on_failed(context.now().saturating_add(context.settings.options.timeout));
+                let pause = context.election_timeout() * RETRY_ELECTION_TIMEOUTS;
+                let pause = pause.min(context.settings.options.timeout);
+                self.snapshots.on_failed(context.now() + pause);
                 let reason = format!("no snapshot was made: {failure}");
                 let error = Error::new(ErrorKind::NotAccepted, &*reason);
                 self.calls.finish_waits(&mut context.out, |until| {

@@ -205,12 +205,19 @@ impl Running {
         let has_disagreement = self.has_disagreement();
         let is_disk_full = context.disk.is_space_short;
         let is_machine_late = self.backlog.is_late;
+        let are_followers_unwell = self.is_leader()
+            && !self.can_commit(context)
+            && self.is_majority(|voter| self.health_of(voter, context).is_running());
         let Context { peers, out, clocks, .. } = context;
         self.calls.expire(clocks.now, peers, out, |kind| {
             let reason = match kind {
                 _ if has_leader && is_disk_full => "not done in time: this host's disk is full",
                 _ if has_leader && is_machine_late => {
                     "not done in time: earlier commands wait for this member's state machine"
+                }
+                _ if are_followers_unwell => {
+                    "not done in time: too few voters take entries, because their state machines \
+                     are too slow or their disks are full. The members' health names them"
                 }
                 ErrorKind::OutcomeUnknown => "not confirmed in time",
                 _ if has_leader => "the leader did not answer in time",
