@@ -412,7 +412,10 @@ fn a_disk_that_has_space_for_a_moment_still_counts_as_full() {
 
 #[test]
 fn a_snapshot_that_has_failed_is_made_soon_after_the_disk_has_space() {
-    let mut load = Load::new(1, 1, small_files);
+    let mut load = Load::new(1, 1, |options| {
+        small_files(options);
+        options.timeout = 100 * ELECTION_TIMEOUT;
+    });
     load.fill_from_outside();
     load.engines.run(5 * ELECTION_TIMEOUT);
     assert!(load.count_warnings(1, "no snapshot was made") > 0);
