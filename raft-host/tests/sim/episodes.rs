@@ -175,6 +175,8 @@ impl Simulator {
             return;
         }
         let Episode { feature, unfit, from, groups, .. } = episode;
+        // An action that the operator had planned before may have repaired the host.
+        let unfit = unfit.filter(|&host| self.is_degraded(host));
         for (counts, id) in groups.into_iter().zip(1..) {
             let Counts { answered, failed, leader, leader_changes } = counts;
             let place = format!("group {id} with {feature:?}, since {}", seconds(from));

@@ -30,6 +30,12 @@ pub(crate) struct Progress {
     leader_lacked_room: u64,
 }
 
+impl Progress {
+    pub(crate) fn has_majority(&self) -> bool {
+        self.majority_since.iter().any(Option::is_some)
+    }
+}
+
 fn hosts_in(set: usize) -> impl Iterator<Item = usize> + Clone {
     (0..HOSTS).filter(move |host| set >> host & 1 == 1)
 }
@@ -64,7 +70,7 @@ impl Simulator {
 
     /// Whether a host has a full or slow disk, a slow state machine, or links that do not suit the
     /// election timeout.
-    fn is_degraded(&self, host: usize) -> bool {
+    pub(crate) fn is_degraded(&self, host: usize) -> bool {
         let state = &self.hosts[host];
         state.is_disk_limited
             || self.applies_slowly(host)

@@ -51,7 +51,12 @@ impl Simulator {
         let runs = |group: usize| {
             !self.hosts[host].is_closed[group] && self.stop_reason(host, group).is_none()
         };
-        if !self.is_healthy(host) || !(0..GROUPS).all(runs) {
+        // Nor can entries be dropped that no majority commits.
+        let is_stuck = |group: usize| {
+            let status = self.hosts[host].status(group);
+            !self.progress[group].has_majority() && status.is_some_and(|it| it.last > it.commit)
+        };
+        if !self.is_healthy(host) || !(0..GROUPS).all(runs) || (0..GROUPS).any(is_stuck) {
             self.hosts[host].had_space_at = self.world.now;
         }
         if !self.world.is_up(host) {

@@ -154,6 +154,10 @@ impl Simulator {
     }
 
     fn remove_at(&mut self, at: usize, group: usize, host: usize, then: Then) {
+        // A third call may overtake a pair, and complete its second removal.
+        if self.rosters[group].leaving[host] > 0 {
+            self.operator.first_removals.clear();
+        }
         self.rosters[group].leaving[host] += 1;
         self.note_wrong_clocks();
         let numbers = self.rosters[group].numbers_of(host);
