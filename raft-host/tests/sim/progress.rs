@@ -195,18 +195,22 @@ impl Simulator {
             let successes = &self.progress[group].last_success;
             let last = hosts_in(callers).map(|host| successes[host][access as usize]);
             let last = last.fold(since, u64::max);
-            // Callers act at random. A call must have begun late enough to succeed, and have ended.
-            // Each host must have had one, because some may be cut off from the leader.
             let bound = self.plan.progress_bound();
-            let was_tried = |caller: usize| {
-                self.clients.begun.iter().any(|&(time, host, of, kind)| {
-                    (host, of, kind) == (caller, group, access as usize)
-                        && time > last + bound / 2
-                        && time + self.plan.call_timeout() <= self.world.now
-                })
+            // Callers act at random, so the time counts from a host's first call. Another one must
+            // have begun late enough to succeed, and have ended. That must hold for each host,
+            // because some may be cut off from the leader.
+            let has_failed = |caller: usize| {
+                let calls = self.clients.begun.iter().filter(|&&(time, host, of, kind)| {
+                    (host, of, kind) == (caller, group, access as usize) && time >= last
+                });
+                let mut times = calls.map(|&(time, ..)| time);
+                let Some(first) = times.next() else { return false };
+                let has_ended = |time| time + self.plan.call_timeout() <= self.world.now;
+                self.world.now > first + bound
+                    && times.any(|time| time > first + bound / 2 && has_ended(time))
             };
             check!(
-                self.world.now <= last + bound || !hosts_in(callers & healthy).all(was_tried),
+                self.world.now <= last + bound || !hosts_in(callers & healthy).all(has_failed),
                 "progress",
                 "group {}: no {access:?} at hosts {:?} since {} though {:?} are healthy; {}",
                 group + 1,
