@@ -231,6 +231,8 @@ MISTAKES = [
      "group/running/health.rs", "context.now() < self.health.lacks_room_until", "false"),
     ("replaced connections stay open", "connections::connections_to_a_host_that_falls_silent",
      "peers/mod.rs", "&& has_lasted(other)", "&& false"),
+    ("an invited host does not dial the hosts that it names", "connections::founders_join",
+     "group/applicant.rs", "if self.named.is_empty() {", "if self.named.len() > 9 {"),
     ("a member without a leader forwards nothing again", "connections::commands_are_forwarded",
      "group/running/receive.rs", "self.leader().is_none_or(", "self.leader().is_some_and("),
 ]

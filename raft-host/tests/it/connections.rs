@@ -1,11 +1,14 @@
 //! Connections between two engines, and what a peer can send on them.
 
+use std::time::Duration;
+
 use raftcore_host::FirstStart;
-use raftcore_host::engine::{Ask, CommandKind};
+use raftcore_host::engine::{Ask, CommandKind, Operation, OperationKind, add_member};
 use raftcore_log::SimDisk;
 
 use crate::engines::{Engines, TICK};
 use crate::pair::{ACCEPTED, DIALED, ELECTION_TIMEOUT, RAFT, Side, deliver, frame, run};
+use crate::probe::{Controls, Probe};
 use crate::support::List;
 
 /// Pairs that have dialed each other: one after the other in both orders, and at the same time.
@@ -182,4 +185,31 @@ fn commands_are_forwarded_again_if_the_connection_changes_while_no_leader_is_kno
     engines.cut([1, 2]);
     engines.write(2, "b");
     assert_eq!(engines.commands(2), "a b");
+}
+
+#[test]
+fn founders_join_a_group_whose_leader_has_dialed_them_but_was_never_dialed() {
+    let mut engines = Engines::founded(3);
+    engines.stop(1);
+    engines.run(5 * ELECTION_TIMEOUT);
+    engines.start(1);
+    // Host 1 has the group already, as after a restore.
+    let machine = || Probe::boxed(&Controls::durable());
+    let members = Some([(1, "host-1:1".to_owned())].into());
+    let open = OperationKind::Open { machine: machine(), members };
+    let open = Operation::new(2, 0, Duration::MAX, open);
+    engines.sides.get_mut(&1).unwrap().outside.operations.push(open);
+    engines.run(5 * ELECTION_TIMEOUT);
+    for host in [2, 3] {
+        let command = add_member(host, &format!("host-{host}:1"));
+        let call = engines.ask_in(2, 1, Ask::Propose(CommandKind::AddMember, command));
+        engines.wait(call).unwrap();
+    }
+    // They hear no invitation until both are founding.
+    [2, 3].into_iter().for_each(|host| engines.hold(1, host, true));
+    [2, 3].into_iter().for_each(|host| _ = engines.ask_in(2, host, Ask::Open(machine())));
+    engines.run(2 * TICK);
+    [2, 3].into_iter().for_each(|host| engines.hold(1, host, false));
+    let is_ready = |side: &Side| side.outside.metrics.groups[1].is_ready;
+    engines.run_until(|engines| engines.sides.values().all(is_ready));
 }

@@ -43,6 +43,8 @@ pub(super) struct Applicant {
     first_members: Option<Vec<Listing>>,
     /// What the hosts in `members` have said about the group.
     references: BTreeMap<Endpoint, Reference>,
+    /// Keeps those hosts dialed after an invitation. Only a dial shows who is at an address.
+    named: Vec<Listing>,
     first_invited: Option<Duration>,
     /// The invitation that this host has accepted last.
     accepted: Option<Seat>,
@@ -62,6 +64,7 @@ impl Applicant {
             machine,
             first_members: None,
             references: BTreeMap::new(),
+            named: Vec::new(),
             first_invited: None,
             accepted: None,
         }
@@ -136,6 +139,11 @@ impl Applicant {
         let waits_until = *self.first_invited.get_or_insert(context.now())
             + context.election_timeout() * REFERENCE_ELECTION_TIMEOUTS;
         let hosts: Vec<HostId> = context.named_hosts().collect();
+        if self.named.is_empty() {
+            let list = |&host| context.peers.directory.list(Route { host, folder: None }, None);
+            self.named = hosts.iter().map(list).collect();
+            context.have_members_changed = true;
+        }
         let ask = |host| match self.ask_reference(host, context) {
             Reference::Pending if context.now() >= waits_until => (host, Reference::Silent),
             reference => (host, reference),
