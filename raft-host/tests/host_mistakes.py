@@ -71,7 +71,7 @@ MISTAKES = [
      "self.node.release_durable();", ""),
     ("hung state machines keep all memory", "space::state_machines_that_hang", "pages.rs",
      "now >= until", "now >= until.max(Duration::MAX)"),
-    ("a full disk keeps a core busy", "none", "host/turn.rs",
+    ("a full disk keeps a core busy", "space::a_command_that_is_longer", "host/turn.rs",
      "self.deadlines.retry_sync = self.context.now() + self.context.tick();", ""),
     ("a new member never gets a snapshot that it is in", "add", "group/running/snapshots.rs",
      "only if it is in it.\n            self.snapshots.request();", ""),

@@ -166,8 +166,17 @@ impl Simulator {
     /// Whether slow calls of its state machine have made a member fall behind. It is a slow member
     /// then, whose own calls may time out.
     fn works_off_slow_calls(&self, host: usize, group: usize) -> bool {
-        let waiting = self.hosts[host].status(group).map_or(0, |it| it.commit - it.applied);
+        // On a small volume the entries that it lacks have no room to wait.
+        let holder = self.leader(group).filter(|_| self.plan.has(Feature::SmallVolume));
+        let commit = self.hosts[holder.unwrap_or(host)].status(group).map_or(0, |it| it.commit);
+        let applied = self.hosts[host].status(group).map_or(commit, |it| it.applied);
+        let waiting = commit.saturating_sub(applied);
         self.has_faults && self.plan.has(Feature::SlowMachines) && waiting > MANY_ENTRIES
+    }
+
+    /// The bound for progress. On slow links about every second election splits the votes.
+    fn patience(&self) -> u64 {
+        self.plan.progress_bound() * if self.plan.has(Feature::SlowLinks) { 2 } else { 1 }
     }
 
     /// Every healthy member hears from a leader, also while nobody calls.
@@ -179,7 +188,7 @@ impl Simulator {
         let since =
             progress.served_since[host].unwrap_or(self.world.now).max(progress.last_led[host]);
         check!(
-            self.world.now <= since + self.plan.progress_bound(),
+            self.world.now <= since + self.patience(),
             "leader",
             "group {}: host {} has no working leader since {}",
             group + 1,
@@ -195,7 +204,7 @@ impl Simulator {
             let successes = &self.progress[group].last_success;
             let last = hosts_in(callers).map(|host| successes[host][access as usize]);
             let last = last.fold(since, u64::max);
-            let bound = self.plan.progress_bound();
+            let bound = self.patience();
             // Callers act at random, so the time counts from a host's first call. Another one must
             // have begun late enough to succeed, and have ended. That must hold for each host,
             // because some may be cut off from the leader.

@@ -54,6 +54,7 @@ pub(crate) struct Operator {
     last_host: usize,
     /// When `add_member` was last called with a wrong address.
     last_wrong_address: u64,
+    last_clock_change: u64,
     /// The moments of the pairs of removals whose first call has no answer yet.
     first_removals: BTreeSet<u64>,
 }

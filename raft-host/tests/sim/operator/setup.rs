@@ -95,7 +95,9 @@ impl Simulator {
     }
 
     pub(super) fn set_clock_wrong(&mut self, host: usize) {
-        if self.hosts.iter().all(|host| host.clock_error == 0) {
+        // Until the next pings, the hosts still count a clock that was corrected as wrong.
+        let is_known = self.operator.last_clock_change + self.plan.timeout < self.world.now;
+        if is_known && self.hosts.iter().all(|host| host.clock_error == 0) {
             let error = self.random.pick(&[HOUR, -HOUR, 9000 * HOUR, -9000 * HOUR]);
             self.set_clock(host, error);
             self.later(80, move |this| this.set_clock(host, 0));
@@ -106,6 +108,7 @@ impl Simulator {
         let change = error - std::mem::replace(&mut self.hosts[host].clock_error, error);
         self.world.hosts[host].date_error += change;
         if change != 0 {
+            self.operator.last_clock_change = self.world.now;
             trace!(self, "operator: the clock of host {} is off by {} h", host + 1, error / HOUR);
         }
         self.note_wrong_clocks();
