@@ -41,6 +41,19 @@ impl Lag {
         self.round = Some(Round { from: applied, to: latest, began: now });
     }
 
+    /// The same while more may be committed than is known. The member can then only fall behind.
+    pub(crate) fn update_in_doubt(
+        &mut self,
+        applied: Index,
+        known: Index,
+        now: Duration,
+        limit: Duration,
+    ) {
+        let has_kept_up = self.keeps_up;
+        self.update(applied, known.max(applied.next()), now, limit);
+        self.keeps_up &= has_kept_up;
+    }
+
     pub(crate) const fn keeps_up(&self) -> bool {
         self.keeps_up
     }
@@ -74,6 +87,17 @@ mod tests {
     fn a_member_falls_behind_only_after_the_limit() {
         let ticks = [(1, 1), (1, 9), (2, 9), (3, 9), (4, 9), (5, 9), (9, 9)];
         assert_eq!(verdicts(ticks), [true, true, true, true, false, false, true]);
+    }
+
+    #[test]
+    fn a_member_does_not_catch_up_while_the_commit_index_is_in_doubt() {
+        let (mut lag, tick) = (Lag::default(), Duration::from_secs(1));
+        lag.update_in_doubt(Index(1), Index(2), tick, 3 * tick);
+        lag.update_in_doubt(Index(2), Index(2), 2 * tick, 3 * tick);
+        assert!(!lag.keeps_up());
+        lag.update(Index(3), Index(3), 3 * tick, 3 * tick);
+        lag.update_in_doubt(Index(3), Index(3), 4 * tick, 3 * tick);
+        assert!(lag.keeps_up(), "an election alone makes no member unready");
     }
 
     #[test]

@@ -92,15 +92,17 @@ impl Running {
         let (commit, applied) = self.indexes();
         // A new leader's first entry shows how much is committed.
         let is_current = self.applied.position.term.0 == self.term();
-        let latest = if is_current { commit } else { commit.max(applied.next()) };
+        let has_all = is_current && applied >= commit;
+        let (now, limit) = (context.now(), context.election_timeout());
         match &mut self.health.lag {
             // The heartbeats of a leader before version 3 name no more than is here.
             None => self.health.lag = Some(Lag::default()),
             // The entries may have been waiting for as long as this host stood still.
-            Some(lag) if context.has_just_resumed() && lag.keeps_up() && applied < latest => {
+            Some(lag) if context.has_just_resumed() && lag.keeps_up() && !has_all => {
                 *lag = Lag::default();
             }
-            Some(lag) => lag.update(applied, latest, context.now(), context.election_timeout()),
+            Some(lag) if is_current => lag.update(applied, commit, now, limit),
+            Some(lag) => lag.update_in_doubt(applied, commit, now, limit),
         }
     }
 
