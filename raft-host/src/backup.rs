@@ -8,7 +8,7 @@ use std::time::Duration;
 use raftcore_log::Folder;
 
 use crate::calls::{Answer, Callback, check_may_wait, lock};
-use crate::engine::{BackupSlot, Opened, OperationKind, Reader, Source, panic_text};
+use crate::engine::{BackupSlot, Opened, OperationKind, Reader, Source, Unread, panic_text};
 use crate::error::{Error, ErrorKind};
 use crate::group::Group;
 use crate::pending::Pending;
@@ -170,7 +170,7 @@ pub struct BackupInfo {
 /// [`ErrorKind::Misuse`] when it is damaged, cut, followed by other bytes or of a later format;
 /// [`ErrorKind::NotAccepted`] when `from` fails.
 pub fn check_backup(from: &mut dyn Read) -> Result<BackupInfo, Error> {
-    let (mut backup, mut state_bytes) = (Opened::new(from)?, 0);
+    let (mut backup, mut state_bytes) = (Unread::new(from)?.open()?, 0);
     backup.copy(|block| {
         state_bytes += block.len() as u64;
         Ok(())

@@ -156,7 +156,9 @@ pub use crate::recover::{
 };
 pub use crate::restore::{Restored, restore_backup};
 #[doc(hidden)]
-pub use crate::restore::{check_restored_members, restore_backup_on};
+pub use crate::restore::{
+    check_restored_members, restore_backup_on, restore_backups, restore_backups_on,
+};
 pub use crate::runtime::Tls;
 pub use crate::session::Session;
 pub use crate::state_machine::{ApplyError, At, Frozen, StateMachine};

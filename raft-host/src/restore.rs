@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 use raftcore_log::{ErrorKind, Folder, Options};
 
-use crate::engine::{GroupIdentity, HostId, Opened, Target};
+use crate::engine::{GroupIdentity, HostId, Target, Unread};
 use crate::error::Error;
 use crate::opening::check_members;
 use crate::paths;
@@ -35,7 +35,10 @@ pub struct Restored {
 ///    by themselves. A durable state machine starts with an empty database on every host.
 ///
 /// The group has a new identity, so it never mixes with the old one, and a much higher term. Its
-/// sessions and request ids are those of the backup. After a crash in this call, repeat it.
+/// sessions and request ids are those of the backup.
+///
+/// After a crash in this call, repeat it. That succeeds also if the first call was complete, as
+/// long as the group has not run. With several groups, start the host only after the last call.
 ///
 /// ```no_run
 /// let members = [(1, "db1:7100"), (2, "db2:7100"), (3, "db3:7100")];
@@ -56,9 +59,24 @@ pub fn restore_backup<A: Into<String>>(
     id: u64,
     members: impl IntoIterator<Item = (u64, A)>,
 ) -> Result<Restored, Error> {
+    let members: Vec<_> = members.into_iter().map(|(id, address)| (id, address.into())).collect();
+    restore_backups(&mut [from], folder, (id, &members)).map(only)
+}
+
+/// For the tool: [`restore_backup`] for a set of groups. A host finds all of them or none, and
+/// founds none of them after an interruption. The results have the order of `backups`.
+///
+/// # Errors
+/// As [`restore_backup`].
+#[doc(hidden)]
+pub fn restore_backups(
+    backups: &mut [&mut dyn Read],
+    folder: &Path,
+    (id, members): (u64, &[(u64, String)]),
+) -> Result<Vec<Restored>, Error> {
     let members = checked_members(id, members)?;
     let path = paths::folder(folder)?;
-    let mut backup = Opened::new(from)?;
+    let backups = read_headers(backups)?;
     let before = Contents::of(&path);
     let folder = Folder::open(&path, &Options::default()).map_err(|error| {
         if error.kind != ErrorKind::Locked && !paths::has_log(&path) {
@@ -71,18 +89,33 @@ pub fn restore_backup<A: Into<String>>(
     let is_new = !before.has_log && folder.groups().is_empty();
     let identity = GroupIdentity(random().max(1));
     let target = Target { host: HostId(id), members: &members, identity, time: unix_micros() };
-    let restored = target.restore(&mut backup, &folder);
+    let restored = target.restore(backups, &folder);
     if restored.is_err() && is_new {
         // The lock keeps others away from the files. Some systems keep a folder with open files.
         before.remove_new_files(&path);
         drop(folder);
         before.remove_new_folders();
     }
-    restored.map(|()| Restored { group: backup.header.group.0, index: backup.state.commands })
+    restored
 }
 
-/// For the tool and the simulator: [`restore_backup`] into an open folder, with a given random
-/// number and time.
+/// For the simulator: [`restore_backups`] into an open folder, with a given random number and time.
+///
+/// # Errors
+/// As [`restore_backup`].
+#[doc(hidden)]
+pub fn restore_backups_on(
+    backups: &mut [&mut dyn Read],
+    folder: &Folder,
+    (id, members): (u64, &[(u64, String)]),
+    (random, unix_micros): (u64, u64),
+) -> Result<Vec<Restored>, Error> {
+    let (members, identity) = (&checked_members(id, members)?, GroupIdentity(random.max(1)));
+    let target = Target { host: HostId(id), members, identity, time: unix_micros };
+    target.restore(read_headers(backups)?, folder)
+}
+
+/// [`restore_backups_on`] for one backup.
 ///
 /// # Errors
 /// As [`restore_backup`].
@@ -90,14 +123,18 @@ pub fn restore_backup<A: Into<String>>(
 pub fn restore_backup_on(
     from: &mut dyn Read,
     folder: &Folder,
-    (id, members): (u64, &[(u64, String)]),
-    (random, unix_micros): (u64, u64),
+    cluster: (u64, &[(u64, String)]),
+    random_and_time: (u64, u64),
 ) -> Result<Restored, Error> {
-    let members = &checked_members(id, members.iter().cloned())?;
-    let (mut backup, identity) = (Opened::new(from)?, GroupIdentity(random.max(1)));
-    Target { host: HostId(id), members, identity, time: unix_micros }
-        .restore(&mut backup, folder)?;
-    Ok(Restored { group: backup.header.group.0, index: backup.state.commands })
+    restore_backups_on(&mut [from], folder, cluster, random_and_time).map(only)
+}
+
+fn only(mut restored: Vec<Restored>) -> Restored {
+    restored.swap_remove(0)
+}
+
+fn read_headers<'a>(backups: &'a mut [&mut dyn Read]) -> Result<Vec<Unread<'a>>, Error> {
+    backups.iter_mut().map(|from| Unread::new(from)).collect()
 }
 
 /// For the tool: checks `id` and `members` as [`restore_backup`] does.
@@ -106,17 +143,14 @@ pub fn restore_backup_on(
 /// [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) when they are wrong.
 #[doc(hidden)]
 pub fn check_restored_members(id: u64, members: &[(u64, String)]) -> Result<(), Error> {
-    checked_members(id, members.iter().cloned()).map(drop)
+    checked_members(id, members).map(drop)
 }
 
-fn checked_members<A: Into<String>>(
-    id: u64,
-    given: impl IntoIterator<Item = (u64, A)>,
-) -> Result<BTreeMap<u64, String>, Error> {
+fn checked_members(id: u64, given: &[(u64, String)]) -> Result<BTreeMap<u64, String>, Error> {
     let wrong = |cause: String| Error::misuse(format!("the members of the new cluster: {cause}"));
     let mut members = BTreeMap::new();
     for (host, address) in given {
-        if members.insert(host, address.into().trim().to_owned()).is_some() {
+        if members.insert(*host, address.trim().to_owned()).is_some() {
             return Err(wrong(format!("host {host} is named twice")));
         }
     }

@@ -52,7 +52,7 @@ pub(crate) use self::backups::restore::Target;
 #[doc(hidden)]
 pub use self::backups::source::BackupSlot;
 pub(crate) use self::backups::source::Source;
-pub(crate) use self::backups::{Opened, raised_term};
+pub(crate) use self::backups::{Opened, Unread, raised_term};
 pub(crate) use self::board::Board;
 pub use self::environment::{Ask, Environment, Operation, OperationKind, Request};
 pub(crate) use self::failure::{guarded, panic_text};

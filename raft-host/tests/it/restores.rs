@@ -264,10 +264,8 @@ fn a_power_loss_at_any_write_leaves_a_whole_group_or_one_that_can_be_restored() 
         let is_done = restore(&folder).is_ok();
         drop(folder);
         let folder = open(&disk.restart(PowerLoss::WholeSectors));
-        match restore(&folder) {
-            Ok(_) => assert!(!is_done, "operation {operation}: a restored group was lost"),
-            Err(error) => assert!(error.reason.contains("has group 1 already"), "{error}"),
-        }
+        assert!(!is_done || !folder.group(1).unwrap().snapshot().unwrap().is_empty());
+        restore(&folder).unwrap();
         let storage = folder.group(1).unwrap();
         let mut snapshot = Vec::new();
         let mut reader = storage.open_snapshot(&storage.snapshot().unwrap()).unwrap();

@@ -25,6 +25,25 @@ pub(crate) fn raised_term(known: Term, time: u64) -> Term {
     Term(known.0.saturating_add(TERM_STEP).max(time.min(MAX_CLOCK_TERM)))
 }
 
+/// A backup of which only the header is read. It holds little memory.
+pub(crate) struct Unread<'a> {
+    pub(crate) header: Header,
+    reader: Reader<'a>,
+}
+
+impl<'a> Unread<'a> {
+    pub(crate) fn new(from: &'a mut dyn Read) -> Result<Self, Error> {
+        let (header, reader) = Reader::new(from).map_err(unreadable)?;
+        Ok(Self { header, reader })
+    }
+
+    pub(crate) fn open(self) -> Result<Opened<'a>, Error> {
+        let Self { header, mut reader } = self;
+        let state = read_state(&mut reader).map_err(unreadable)?;
+        Ok(Opened { header, state, reader })
+    }
+}
+
 /// A backup that is read up to the program's state.
 pub(crate) struct Opened<'a> {
     pub(crate) header: Header,
@@ -32,13 +51,7 @@ pub(crate) struct Opened<'a> {
     reader: Reader<'a>,
 }
 
-impl<'a> Opened<'a> {
-    pub(crate) fn new(from: &'a mut dyn Read) -> Result<Self, Error> {
-        let (header, mut reader) = Reader::new(from).map_err(unreadable)?;
-        let state = read_state(&mut reader).map_err(unreadable)?;
-        Ok(Self { header, state, reader })
-    }
-
+impl Opened<'_> {
     /// Passes on the program's state, and checks the rest of the backup.
     pub(crate) fn copy(
         &mut self,

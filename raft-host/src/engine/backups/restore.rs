@@ -1,25 +1,31 @@
-//! Making a new group from a backup, in a folder that no host uses.
+//! Making new groups from a set of backups, in a folder that no host uses.
 //!
-//! A first sync marks the group as being restored, which keeps a host from founding it empty after
-//! a crash. A second one stores the snapshot and the seat, and removes the mark.
+//! A first sync marks all groups of the set as being restored, which keeps a host from founding any
+//! of them empty after a crash. Then the snapshots go into files that nothing refers to. A second
+//! sync stores all snapshots and seats, and removes the marks. So a host finds all groups or none.
+//!
+//! A group that is exactly what the restore would make of it stays. So a restore can be repeated
+//! also when it was complete, and its caller did not learn so.
 
-use std::collections::BTreeMap;
-use std::io::Write;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{Read, Write};
 use std::sync::Arc;
 
-use raftcore::{ConfState, HardState, Membership, Position, Ready, Snapshot};
+use raftcore::{ConfState, HardState, Membership, Position, Ready, Snapshot, Storage};
 use raftcore_log::{Folder, GroupStorage};
 
-use super::{Opened, raised_term};
+use super::{Opened, Unread, raised_term};
 use crate::engine::disk::open_group;
 use crate::engine::failure::Failure;
+use crate::engine::formats::backup::Header;
 use crate::engine::formats::records::{GroupRecords, HOST_GROUP, HostRecords, Seat};
 use crate::engine::ids::{FolderId, GroupId, GroupIdentity, HostId};
 use crate::engine::state::members::Members;
 use crate::engine::state::prefix;
 use crate::error::Error;
+use crate::restore::Restored;
 
-/// The new group, apart from its state.
+/// The new groups, apart from their states.
 pub(crate) struct Target<'a> {
     pub(crate) host: HostId,
     /// All hosts with their addresses, `host` among them.
@@ -29,35 +35,89 @@ pub(crate) struct Target<'a> {
     pub(crate) time: u64,
 }
 
-impl Target<'_> {
-    /// Restores a backup. If it is refused, the groups of the folder are as they were.
-    pub(crate) fn restore(&self, backup: &mut Opened<'_>, folder: &Folder) -> Result<(), Error> {
-        self.check_owner(folder)?;
-        let (storage, is_created) = open_group(folder, backup.header.group)?;
-        let before = GroupRecords::read(&storage)?;
-        check_vacant(&before, backup.header.group)?;
-        GroupRecords::write_restoring(&storage, true)?;
-        folder.sync()?;
-        let snapshot = self.stage(backup, &storage).inspect_err(|_| {
-            let undone = if is_created {
-                folder.delete_group(storage.id())
-            } else {
-                GroupRecords::write_restoring(&storage, before.is_restoring)
-            };
-            // The first error matters more. A mark that stays does not hinder the next restore.
-            let _ = undone.and_then(|()| folder.sync());
-        })?;
+/// What the folder had of a group before the restore.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Before {
+    Nothing,
+    /// Records, but no membership.
+    Vacant,
+    /// The mark of an interrupted restore.
+    Marked,
+    /// A restored group that has never run. It may be of this backup.
+    Restored,
+}
 
-        let mut ready = Ready::default();
-        let Position { term, index: commit } = snapshot.position;
-        ready.hard_state = Some(HardState { term, commit, ..HardState::default() });
-        ready.snapshot = Some(Arc::new(snapshot));
-        storage.write(&ready)?;
+/// One group on its way into the folder.
+struct Step {
+    group: GroupId,
+    before: Before,
+    staged: Option<Snapshot>,
+}
+
+impl Target<'_> {
+    /// Restores all backups or none. After a refusal, the groups of the folder are as they were.
+    pub(crate) fn restore(
+        &self,
+        backups: Vec<Unread<'_>>,
+        folder: &Folder,
+    ) -> Result<Vec<Restored>, Error> {
+        self.check_owner(folder)?;
+        let (mut steps, mut seen) = (Vec::new(), BTreeSet::new());
+        for Unread { header, .. } in &backups {
+            let group = header.group;
+            if !seen.insert(group) {
+                let reason = format!("two backups are of group {group}: keep only one");
+                return Err(Error::misuse(reason));
+            }
+            steps.push(Step { group, before: look(folder, header)?, staged: None });
+        }
+        let restored = self.prepare(backups, &mut steps, folder).inspect_err(|_| {
+            // The first error matters more. A mark that stays does not hinder the next restore.
+            let _ = undo(&steps, folder);
+        })?;
+        self.commit(steps, folder)?;
+        Ok(restored)
+    }
+
+    /// Marks the groups, and reads all backups to their ends.
+    fn prepare(
+        &self,
+        backups: Vec<Unread<'_>>,
+        steps: &mut [Step],
+        folder: &Folder,
+    ) -> Result<Vec<Restored>, Error> {
+        for step in steps.iter().filter(|step| step.before != Before::Restored) {
+            GroupRecords::write_restoring(&open_group(folder, step.group)?.0, true)?;
+        }
+        folder.sync()?;
+        let mut restored = Vec::new();
+        for (backup, step) in backups.into_iter().zip(steps) {
+            let (mut backup, storage) = (backup.open()?, folder.group(step.group.0)?);
+            backup.state.members = self.new_members(&backup, folder)?;
+            match step.before {
+                Before::Restored => compare(&mut backup, &storage)?,
+                _ => step.staged = Some(self.stage(&mut backup, &storage)?),
+            }
+            restored.push(Restored { group: step.group.0, index: backup.state.commands });
+        }
+        Ok(restored)
+    }
+
+    /// Makes this host the member of all groups, with one sync.
+    fn commit(&self, steps: Vec<Step>, folder: &Folder) -> Result<(), Error> {
         HostRecords::write_owner(&open_group(folder, HOST_GROUP)?.0, self.host)?;
-        let seat = Some(Seat { member: self.host.as_founder(), identity: self.identity });
-        let tombstones = before.tombstones;
-        GroupRecords { seat, tombstones, ..GroupRecords::default() }.write(&storage)?;
-        GroupRecords::write_restoring(&storage, false)?;
+        for Step { group, staged, .. } in steps {
+            let Some(snapshot) = staged else { continue };
+            let (storage, mut ready) = (folder.group(group.0)?, Ready::default());
+            let Position { term, index: commit } = snapshot.position;
+            ready.hard_state = Some(HardState { term, commit, ..HardState::default() });
+            ready.snapshot = Some(Arc::new(snapshot));
+            storage.write(&ready)?;
+            let seat = Some(Seat { member: self.host.as_founder(), identity: self.identity });
+            let tombstones = GroupRecords::read(&storage)?.tombstones;
+            GroupRecords { seat, tombstones, ..GroupRecords::default() }.write(&storage)?;
+            GroupRecords::write_restoring(&storage, false)?;
+        }
         Ok(folder.sync()?)
     }
 
@@ -87,42 +147,96 @@ impl Target<'_> {
         failure.map_or(Ok(()), |failure| Err(Error::misuse(failure.to_string())))
     }
 
-    /// Writes the backup's snapshot, with the new members, into a file that nothing refers to yet.
-    fn stage(&self, backup: &mut Opened<'_>, storage: &GroupStorage) -> Result<Snapshot, Error> {
-        let conf_state = ConfState::with_voters([self.host.as_founder().0]);
-        let configuration = Membership::from_conf_state(&conf_state)
+    /// This host is the only voter at first.
+    fn conf_state(&self) -> ConfState {
+        ConfState::with_voters([self.host.as_founder().0])
+    }
+
+    fn new_members(&self, backup: &Opened<'_>, folder: &Folder) -> Result<Members, Error> {
+        let configuration = Membership::from_conf_state(&self.conf_state())
             .map_err(|error| Error::misuse(error.to_string()))?;
-        let (state, mut members) = (&mut backup.state, Members::default());
-        members.on_configuration(state.version, &Membership::default(), &configuration);
+        let (version, mut members) = (backup.state.version, Members::default());
+        members.on_configuration(version, &Membership::default(), &configuration);
         members.settle(&configuration);
-        let folder = FolderId(storage.folder().identity());
+        let folder = FolderId(folder.identity());
         members.register(self.host.as_founder(), folder, self.members.get(&self.host.0).cloned());
         for (&host, address) in self.members.iter().filter(|(host, _)| **host != self.host.0) {
-            members.add(state.version, HostId(host), Some(address.clone()));
+            members.add(version, HostId(host), Some(address.clone()));
         }
-        state.members = members;
+        Ok(members)
+    }
 
+    /// Writes the backup's snapshot into a file that nothing refers to yet.
+    fn stage(&self, backup: &mut Opened<'_>, storage: &GroupStorage) -> Result<Snapshot, Error> {
         // Sessions expire by the index, so it stays. With the new term, no database of the old
         // group passes for a later state of this one.
         let term = raised_term(backup.header.term, self.time);
         let position = Position { term, ..backup.header.position };
-        let mut writer = storage.write_snapshot(position, conf_state)?;
+        let mut writer = storage.write_snapshot(position, self.conf_state())?;
         let mut write =
             |bytes: &[u8]| writer.write_all(bytes).map_err(|it| Error::stopped(it.to_string()));
-        write(&prefix::encode(state))?;
+        write(&prefix::encode(&backup.state))?;
         backup.copy(write)?;
         Ok(writer.finish()?)
     }
 }
 
 /// Refuses a folder that is a member of the group, or that other founders may count as one.
-fn check_vacant(records: &GroupRecords, group: GroupId) -> Result<(), Error> {
+fn look(folder: &Folder, header: &Header) -> Result<Before, Error> {
+    let Ok(storage) = folder.group(header.group.0) else { return Ok(Before::Nothing) };
+    let records = GroupRecords::read(&storage)?;
     let has_founded = !records.founders.0.is_empty() && records.founders.is_complete();
     if records.seat.is_none() && !has_founded {
-        return Ok(());
+        return Ok(if records.is_restoring { Before::Marked } else { Before::Vacant });
     }
-    Err(Error::misuse(format!(
-        "the folder has group {group} already: restore into an empty folder, or delete the group \
-         first"
-    )))
+    // The first election of a restored group raises its term.
+    let has_never_run = || -> Result<bool, Failure> {
+        let Position { term, index } = storage.snapshot()?.position;
+        Ok(index == header.position.index
+            && term >= raised_term(header.term, 0)
+            && term == storage.initial_state()?.0.term)
+    };
+    match has_never_run().map_err(|failure| Error::from(&failure))? {
+        true => Ok(Before::Restored),
+        false => Err(occupied(header.group)),
+    }
+}
+
+/// Refuses a backup unless the stored snapshot has the bytes that a restore would write.
+fn compare(backup: &mut Opened<'_>, storage: &GroupStorage) -> Result<(), Error> {
+    let group = backup.header.group;
+    let failed = |cause: &dyn std::fmt::Display| {
+        Error::stopped(format!("{cause}. Restore into an empty folder"))
+    };
+    let snapshot = storage.snapshot().map_err(|error| failed(&error))?;
+    let (mut stored, mut found) = (storage.open_snapshot(&snapshot)?, Vec::new());
+    let mut expect = |bytes: &[u8], limit: usize| {
+        found.clear();
+        stored.by_ref().take(limit as u64).read_to_end(&mut found).map_err(|it| failed(&it))?;
+        if found == bytes { Ok(()) } else { Err(occupied(group)) }
+    };
+    let start = prefix::encode(&backup.state);
+    expect(&start, start.len())?;
+    backup.copy(|block| expect(block, block.len()))?;
+    expect(&[], 1)
+}
+
+fn undo(steps: &[Step], folder: &Folder) -> Result<(), raftcore_log::Error> {
+    for step in steps {
+        let storage = folder.group(step.group.0)?;
+        step.staged.iter().for_each(|snapshot| storage.discard_snapshot(snapshot));
+        match step.before {
+            Before::Nothing => folder.delete_group(step.group.0)?,
+            Before::Vacant => GroupRecords::write_restoring(&storage, false)?,
+            Before::Marked | Before::Restored => {}
+        }
+    }
+    folder.sync()
+}
+
+fn occupied(group: GroupId) -> Error {
+    Error::misuse(format!(
+        "the folder has group {group} already, and it has run or is of another restore: restore \
+         into an empty folder, or delete the group first"
+    ))
 }
