@@ -86,7 +86,7 @@
 //! id, its incarnation (folder, start count and epoch), the last known incarnations of the other
 //! hosts, and whether one of them has refused this folder as an old copy. Each other group has its
 //! Raft log, its snapshot, and small records: its member number and identity, the state of its
-//! founding, the memberships from which this folder was removed, and its failed and skipped
+//! founding, the memberships that this folder has agreed to or has left, and its failed and skipped
 //! commands.
 #![forbid(unsafe_code)]
 

@@ -205,7 +205,11 @@ impl Engines {
 
     /// Begins an operation in group 1.
     pub(crate) fn operate(&mut self, host: u64, kind: OperationKind) -> Call {
-        let operation = Operation::new(1, self.calls + 1, self.now + CALL_TIMEOUT, kind);
+        self.operate_in(1, host, kind)
+    }
+
+    pub(crate) fn operate_in(&mut self, group: u64, host: u64, kind: OperationKind) -> Call {
+        let operation = Operation::new(group, self.calls + 1, self.now + CALL_TIMEOUT, kind);
         self.side(host).outside.operations.push(operation);
         self.begin_call(host)
     }

@@ -1,6 +1,7 @@
 //! Hosts as their programs use them: real threads, sockets and disks.
 
 mod addresses;
+mod admission;
 mod alarms;
 mod authority;
 mod backups;

@@ -24,10 +24,12 @@ const SEAT: u64 = 1;
 const IS_RESTORING: u64 = 16;
 const FOUNDERS: u64 = 2;
 const TOMBSTONES: u64 = 3;
+/// Set while the folder has never been a member. Version 1 has neither this nor tombstones.
 const IS_NEW: u64 = 4;
 const OBJECTION: u64 = 5;
 pub(super) const SKIPPED: u64 = 6;
 pub(super) const FAILED: u64 = 7;
+const CLAIMS: u64 = 24;
 
 /// One run of a process on a folder, and the folder's epoch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -132,6 +134,14 @@ pub(crate) struct Seat {
 }
 
 impl Seat {
+    /// The tombstone of a group that has left no trace of its seat.
+    const UNKNOWN: Self = Self { member: MemberId(0), identity: GroupIdentity(0) };
+
+    /// Whether this is that seat, or a later one of the same group.
+    pub(crate) fn is_at_least(self, other: Self) -> bool {
+        self.identity == other.identity && self.member >= other.member
+    }
+
     fn put(self, out: &mut Vec<u8>) {
         out.put_u64(self.member.0);
         out.put_u64(self.identity.0);
@@ -218,17 +228,17 @@ pub(crate) struct StoredObjection {
     pub(crate) reason: String,
 }
 
-/// The records of one group.
+/// The records of one group. `membership::admission` says what they allow.
 #[derive(Debug, Default)]
 pub(crate) struct GroupRecords {
     /// `None` while this host is no member.
     pub(crate) seat: Option<Seat>,
     /// Empty on a host that is no founder.
     pub(crate) founders: Founders,
-    /// The seats from which this folder was removed.
+    /// The seats that this folder has agreed to take: at most one for each identity.
+    pub(crate) claims: Vec<Seat>,
+    /// The seats that this folder has left: at most one for each identity.
     pub(crate) tombstones: Vec<Seat>,
-    /// Whether this folder has never been a member, so that it may still found the group.
-    pub(crate) is_new: bool,
     /// Whether the restore of a backup has begun and not ended. `write` leaves it as it is.
     pub(crate) is_restoring: bool,
     pub(crate) objection: Option<StoredObjection>,
@@ -236,7 +246,7 @@ pub(crate) struct GroupRecords {
 
 impl GroupRecords {
     pub(crate) fn read(storage: &GroupStorage) -> Result<Self, Error> {
-        let mut records = Self::default();
+        let (mut records, mut is_new) = (Self::default(), false);
         for (key, record) in storage.records()? {
             let mut from = Take(&record);
             match key {
@@ -245,7 +255,8 @@ impl GroupRecords {
                 TOMBSTONES => {
                     records.tombstones = std::iter::from_fn(|| Seat::take(&mut from)).collect();
                 }
-                IS_NEW => records.is_new = true,
+                CLAIMS => records.claims = std::iter::from_fn(|| Seat::take(&mut from)).collect(),
+                IS_NEW => is_new = true,
                 IS_RESTORING => records.is_restoring = true,
                 OBJECTION => {
                     let fields = from.u64().zip(from.text());
@@ -255,9 +266,10 @@ impl GroupRecords {
                 _ => {}
             }
         }
-        // Version 1 has no such record, but names founders only on a host that was never removed.
-        records.is_new |= !records.founders.0.is_empty();
-        records.is_new &= records.seat.is_none();
+        // Version 1 names founders only on a host that was never removed.
+        if !is_new && records.founders.0.is_empty() && records.may_found() {
+            records.tombstones.push(Seat::UNKNOWN);
+        }
         Ok(records)
     }
 
@@ -266,15 +278,18 @@ impl GroupRecords {
         let (mut seat, mut tombstones, mut objection) = (Vec::new(), Vec::new(), Vec::new());
         self.seat.iter().for_each(|own| own.put(&mut seat));
         self.tombstones.iter().for_each(|old| old.put(&mut tombstones));
+        let mut claims = Vec::new();
+        self.claims.iter().for_each(|claim| claim.put(&mut claims));
         if let Some(stored) = &self.objection {
             objection.put_u64(stored.members_hash);
             objection.put_bytes(stored.reason.as_bytes());
         }
         // An empty record removes its key.
-        let is_new: &[u8] = if self.is_new { &[1] } else { &[] };
+        let is_new: &[u8] = if self.may_found() { &[1] } else { &[] };
         storage.write_records(&[
             (SEAT, &seat),
             (FOUNDERS, &self.founders.encode()),
+            (CLAIMS, &claims),
             (TOMBSTONES, &tombstones),
             (IS_NEW, is_new),
             (OBJECTION, &objection),
@@ -285,21 +300,21 @@ impl GroupRecords {
         storage.write_records(&[(IS_RESTORING, if is_restoring { &[1] } else { &[] })])
     }
 
-    /// Whether this folder has had this seat or a later one. It must never take it again: it has
-    /// forgotten the votes and entries of that member.
-    pub(crate) fn has_left(&self, seat: Seat) -> bool {
-        self.tombstones.iter().any(|old| old.identity == seat.identity && old.member >= seat.member)
+    /// Turns the seat into a tombstone, and gives up all claims.
+    pub(crate) fn vacate(&mut self) {
+        if let Some(seat) = self.seat.take() {
+            self.tombstones.retain(|old| old.identity != seat.identity);
+            self.tombstones.push(seat);
+        }
+        self.claims.clear();
     }
 
-    /// Deletes a group's data and leaves a tombstone for its seat. The next sync stores both.
+    /// Deletes all of a group but its tombstones. The next sync stores that.
     pub(crate) fn leave(folder: &Folder, group: GroupId) -> Result<(), Error> {
-        let Self { seat, mut tombstones, .. } = Self::read(&folder.group(group.0)?)?;
-        if let Some(seat) = seat {
-            tombstones.retain(|old| old.identity != seat.identity);
-            tombstones.push(seat);
-        }
+        let mut records = Self::read(&folder.group(group.0)?)?;
+        records.vacate();
         folder.delete_group(group.0)?;
         let storage = folder.create_group(group.0, ConfState::default())?;
-        Self { tombstones, ..Self::default() }.write(&storage)
+        Self { tombstones: records.tombstones, ..Self::default() }.write(&storage)
     }
 }

@@ -11,7 +11,7 @@ use crate::engine::commands::Calls;
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
 use crate::engine::formats::Version;
-use crate::engine::formats::founding::{Answer, View};
+use crate::engine::formats::founding::{Answer, Standing, View};
 use crate::engine::formats::frame::{Frame, GroupFrame};
 use crate::engine::formats::records::{Founders, GroupRecords, Seat};
 use crate::engine::ids::{Endpoint, GroupId, GroupTag, HostId, MemberId, Route};
@@ -33,6 +33,12 @@ pub(super) struct Admission {
     pub(super) is_first: bool,
 }
 
+/// The seat that a message is for, if a leader has sent it.
+pub(super) fn addressed_seat(tag: GroupTag, message: &Message) -> Option<Seat> {
+    matches!(message.body, Body::Append(_) | Body::Heartbeat(_) | Body::Snapshot(_))
+        .then(|| Seat { member: message.to.into(), identity: tag.identity })
+}
+
 pub(super) struct Applicant {
     pub(super) storage: GroupStorage,
     pub(super) records: GroupRecords,
@@ -46,8 +52,6 @@ pub(super) struct Applicant {
     /// Keeps those hosts dialed after an invitation. Only a dial shows who is at an address.
     named: Vec<Listing>,
     first_invited: Option<Duration>,
-    /// The invitation that this host has accepted last.
-    accepted: Option<Seat>,
 }
 
 impl Applicant {
@@ -66,7 +70,6 @@ impl Applicant {
             references: BTreeMap::new(),
             named: Vec::new(),
             first_invited: None,
-            accepted: None,
         }
     }
 
@@ -102,7 +105,7 @@ impl Applicant {
         let silent: Vec<u64> =
             context.named_hosts().filter(has_failed).map(|host| host.0).collect();
         let reason = match context.settings.options.first_start {
-            _ if !self.records.tombstones.is_empty() => {
+            _ if !self.records.may_found() => {
                 "no leader: this host has left or deleted the group, and never founds it again. \
                  Add it with add_member on a member, or give a new group a new id"
             }
@@ -127,6 +130,19 @@ impl Applicant {
         self.references.insert(sender, reference);
     }
 
+    /// A member says that the group has started, and counts this folder.
+    pub(super) fn on_started(&self, answer: &Answer, own: HostId) -> Option<Admission> {
+        let Some(View::Started { identity, founders, standing: Standing::Member(member) }) =
+            &answer.view
+        else {
+            return None;
+        };
+        let seat = Seat { member: *member, identity: *identity };
+        let founders = if *member == own.as_founder() { founders } else { &Founders::default() };
+        let admission = Admission { seat, founders: founders.clone(), is_first: false };
+        self.records.may_take(seat).then_some(admission)
+    }
+
     /// A leader asks whether this folder would join its group.
     pub(super) fn on_invite(
         &mut self,
@@ -134,7 +150,7 @@ impl Applicant {
         tag: GroupTag,
         member: MemberId,
         context: &mut Context,
-    ) {
+    ) -> Result<(), Failure> {
         self.references.insert(sender.endpoint, Reference::Member(tag.identity));
         let waits_until = *self.first_invited.get_or_insert(context.now())
             + context.election_timeout() * REFERENCE_ELECTION_TIMEOUTS;
@@ -150,9 +166,12 @@ impl Applicant {
         };
         let references: Vec<_> = hosts.into_iter().map(ask).collect();
         let refusal = match joining::reply(tag.identity, &references) {
-            Reply::Wait => return,
+            Reply::Wait => return Ok(()),
             Reply::Accept => {
-                self.accepted = Some(Seat { member, identity: tag.identity });
+                if self.records.claim(Seat { member, identity: tag.identity }) {
+                    self.records.write(&self.storage)?;
+                    context.disk.request_sync();
+                }
                 None
             }
             Reply::OtherCluster(named) => {
@@ -166,11 +185,9 @@ impl Applicant {
                 Some(reason)
             }
         };
-        context.peers.send_to_group(
-            sender.endpoint,
-            tag,
-            GroupFrame::InviteAnswer { member, refusal },
-        );
+        let answer = GroupFrame::InviteAnswer { member, refusal };
+        context.send_after_sync(sender.endpoint, Frame::Group(tag, answer));
+        Ok(())
     }
 
     /// Returns what a host in `members` has said so far, and asks it again.
@@ -187,43 +204,37 @@ impl Applicant {
         }
     }
 
-    /// The first message of a leader gives this host its seat. A leader sends a member's messages
-    /// only to the folder that it has bound, after an invitation.
+    /// The first message of a leader lets this host take the seat that it has claimed. Without a
+    /// claim, the leader learns that its member is lost, although the folder is there.
     pub(super) fn on_message(
-        &self,
-        tag: GroupTag,
-        message: &Message,
-        is_founding: bool,
-        own: HostId,
-    ) -> Option<Admission> {
-        let seat = Seat { member: message.to.into(), identity: tag.identity };
-        let is_from_leader =
-            matches!(message.body, Body::Append(_) | Body::Heartbeat(_) | Body::Snapshot(_));
-        // A leader of version 1 binds nothing. It may mean the founder that this host was on a
-        // folder that is lost.
-        let may_be_lost =
-            is_founding && seat.member == own.as_founder() && self.accepted != Some(seat);
-        let is_admitted = is_from_leader && !may_be_lost && !self.records.has_left(seat);
-        is_admitted.then(|| Admission { seat, founders: Founders::default(), is_first: false })
-    }
-
-    /// Tells a leader that it addresses a member whose data this folder has deleted. The recovery
-    /// of a lost quorum does that to an old copy: the member is lost, but its folder stays.
-    pub(super) fn tell_if_left(
         &self,
         sender: Sender,
         tag: GroupTag,
         message: &Message,
         context: &mut Context,
-    ) {
-        let member = message.to.into();
-        let has_left = self.records.has_left(Seat { member, identity: tag.identity });
-        if has_left && sender.version >= Version::TWO {
-            context.peers.send_to_group(sender.endpoint, tag, GroupFrame::Left { member });
+    ) -> Option<Admission> {
+        let seat = addressed_seat(tag, message)?;
+        // A leader of version 1 does not invite. It may mean the founder that this host was on a
+        // folder that is lost.
+        let is_invitation = sender.version < Version::TWO
+            && !self.records.has_left(seat)
+            && (self.records.founders.0.is_empty() || seat.member != context.host().as_founder());
+        if self.records.may_take(seat) || is_invitation {
+            let founders = &self.records.founders;
+            let is_founder =
+                seat.member == context.host().as_founder() && seat.identity == founders.identity();
+            let founders = if is_founder { founders.clone() } else { Founders::default() };
+            return Some(Admission { seat, founders, is_first: false });
         }
+        if sender.version >= Version::TWO {
+            let notice = GroupFrame::Left { member: seat.member };
+            context.peers.send_to_group(sender.endpoint, tag, notice);
+        }
+        None
     }
 
-    /// The same for a leader that skips commands: it sends no message until it has an answer.
+    /// A leader that skips commands sends no message until it has an answer. So it learns here that
+    /// its member is lost.
     pub(super) fn on_skips(&self, sender: Endpoint, tag: GroupTag, context: &mut Context) {
         for seat in self.records.tombstones.iter().filter(|seat| seat.identity == tag.identity) {
             context.peers.send_to_group(sender, tag, GroupFrame::Left { member: seat.member });
@@ -238,8 +249,8 @@ impl Applicant {
     ) -> Result<Box<Running>, Failure> {
         let Admission { seat, founders, is_first } = admission;
         let records = &mut self.records;
-        (records.seat, records.founders) = (Some(seat), founders);
-        (records.is_new, records.objection) = (false, None);
+        records.vacate();
+        (records.seat, records.founders, records.objection) = (Some(seat), founders, None);
         records.write(&self.storage)?;
         // A lone founder promises nothing to another host.
         if records.founders.0.len() == 1 {

@@ -10,9 +10,10 @@ use crate::engine::failure::Failure;
 use crate::engine::formats::Version;
 use crate::engine::formats::founding::{Answer, View};
 use crate::engine::formats::frame::Frame;
-use crate::engine::formats::records::{Founders, StoredObjection};
+use crate::engine::formats::records::StoredObjection;
 use crate::engine::ids::{Endpoint, HostId, Route, mix};
-use crate::engine::membership::founding::{Founding, Objection, Verdict};
+use crate::engine::membership::founding::{Founding, Objection};
+use crate::engine::peers::Sender;
 use crate::event::Event;
 
 pub(super) struct Founder {
@@ -50,6 +51,7 @@ impl Founder {
         let hosts = members.keys().copied().map(HostId);
         let founding = Founding::new(context.endpoint(), hosts, &records.founders);
         records.founders = founding.founders().clone();
+        records.claim_as_founder(context.endpoint());
         records.objection.take_if(|objection| objection.members_hash != members_hash);
         records.write(&applicant.storage)?;
         let (bystanders, reported_missing) = (BTreeMap::new(), Vec::new());
@@ -105,7 +107,7 @@ impl Founder {
         self.complete(applicant, context)
     }
 
-    /// Asks the founders that have not confirmed, and each other connected host until it answers.
+    /// Asks the hosts that are undecided, and each other connected host until it answers.
     fn ask(&mut self, applicant: &Applicant, context: &mut Context) {
         let (now, timeout) = (context.now(), context.election_timeout());
         let query = Frame::FoundingQuery { group: applicant.group() };
@@ -125,7 +127,7 @@ impl Founder {
                 |host| context.peers.directory.is_connected(Route { host, folder: None });
             let is_delivered = self.founding.unconfirmed().all(has_left);
             self.next_query = now + if is_delivered { timeout } else { timeout / 5 };
-            for host in self.founding.unconfirmed() {
+            for host in self.founding.undecided() {
                 context.peers.send(Route { host, folder: None }, &query);
             }
         }
@@ -151,6 +153,7 @@ impl Founder {
     fn store(&mut self, applicant: &mut Applicant, context: &mut Context) -> Result<(), Failure> {
         if applicant.records.founders != *self.founding.founders() {
             applicant.records.founders = self.founding.founders().clone();
+            applicant.records.claim_as_founder(context.endpoint());
             applicant.records.write(&applicant.storage)?;
             context.disk.request_sync_for_promise();
             self.next_query = Duration::ZERO;
@@ -158,16 +161,38 @@ impl Founder {
         Ok(())
     }
 
+    /// Stores the first objection of an earlier group.
+    fn store_objection(
+        &self,
+        objection: &Objection,
+        applicant: &mut Applicant,
+        context: &mut Context,
+    ) -> Result<(), Failure> {
+        if applicant.records.objection.is_none() {
+            let (members_hash, reason) = (self.members_hash, objection.to_string());
+            applicant.records.objection = Some(StoredObjection { members_hash, reason });
+            applicant.records.write(&applicant.storage)?;
+            context.disk.request_sync();
+        }
+        Ok(())
+    }
+
     pub(super) fn on_query(
         &mut self,
-        sender: Endpoint,
+        Sender { endpoint: sender, version, .. }: Sender,
         applicant: &mut Applicant,
         context: &mut Context,
     ) -> Result<Answer, Failure> {
-        if is_current(sender, context) {
-            self.founding.meet(sender);
+        if !self.founding.founders().contains(sender.host) {
+            // It may have opened the group since it has answered.
+            self.bystanders.remove(&sender);
+        } else if is_current(sender, context) {
             self.next_query = self.next_query.min(context.now() + context.tick());
-            self.store(applicant, context)?;
+            // Later versions also ask when they join. Only their answer shows that they found.
+            if version < Version::TWO {
+                self.founding.meet(sender);
+                self.store(applicant, context)?;
+            }
         }
         let is_refused = self.final_objection(applicant).is_some();
         Ok(self.founding.answer(sender, applicant.group(), is_refused))
@@ -180,29 +205,17 @@ impl Founder {
         applicant: &mut Applicant,
         context: &mut Context,
     ) -> Result<Option<Admission>, Failure> {
-        if !self.founding.founders().contains(sender.host) {
-            self.bystanders.insert(sender, Duration::ZERO);
-        } else if !is_current(sender, context) {
-            return Ok(None);
-        }
         if answer.view != Some(View::NotOpen) {
             self.next_query = self.next_query.min(context.now() + context.tick());
         }
-        match self.founding.on_answer(sender, answer) {
-            Verdict::Seated(seat, founders) => {
-                let is_founder = founders.folder_of(context.host()) == Some(context.disk.id())
-                    && seat.member == context.host().as_founder();
-                let founders = if is_founder { founders } else { Founders::default() };
-                return Ok(Some(Admission { seat, founders, is_first: false }));
+        if !self.founding.founders().contains(sender.host) {
+            self.bystanders.insert(sender, Duration::ZERO);
+            if let Some(objection) = self.founding.on_other_answer(sender.host, answer) {
+                self.store_objection(&objection, applicant, context)?;
             }
-            Verdict::EarlierGroup(objection) if applicant.records.objection.is_none() => {
-                let members_hash = self.members_hash;
-                applicant.records.objection =
-                    Some(StoredObjection { members_hash, reason: objection.to_string() });
-                applicant.records.write(&applicant.storage)?;
-                context.disk.request_sync();
-            }
-            _ => self.store(applicant, context)?,
+        } else if is_current(sender, context) {
+            self.founding.on_founder_answer(sender, answer);
+            self.store(applicant, context)?;
         }
         if let Some(objection) = self.objection(applicant) {
             context.warn(applicant.group(), objection);

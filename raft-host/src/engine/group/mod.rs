@@ -16,6 +16,7 @@ mod stopped;
 
 use std::time::Duration;
 
+use raftcore::Message;
 use raftcore_log::GroupStorage;
 
 use super::commands::Calls;
@@ -221,13 +222,14 @@ impl Group {
         frame: GroupFrame,
         context: &mut Context,
     ) -> Result<(), String> {
-        let is_founding = matches!(self.phase, Phase::Founding(..));
         match (&mut self.phase, frame) {
             (
                 Phase::Founding(applicant, _) | Phase::Joining(applicant),
                 GroupFrame::Invite { member },
             ) => {
-                applicant.on_invite(sender, tag, member, context);
+                if let Err(failure) = applicant.on_invite(sender, tag, member, context) {
+                    self.end(&failure, context);
+                }
             }
             (Phase::Ended(ended), GroupFrame::Invite { member }) if self.closing.is_none() => {
                 let refusal = Some(format!("it must be restarted ({})", ended.reason));
@@ -247,15 +249,10 @@ impl Group {
                 self.on_inquiry(sender.endpoint, (tag, nonce), context);
             }
             (_, GroupFrame::Report(report)) => self.on_report(sender.endpoint, *report),
-            (phase, GroupFrame::Raft(message)) => {
+            (_, GroupFrame::Raft(message)) => {
                 let message =
                     raftcore::wire::decode(message).map_err(|refusal| refusal.to_string())?;
-                if let Phase::Founding(applicant, _) | Phase::Joining(applicant) = phase {
-                    applicant.tell_if_left(sender, tag, &message, context);
-                    let admission =
-                        applicant.on_message(tag, &message, is_founding, context.host());
-                    self.admit(Ok(admission), context);
-                }
+                self.take_claimed_seat(sender, tag, &message, context);
                 self.with_running(context, |running, context| {
                     running.on_message(sender, tag, message, context)
                 });
@@ -269,11 +266,31 @@ impl Group {
         Ok(())
     }
 
+    /// Takes the seat that a leader's message is for, if this folder has claimed it.
+    fn take_claimed_seat(
+        &mut self,
+        sender: Sender,
+        tag: GroupTag,
+        message: &Message,
+        context: &mut Context,
+    ) {
+        if let Phase::Running(running) = &self.phase
+            && let Some(records) = running.records_to_rejoin(tag, message, context)
+            && let Phase::Running(running) = self.take_phase()
+        {
+            self.phase = Phase::Joining(Box::new(running.into_applicant(records, context)));
+        }
+        if let Phase::Founding(applicant, _) | Phase::Joining(applicant) = &self.phase {
+            let admission = applicant.on_message(sender, tag, message, context);
+            self.admit(Ok(admission), context);
+        }
+    }
+
     /// A host that is no member asks what this one knows of the group.
     pub(crate) fn on_founding_query(&mut self, sender: Sender, context: &mut Context) {
         let answer = match &mut self.phase {
             Phase::Founding(applicant, founder) => {
-                match founder.on_query(sender.endpoint, applicant, context) {
+                match founder.on_query(sender, applicant, context) {
                     Ok(answer) => answer,
                     Err(failure) => return self.end(&failure, context),
                 }
@@ -303,7 +320,10 @@ impl Group {
         let admission = match &mut self.phase {
             Phase::Founding(applicant, founder) => {
                 applicant.on_reference(sender, &answer);
-                founder.on_answer(sender, answer, applicant, context)
+                match applicant.on_started(&answer, context.host()) {
+                    Some(admission) => Ok(Some(admission)),
+                    None => founder.on_answer(sender, answer, applicant, context),
+                }
             }
             Phase::Joining(applicant) => return applicant.on_reference(sender, &answer),
             _ => return,

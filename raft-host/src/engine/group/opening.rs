@@ -70,11 +70,15 @@ impl Group {
         if !storage.snapshot()?.is_empty() && !context.restores.begin(self.id) {
             return Ok(());
         }
-        let mut records = GroupRecords::read(&storage)?;
+        let mut records =
+            if is_created { GroupRecords::default() } else { GroupRecords::read(&storage)? };
         if records.is_restoring {
             return Err(Failure::RestoreInterrupted);
         }
-        records.is_new |= is_created;
+        if records.seat.is_none() {
+            // Earlier releases have stored only the founders.
+            records.claim_as_founder(context.endpoint());
+        }
         let calls = std::mem::replace(&mut opening.calls, Calls::new(Origin(0)));
         let applicant = Applicant::new(storage, records, opening.machine.take(), calls);
         let members = opening.members.take();
@@ -106,7 +110,7 @@ impl Group {
         let members = members.as_ref().unwrap_or(&options.members);
         let is_founder =
             members.contains_key(&options.id) && options.first_start != FirstStart::Join;
-        if !applicant.records.is_new || !is_founder {
+        if !applicant.records.may_found() || !is_founder {
             return applicant.forget_founders();
         }
         let founder = Box::new(Founder::new(applicant, members, context)?);

@@ -2,9 +2,9 @@
 //!
 //! A founder with an empty folder may be new, or may have lost its disk and with it its votes. So
 //! it starts only when all founders have stored the same folder for each of them, and no connected
-//! host knows an earlier group.
+//! host knows an earlier group or founds this one with other hosts.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 
 use crate::engine::formats::founding::{Answer, Standing, View};
@@ -22,6 +22,8 @@ pub(crate) enum Objection {
     AnotherFolder { witness: HostId, host: HostId },
     /// The group has started without the host.
     NoFounder { witness: HostId, host: HostId },
+    /// The group counts this folder as a member, and the folder does not know of that.
+    Forgotten { witness: HostId, host: HostId },
     /// Two hosts were given different founders.
     OtherFounders { witness: HostId, founders: Vec<u64> },
     /// A founder's folder changed while the others were starting.
@@ -44,6 +46,11 @@ impl fmt::Display for Objection {
                 "the group has started without host {host}, as host {witness} knows. To join it, \
                  keep the host running and add it with add_member"
             ),
+            Self::Forgotten { witness, host } => write!(
+                f,
+                "host {host} is a member of this group, as host {witness} knows, but its folder \
+                 no longer has the group's data. Keep it running and add it again with add_member"
+            ),
             Self::OtherFounders { witness, founders } if founders.is_empty() => write!(
                 f,
                 "host {witness} waits to be added, and does not found the group: give all founders \
@@ -64,16 +71,29 @@ impl fmt::Display for Objection {
     }
 }
 
-/// What an answer means for a host that founds the group.
+impl Objection {
+    /// What follows for `host` if the group has started, and `host` has no claim to a seat in it.
+    const fn of_started_group(standing: Standing, witness: HostId, host: HostId) -> Self {
+        match standing {
+            Standing::Member(_) => Self::Forgotten { witness, host },
+            Standing::AnotherFolder => Self::AnotherFolder { witness, host },
+            Standing::NoFounder | Standing::MayBeInvited => Self::NoFounder { witness, host },
+        }
+    }
+
+    fn other_founders(witness: HostId, theirs: &Founders) -> Self {
+        Self::OtherFounders { witness, founders: theirs.hosts().map(|host| host.0).collect() }
+    }
+}
+
+/// What another host's last answer means for the first start.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Verdict {
-    /// Nothing follows yet.
-    Undecided,
-    /// The group has started, and this folder has a seat in it.
-    Seated(Seat, Founders),
-    /// A host that is no founder knows an earlier group. It may not be there at the next start, so
-    /// the objection must be stored.
-    EarlierGroup(Objection),
+enum Reply {
+    /// It has stored the same founders, with the same folders.
+    Confirms,
+    /// It is a founder that cannot confirm yet.
+    Waits,
+    Objects(Objection),
 }
 
 /// A first start that is not complete.
@@ -81,10 +101,8 @@ pub(crate) enum Verdict {
 pub(crate) struct Founding {
     own: HostId,
     founders: Founders,
-    /// The other founders that have stored the same founders.
-    confirmed: BTreeSet<HostId>,
-    /// The last answer of each founder that has answered without confirming.
-    objections: BTreeMap<HostId, Option<Objection>>,
+    /// The founders that have answered, and the other hosts that object.
+    replies: BTreeMap<HostId, Reply>,
 }
 
 impl Founding {
@@ -96,7 +114,7 @@ impl Founding {
     ) -> Self {
         let mut founders = Founders(hosts.map(|host| (host, stored.folder_of(host))).collect());
         founders.set_folder(own);
-        Self { own: own.host, founders, confirmed: BTreeSet::new(), objections: BTreeMap::new() }
+        Self { own: own.host, founders, replies: BTreeMap::new() }
     }
 
     pub(crate) const fn founders(&self) -> &Founders {
@@ -105,19 +123,29 @@ impl Founding {
 
     /// The other founders that have not confirmed.
     pub(crate) fn unconfirmed(&self) -> impl Iterator<Item = HostId> + Clone + '_ {
-        self.founders.hosts().filter(|host| *host != self.own && !self.confirmed.contains(host))
+        let confirms = |host: &HostId| self.replies.get(host) == Some(&Reply::Confirms);
+        self.founders.hosts().filter(move |host| *host != self.own && !confirms(host))
+    }
+
+    /// The hosts whose next answer can allow the first start.
+    pub(crate) fn undecided(&self) -> impl Iterator<Item = HostId> + Clone + '_ {
+        let others = self.replies.keys().copied().filter(|host| !self.founders.contains(*host));
+        self.unconfirmed().chain(others)
     }
 
     /// The founders to report as missing: those that have not answered, or else not confirmed.
     pub(crate) fn missing(&self) -> Vec<u64> {
-        let has_answered = |host: &HostId| self.objections.get(host) == Some(&None);
+        let has_answered = |host: &HostId| self.replies.get(host) == Some(&Reply::Waits);
         let are_all_here = self.unconfirmed().all(|host| has_answered(&host));
         let missing = self.unconfirmed().filter(|host| are_all_here || !has_answered(host));
         missing.map(|host| host.0).collect()
     }
 
     pub(crate) fn objection(&self) -> Option<&Objection> {
-        self.objections.values().flatten().next()
+        self.replies.values().find_map(|reply| match reply {
+            Reply::Objects(objection) => Some(objection),
+            _ => None,
+        })
     }
 
     /// Stores the folder of a founder. Returns `false` if it is bound to another one.
@@ -132,85 +160,83 @@ impl Founding {
             return false;
         }
         self.founders.set_folder(founder);
-        self.confirmed.remove(&founder.host);
+        self.replies.remove(&founder.host);
         true
     }
 
-    /// This host's answer to a query, after [`meet`](Self::meet).
+    /// This host's answer to a query.
     pub(crate) fn answer(&self, asker: Endpoint, group: GroupId, is_refused: bool) -> Answer {
         let standing = standing(asker, &Members::default(), &self.founders);
         let view = Some(View::Founding { founders: self.founders.clone(), is_refused });
         Answer { refusal: refusal_for_version_one(standing, asker.host, group), view }
     }
 
-    pub(crate) fn on_answer(&mut self, sender: Endpoint, answer: Answer) -> Verdict {
-        let (witness, host) = (sender.host, self.own);
-        let is_founder = self.founders.contains(witness);
-        let objection = match answer.view {
-            Some(View::Started { identity, founders, standing: Standing::Member(member) }) => {
-                return Verdict::Seated(Seat { member, identity }, founders);
+    pub(crate) fn on_founder_answer(&mut self, sender: Endpoint, answer: Answer) {
+        let witness = sender.host;
+        let reply = match answer.view {
+            Some(View::NotOpen) => return,
+            Some(View::Joining) => {
+                Reply::Objects(Objection::other_founders(witness, &Founders::default()))
             }
-            Some(View::Started { standing: Standing::AnotherFolder, .. }) => {
-                Some(Objection::AnotherFolder { witness, host })
+            Some(View::Founding { founders, .. }) => self.compare(sender, &founders),
+            Some(View::Started { standing: Standing::MayBeInvited, .. }) => Reply::Waits,
+            Some(View::Started { standing, .. }) => {
+                Reply::Objects(Objection::of_started_group(standing, witness, self.own))
             }
-            // A founder that does not confirm prevents the first start by that alone.
-            Some(View::Started { standing: Standing::MayBeInvited, .. }) if is_founder => {
-                self.confirmed.remove(&witness);
+            None => self.on_version_one_answer(sender, answer.refusal),
+        };
+        self.replies.insert(witness, reply);
+    }
+
+    /// The answer of a host that is no founder. Returns its objection if it knows an earlier group.
+    /// That must be stored, because the host may not be there at the next start.
+    pub(crate) fn on_other_answer(&mut self, witness: HostId, answer: Answer) -> Option<Objection> {
+        if answer.view != Some(View::NotOpen) {
+            self.replies.remove(&witness);
+        }
+        match answer.view {
+            Some(View::Started { standing, .. }) => {
+                Some(Objection::of_started_group(standing, witness, self.own))
+            }
+            Some(View::Founding { founders, .. }) if founders.contains(self.own) => {
+                let objection = Objection::other_founders(witness, &founders);
+                self.replies.insert(witness, Reply::Objects(objection));
                 None
             }
-            Some(View::Started { .. }) => Some(Objection::NoFounder { witness, host }),
-            None if !is_founder => {
-                answer.refusal.filter(|text| text.contains(ANOTHER_FOLDER)).map(Objection::Text)
-            }
-            _ if !is_founder => None,
-            Some(View::NotOpen) => return Verdict::Undecided,
-            Some(View::Joining) => Some(Objection::OtherFounders { witness, founders: Vec::new() }),
-            Some(View::Founding { founders, .. }) => self.compare(sender, &founders),
-            None => match answer.refusal {
-                Some(text) => Some(Objection::Text(text)),
-                // Version 1 confirms only this host's folder.
-                None if self.meet(sender) => self.confirm(witness),
-                None => Some(Objection::FolderChanged(witness)),
-            },
-        };
-        if !is_founder {
-            return objection.map_or(Verdict::Undecided, Verdict::EarlierGroup);
+            Some(_) => None,
+            None => answer.refusal.filter(|it| it.contains(ANOTHER_FOLDER)).map(Objection::Text),
         }
-        if objection.is_some() {
-            self.confirmed.remove(&witness);
-        }
-        self.objections.insert(witness, objection);
-        Verdict::Undecided
     }
 
     /// Compares the founders of another one with this host's.
-    fn compare(&mut self, sender: Endpoint, theirs: &Founders) -> Option<Objection> {
+    fn compare(&mut self, sender: Endpoint, theirs: &Founders) -> Reply {
         if !theirs.hosts().eq(self.founders.hosts()) {
-            let founders = theirs.hosts().map(|host| host.0).collect();
-            return Some(Objection::OtherFounders { witness: sender.host, founders });
+            return Reply::Objects(Objection::other_founders(sender.host, theirs));
         }
         if !self.meet(sender) {
-            return Some(Objection::FolderChanged(sender.host));
+            return Reply::Objects(Objection::FolderChanged(sender.host));
         }
         if !theirs.is_complete() || !self.founders.is_complete() {
-            return None;
+            return Reply::Waits;
         }
         let mut hosts = theirs.hosts();
-        match hosts.find(|host| theirs.folder_of(*host) != self.founders.folder_of(*host)) {
-            Some(host) => Some(Objection::FolderChanged(host)),
-            None => self.confirm(sender.host),
+        let changed = hosts.find(|host| theirs.folder_of(*host) != self.founders.folder_of(*host));
+        changed.map_or(Reply::Confirms, |host| Reply::Objects(Objection::FolderChanged(host)))
+    }
+
+    /// Version 1 confirms only this host's folder.
+    fn on_version_one_answer(&mut self, sender: Endpoint, refusal: Option<String>) -> Reply {
+        match refusal {
+            Some(text) => Reply::Objects(Objection::Text(text)),
+            None if self.meet(sender) => Reply::Confirms,
+            None => Reply::Objects(Objection::FolderChanged(sender.host)),
         }
     }
 
-    fn confirm(&mut self, founder: HostId) -> Option<Objection> {
-        self.confirmed.insert(founder);
-        None
-    }
-
-    /// The seat of this host, once all founders have confirmed.
+    /// The seat of this host, once all founders have confirmed and nobody objects.
     pub(crate) fn seat(&self) -> Option<Seat> {
         let seat = || Seat { member: self.own.as_founder(), identity: self.founders.identity() };
-        self.unconfirmed().next().is_none().then(seat)
+        self.undecided().next().is_none().then(seat)
     }
 }
 
@@ -269,9 +295,12 @@ mod tests {
         let pairs: Vec<_> = pairs.filter(|(a, b)| a != b).collect();
         for (asker, other) in pairs.repeat(2) {
             let (from, to) = (all[asker].0, all[other].0);
-            all[other].1.meet(from);
             let answer = all[other].1.answer(from, GroupId(1), false);
-            all[asker].1.on_answer(to, answer);
+            if all[asker].1.founders().contains(to.host) {
+                all[asker].1.on_founder_answer(to, answer);
+            } else {
+                assert_eq!(all[asker].1.on_other_answer(to.host, answer), None);
+            }
         }
     }
 
@@ -301,5 +330,14 @@ mod tests {
         talk(&mut [&mut one, &mut two]);
         let objection = two.1.objection().unwrap().to_string();
         assert!(two.1.seat().is_none() && objection.contains("[1, 2, 3]"), "{objection}");
+    }
+
+    #[test]
+    fn a_founder_waits_while_a_host_that_it_does_not_name_counts_on_it() {
+        let mut one = founder(1, 1, &[1]);
+        talk(&mut [&mut one, &mut founder(2, 2, &[1, 2])]);
+        assert_eq!(one.1.seat(), None);
+        talk(&mut [&mut one, &mut founder(2, 2, &[2, 3])]);
+        assert!(one.1.seat().is_some());
     }
 }

@@ -200,6 +200,7 @@ impl Running {
         if let Some(leadership) = &mut self.leadership
             && self.applied.state.members.get(member).is_some()
         {
+            leadership.emptied.retain(|emptied| *emptied != member);
             let contact = leadership.contact_mut(member);
             (contact.answered, contact.missed_heartbeats) = (Some(now), 0);
         }

@@ -15,7 +15,8 @@ impl Running {
             member.id == self.own
                 || member.folder.is_some() && context.peers.directory.is_connected(member.route())
         };
-        if members.iter().all(is_in_place) {
+        // An outdated table may lack the folder of a member that has long been voting.
+        if members.iter().all(is_in_place) || self.leading_term() == 0 {
             return;
         }
         let status = self.node.status();

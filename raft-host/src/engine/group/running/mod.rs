@@ -14,6 +14,7 @@
 //! | `hand_over` | when a leader hands over, and to whom |
 //! | `resign` | ending a term whose leader task has ended |
 //! | `invitations` | the leader's search for the folders of new and lost members |
+//! | `rejoin` | taking a new number after a removal that this member has missed |
 //! | `snapshots` | saving, restoring and sending the state |
 //! | `rest` | resting and waking |
 //! | `health` | what a member knows of itself, and a leader of all |
@@ -36,6 +37,7 @@ mod paging;
 mod propose;
 mod ready;
 mod receive;
+mod rejoin;
 mod repairs;
 mod report;
 mod resign;

@@ -23,6 +23,9 @@ impl Running {
         context: &mut Context,
     ) -> Result<(), Failure> {
         match frame {
+            GroupFrame::Invite { member } if tag == self.tag && member > self.own => {
+                self.claim(sender.endpoint, member, context)?;
+            }
             GroupFrame::Invite { member } => self.on_invite(sender.endpoint, tag, member, context),
             _ if tag != self.tag => {}
             GroupFrame::Forward { term, part } => self.on_forward(sender.endpoint, term, part),
@@ -77,7 +80,7 @@ impl Running {
     }
 
     fn tell_if_removed(&self, sender: Endpoint, member: MemberId, context: &mut Context) {
-        if self.applied.state.members.was_removed(member) {
+        if self.applied.state.members.was_removed(member) && !self.can_rejoin(sender, context) {
             context.peers.send_to_group(
                 sender,
                 self.tag,
@@ -98,9 +101,7 @@ impl Running {
             context.warn(tag.group, reason.clone());
             Some(reason)
         } else if member != self.own {
-            // The leader knows whether the number that this host runs under is gone.
-            let query = GroupFrame::MemberQuery { member: self.own };
-            return context.peers.send_to_group(sender, tag, query);
+            return;
         } else {
             None
         };

@@ -13,11 +13,11 @@ use crate::engine::failure::Failure;
 use crate::engine::formats::command::Origin;
 use crate::engine::formats::founding::Answer;
 use crate::engine::formats::frame::Frame;
-use crate::engine::formats::records::{Founders, Seat};
+use crate::engine::formats::records::{Founders, GroupRecords, Seat};
 use crate::engine::formats::repairs::Repairs;
 use crate::engine::group::skips::Skips;
 use crate::engine::group::started_answer;
-use crate::engine::ids::{Endpoint, GroupId, GroupTag};
+use crate::engine::ids::{Endpoint, FolderId, GroupId, GroupTag};
 use crate::engine::machine::Machine;
 use crate::engine::peers::directory::Listing;
 use crate::engine::snapshots::header::{Mark, Owner};
@@ -31,7 +31,7 @@ const TICKS_BETWEEN_FOUNDERS: u32 = 4;
 /// The mark of a durable state machine, if its state is at least as new as the snapshot.
 fn usable_mark(
     machine: &mut Machine,
-    owner: Owner,
+    (folder, seat): (FolderId, Seat),
     storage: &GroupStorage,
     snapshot: &Snapshot,
 ) -> Result<Option<Mark>, Failure> {
@@ -42,7 +42,11 @@ fn usable_mark(
     if let Some(group) = mark.group.filter(|group| group.0 != storage.id()) {
         return Err(Failure::StateOfGroup(group));
     }
-    if mark.owner != owner {
+    let is_own = mark.owner == Owner::new(folder, seat.member);
+    // A member that has taken a new number has kept its log. Any other has an empty one.
+    let is_former =
+        |old: &Seat| old.identity == seat.identity && mark.owner == Owner::new(folder, old.member);
+    if !is_own && !GroupRecords::read(storage)?.tombstones.iter().any(is_former) {
         return Err(Failure::ForeignState);
     }
     machine.check_supported(mark.state.machine_version)?;
@@ -51,7 +55,12 @@ fn usable_mark(
         return Ok(None);
     }
     if storage.term(state) != Ok(mark.position.term) {
-        return Err(Failure::StateAhead { state, log: storage.last_index()? });
+        let log = storage.last_index()?;
+        return Err(if is_own {
+            Failure::StateAhead { state, log }
+        } else {
+            Failure::ForeignState
+        });
     }
     Ok(Some(mark))
 }
@@ -71,7 +80,7 @@ impl Running {
         if storage.membership_index()? < snapshot.index() {
             storage.set_conf_state(snapshot.index(), snapshot.conf_state.clone())?;
         }
-        let owner = Owner::new(context.disk.id(), seat.member);
+        let owner = (context.disk.id(), seat);
         let mark = machine.as_mut().map(|machine| usable_mark(machine, owner, &storage, &snapshot));
         let mark = mark.transpose()?.flatten();
         let mut config = Config::new(seat.member.0, context.random());

@@ -1,0 +1,78 @@
+//! A member that was removed and added again while it was away. It takes its new number and keeps
+//! its log and its state: both are a prefix of the group's, as those of any member that is behind.
+
+use raftcore::Message;
+
+use super::Running;
+use crate::engine::context::Context;
+use crate::engine::failure::Failure;
+use crate::engine::formats::Version;
+use crate::engine::formats::frame::{Frame, GroupFrame};
+use crate::engine::formats::records::{GroupRecords, Seat};
+use crate::engine::group::applicant::{Applicant, addressed_seat};
+use crate::engine::ids::{Endpoint, GroupTag, MemberId};
+use crate::engine::state::members::Member;
+
+impl Running {
+    /// Whether this endpoint is about to be invited under a new number, and can take that while it
+    /// runs. The notice of its removal would stop it.
+    pub(super) fn can_rejoin(&self, endpoint: Endpoint, context: &Context) -> bool {
+        let is_free = |member: &Member| member.may_be_replaced || member.route().leads_to(endpoint);
+        let link = context.peers.directory.link(endpoint.into());
+        self.applied.state.members.staying(endpoint.host).is_some_and(is_free)
+            && link.is_some_and(|link| link.version >= Version::THREE)
+    }
+
+    /// Accepts an invitation under a later number.
+    pub(super) fn claim(
+        &self,
+        leader: Endpoint,
+        member: MemberId,
+        context: &mut Context,
+    ) -> Result<(), Failure> {
+        let mut records = GroupRecords::read(&self.storage)?;
+        if records.claim(Seat { member, identity: self.tag.identity }) {
+            records.write(&self.storage)?;
+            context.disk.request_sync();
+        }
+        let answer = GroupFrame::InviteAnswer { member, refusal: None };
+        context.send_after_sync(leader, Frame::Group(self.tag, answer));
+        Ok(())
+    }
+
+    /// Returns the records if a leader addresses the seat that this member has claimed, and nothing
+    /// is under way for the old one. Otherwise a later message will do.
+    pub(in crate::engine::group) fn records_to_rejoin(
+        &self,
+        tag: GroupTag,
+        message: &Message,
+        context: &Context,
+    ) -> Option<GroupRecords> {
+        if MemberId::from(message.to) <= self.own {
+            return None;
+        }
+        let is_idle = self.machine.is_some()
+            && !self.is_closing
+            && !self.has_work()
+            && self.replication.is_synced()
+            && !context.out.has_jobs(self.tag.group);
+        let seat = addressed_seat(tag, message).filter(|_| is_idle && tag == self.tag)?;
+        GroupRecords::read(&self.storage).ok().filter(|records| records.may_take(seat))
+    }
+
+    /// Ends the old member. The new one continues from this state, as after a durable one.
+    pub(in crate::engine::group) fn into_applicant(
+        self,
+        records: GroupRecords,
+        context: &mut Context,
+    ) -> Applicant {
+        let (storage, mark) = (self.storage.clone(), self.mark(context));
+        context.saves.end(self.tag.group);
+        context.restores.end(self.tag.group);
+        let (calls, mut machine) = self.into_parts(false, context);
+        if let Some(machine) = &mut machine {
+            machine.stored_mark = Some(Box::new(Ok(mark)));
+        }
+        Applicant::new(storage, records, machine, calls)
+    }
+}

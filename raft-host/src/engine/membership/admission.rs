@@ -1,0 +1,68 @@
+//! Who may act as a member.
+//!
+//! **A folder acts as a member only by a stored founding, invitation, restore or recovery of that
+//! group, and only until a peer shows that it has seen a later state of the folder.**
+//!
+//! A restore and a recovery store the seat itself. A founding and an invitation store a claim to
+//! it, before any other host can rely on this folder. What others say never gives a seat: a folder
+//! that they count as a member, and that has neither seat nor claim, has forgotten its votes and
+//! entries. `peers::known` has the second half of the rule.
+
+use crate::engine::formats::records::{GroupRecords, Seat};
+use crate::engine::ids::Endpoint;
+
+impl GroupRecords {
+    /// Whether this folder has never been a member.
+    pub(crate) fn may_found(&self) -> bool {
+        self.seat.is_none() && self.tombstones.is_empty()
+    }
+
+    pub(crate) fn may_take(&self, seat: Seat) -> bool {
+        self.claims.contains(&seat)
+    }
+
+    /// Notes that this folder agrees to take a seat. Returns whether that must be stored.
+    ///
+    /// A group gives out its numbers in rising order, so only the highest claim can still count.
+    pub(crate) fn claim(&mut self, seat: Seat) -> bool {
+        if self.has_left(seat) || self.claims.iter().any(|claim| claim.is_at_least(seat)) {
+            return false;
+        }
+        self.claims.retain(|claim| claim.identity != seat.identity);
+        self.claims.push(seat);
+        true
+    }
+
+    /// Claims a founder's seat once all founders' folders are known. The others may start then.
+    pub(crate) fn claim_as_founder(&mut self, own: Endpoint) {
+        if self.founders.is_complete() && self.founders.folder_of(own.host) == Some(own.folder) {
+            self.claim(Seat { member: own.host.as_founder(), identity: self.founders.identity() });
+        }
+    }
+
+    /// Whether this folder has had this seat or a later one.
+    pub(crate) fn has_left(&self, seat: Seat) -> bool {
+        self.tombstones.iter().any(|old| old.is_at_least(seat))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::engine::ids::{GroupIdentity, MemberId};
+
+    const fn seat(member: u64, identity: u64) -> Seat {
+        Seat { member: MemberId(member), identity: GroupIdentity(identity) }
+    }
+
+    #[test]
+    fn a_late_invitation_neither_displaces_a_claim_nor_gives_an_old_seat_back() {
+        let mut records = GroupRecords { tombstones: vec![seat(3, 1)], ..GroupRecords::default() };
+        let invitations = [seat(3, 1), seat(4, 1), seat(5, 1), seat(4, 1), seat(5, 1), seat(2, 9)];
+        assert_eq!(
+            invitations.map(|it| records.claim(it)),
+            [false, true, true, false, false, true]
+        );
+        assert_eq!(records.claims, [seat(5, 1), seat(2, 9)]);
+    }
+}

@@ -1,0 +1,210 @@
+//! Who may act as a member, in virtual time: founders, old copies, and hosts that are added again.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
+
+use raftcore_host::engine::{Ask, CommandKind, OperationKind, add_member};
+use raftcore_host::{FirstStart, Status, recover_lost_quorum_on};
+use raftcore_log::Folder;
+
+use crate::engines::{Call, Engines};
+use crate::pair::ELECTION_TIMEOUT;
+use crate::probe::{Controls, Probe};
+
+/// The group that the tests open later.
+const SECOND: u64 = 2;
+
+fn open_second(engines: &mut Engines, host: u64, founders: &[u64]) {
+    let members: BTreeMap<_, _> = founders.iter().map(|id| (*id, format!("host-{id}:1"))).collect();
+    let (machine, members) = (Probe::boxed(&Arc::<Controls>::default()), Some(members));
+    let call = engines.operate_in(SECOND, host, OperationKind::Open { machine, members });
+    engines.wait(call).unwrap();
+}
+
+fn close_second(engines: &mut Engines, host: u64, deletes: bool) {
+    let call = engines.operate_in(SECOND, host, OperationKind::Close { deletes });
+    engines.wait(call).unwrap();
+}
+
+fn propose_in_second(engines: &mut Engines, host: u64, command: &str) -> Call {
+    engines.ask_in(SECOND, host, Ask::Propose(CommandKind::Plain, command.into()))
+}
+
+fn write_in_second(engines: &mut Engines, host: u64, command: &str) {
+    let call = propose_in_second(engines, host, command);
+    engines.wait(call).unwrap();
+}
+
+fn second(engines: &Engines, host: u64) -> &Status {
+    let groups = &engines.sides[&host].outside.metrics.groups;
+    groups.iter().find(|status| status.group == SECOND).unwrap()
+}
+
+fn votes(status: &Status) -> bool {
+    status.members.iter().any(|member| member.member == status.member && member.is_voter)
+}
+
+fn remove(engines: &mut Engines, host: u64) {
+    let call = engines.ask(1, Ask::Propose(CommandKind::RemoveMember, host.to_le_bytes().into()));
+    engines.wait(call).unwrap();
+}
+
+/// Host 3 is put back to a copy from before it became a member of the second group. It is refused,
+/// and a recovery lifts that. Of the others, only host 1 has the command "paid". All are stopped.
+fn with_recovered_copy(founders: &[u64]) -> Engines {
+    let mut engines = Engines::founded(3);
+    let copy = engines.disks[&3].copy();
+    (1..=3).for_each(|host| open_second(&mut engines, host, founders));
+    let add = Ask::Propose(CommandKind::AddMember, add_member(3, "host-3:1"));
+    engines.ask_in(SECOND, 1, add);
+    engines.run_until(|engines| (1..=3).all(|host| votes(second(engines, host))));
+    engines.run(2 * ELECTION_TIMEOUT);
+    engines.stop(2);
+    write_in_second(&mut engines, 1, "paid");
+
+    engines.stop(3);
+    engines.disks.insert(3, copy);
+    engines.controls.remove(&3);
+    engines.start(3);
+    engines.run_until(|engines| engines.sides[&3].engine.stopped().is_some());
+    [1, 3].into_iter().for_each(|host| engines.stop(host));
+    let open = |disk: &raftcore_log::SimDisk| {
+        Folder::open_on(Arc::new(disk.clone()), &engines.options.log).unwrap()
+    };
+    let folders: Vec<Folder> = engines.disks.values().map(open).collect();
+    let paths = ["1", "2", "3"].map(Path::new);
+    assert_eq!(recover_lost_quorum_on(&folders, &paths, &mut || (7, 7)).unwrap(), []);
+    engines
+}
+
+#[test]
+fn a_copy_that_is_older_than_a_group_does_not_vote_in_it_after_a_recovery() {
+    for founders in [&[1, 2, 3][..], &[1, 2]] {
+        let mut engines = with_recovered_copy(founders);
+        for host in [2, 3] {
+            engines.start(host);
+            open_second(&mut engines, host, founders);
+        }
+        let call = propose_in_second(&mut engines, 2, "other");
+        assert!(engines.wait(call).is_err());
+
+        engines.start(1);
+        open_second(&mut engines, 1, founders);
+        let is_lost = |status: &Status| status.members.iter().any(|it| it.host == 3 && it.is_lost);
+        engines.run_until(|engines| is_lost(second(engines, 1)));
+        assert_eq!(second(&engines, 3).member, 0);
+        engines.ask_in(SECOND, 1, Ask::Propose(CommandKind::AddMember, add_member(3, "host-3:1")));
+        engines.run_until(|engines| votes(second(engines, 3)));
+        let read = engines.ask_in(SECOND, 3, Ask::Read(Vec::new()));
+        assert_eq!(engines.wait(read).unwrap(), b"paid");
+    }
+}
+
+#[test]
+fn an_invitation_outlasts_a_restart() {
+    let mut engines = Engines::founded(3);
+    engines.start(4);
+    // The leader has the answer, but no majority to bind the folder.
+    engines.add_member(1, 4);
+    [2, 3].into_iter().for_each(|host| engines.hold(host, 1, true));
+    let last = engines.status(1).last;
+    engines.run_until(|engines| engines.status(1).last > last);
+    engines.stop(4);
+    [2, 3].into_iter().for_each(|host| engines.hold(host, 1, false));
+    engines.run(ELECTION_TIMEOUT);
+    engines.start(4);
+    engines.run_until(|engines| votes(engines.status(4)));
+}
+
+#[test]
+fn a_founder_with_a_shorter_list_waits_and_starts_after_the_correction() {
+    for shorter in [&[1][..], &[1, 2]] {
+        let mut engines = Engines::founded(3);
+        engines.options.first_start = FirstStart::Auto;
+        for host in [3, 2, 1] {
+            engines.stop(host);
+            engines.start(host);
+            let founders = if shorter.contains(&host) { shorter } else { &[1, 2, 3] };
+            open_second(&mut engines, host, founders);
+        }
+        let call = propose_in_second(&mut engines, 1, "alone");
+        let reason = engines.wait(call).unwrap_err().reason;
+        assert!(reason.contains("founds the group with hosts [1, 2, 3]"), "{reason}");
+        for &host in shorter {
+            close_second(&mut engines, host, false);
+        }
+        for &host in shorter {
+            open_second(&mut engines, host, &[1, 2, 3]);
+        }
+        write_in_second(&mut engines, 3, "together");
+    }
+}
+
+#[test]
+fn a_founder_with_a_shorter_list_starts_when_the_others_take_that_list() {
+    let mut engines = Engines::founded(2);
+    engines.options.first_start = FirstStart::Auto;
+    engines.stop(1);
+    engines.start(1);
+    open_second(&mut engines, 1, &[1]);
+    engines.run(ELECTION_TIMEOUT);
+    open_second(&mut engines, 2, &[1, 2]);
+    engines.run(5 * ELECTION_TIMEOUT);
+    assert_eq!(second(&engines, 1).member, 0);
+    close_second(&mut engines, 2, false);
+    open_second(&mut engines, 2, &[1]);
+    write_in_second(&mut engines, 1, "alone");
+}
+
+#[test]
+fn a_group_that_was_deleted_before_its_first_start_can_be_founded() {
+    let mut engines = Engines::founded(3);
+    open_second(&mut engines, 1, &[1, 9]);
+    close_second(&mut engines, 1, true);
+    (1..=3).for_each(|host| open_second(&mut engines, host, &[1, 2, 3]));
+    write_in_second(&mut engines, 1, "first");
+}
+
+#[test]
+fn a_host_that_was_removed_and_added_while_it_was_down_joins_with_one_start() {
+    for (is_durable, is_compacted) in [(true, false), (true, true), (false, false), (false, true)] {
+        let mut engines = Engines::founded(3);
+        engines.write(1, "a");
+        let snapshot = engines.operate(3, OperationKind::Snapshot);
+        engines.wait(snapshot).unwrap();
+        engines.write(3, "b");
+        engines.stop(3);
+        remove(&mut engines, 3);
+        for command in ["c", "d"] {
+            engines.write(1, command);
+            if is_compacted {
+                let snapshot = engines.operate(1, OperationKind::Snapshot);
+                engines.wait(snapshot).unwrap();
+            }
+        }
+        engines.add_member(1, 3);
+        if !is_durable {
+            engines.controls.insert(3, Arc::default());
+        }
+        engines.start(3);
+        let early = engines.ask(3, Ask::Read(Vec::new()));
+        engines.run_until(|engines| engines.status(3).member == 4 && votes(engines.status(3)));
+        assert_eq!(engines.wait(early).unwrap(), b"a b c d");
+        engines.write(3, "e");
+
+        // The database may still be that of the old number.
+        engines.stop(3);
+        engines.start(3);
+        assert_eq!(engines.commands(3), "a b c d e");
+    }
+}
+
+#[test]
+fn a_host_that_was_only_removed_while_it_was_down_learns_that() {
+    let mut engines = Engines::founded(3);
+    engines.stop(3);
+    remove(&mut engines, 3);
+    engines.start(3);
+    engines.run_until(|engines| engines.status(3).stopped.is_some());
+}
