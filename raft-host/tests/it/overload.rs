@@ -228,3 +228,18 @@ fn commands_whose_refusal_was_lost_give_their_place_back_in_a_busy_group() {
     run_busy(&mut engines, 50);
     assert_eq!((outcomes(&engines, &calls), engines.status(1).term), ([10, 0, 0], term));
 }
+
+#[test]
+fn a_refusal_that_is_lost_with_its_connection_is_repeated() {
+    let mut engines = Engines::founded_with(3, 1, |options| options.snapshot_bytes = 1000);
+    (1..=3).for_each(|host| engines.hang(host, true));
+    engines.propose(1, &format!("forget:{}", "x".repeat(2000)));
+    engines.run(4 * TICK);
+    engines.hold(1, 2, true);
+    let call = engines.propose(2, "a");
+    engines.run(2 * TICK);
+    engines.cut([1, 2]);
+    (1..=3).for_each(|host| engines.hang(host, false));
+    engines.wait(call).unwrap();
+    assert_eq!(engines.commands(2), "a");
+}

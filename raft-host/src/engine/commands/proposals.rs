@@ -21,6 +21,9 @@ use crate::error::{Error, ErrorKind};
 /// An entry takes no more commands once it has this size.
 const MAX_BATCH_BYTES: usize = 1 << 20;
 
+/// How many refusals a leader can repeat. Only the latest can still be on their way.
+const MAX_REFUSALS: usize = 1024;
+
 pub(crate) const NEEDS_VERSION_TWO: &str =
     "a member of this group runs a release without this call: upgrade all members";
 
@@ -110,6 +113,8 @@ pub(crate) struct Proposals {
     /// again over a new connection is recognised by it.
     seen: BTreeMap<Origin, u64>,
     seen_term: u64,
+    /// On the leader: the latest of those parts that it has refused.
+    refused: VecDeque<(Origin, u64)>,
     /// Until the group has version 2, commands that need it wait.
     pub(crate) has_version_two: bool,
 }
@@ -139,6 +144,7 @@ impl Proposals {
             forwarded: Vec::new(),
             seen: BTreeMap::new(),
             seen_term: 0,
+            refused: VecDeque::new(),
             has_version_two: false,
         }
     }
@@ -283,7 +289,11 @@ impl Proposals {
     /// are refused to their hosts.
     pub(crate) fn on_not_appended(&mut self, batch: Batch) -> Vec<Forwarded> {
         self.put_back(batch.calls);
-        batch.forwarded.into_iter().chain(std::mem::take(&mut self.forwarded)).collect()
+        let mut refused = batch.forwarded;
+        refused.append(&mut self.forwarded);
+        self.refused.extend(refused.iter().map(|part| (part.origin, part.first)));
+        self.refused.drain(..self.refused.len().saturating_sub(MAX_REFUSALS));
+        refused
     }
 
     /// Puts commands back into the queue, behind earlier ones that have come back before them.
@@ -322,18 +332,26 @@ impl Proposals {
         self.forward_again_from = self.in_flight.front().map(|flight| flight.first);
     }
 
-    /// Another host wants a part proposed by the leader of this term, which is this host.
-    pub(crate) fn on_forward(&mut self, sender: Endpoint, term: u64, part: Bytes) {
+    /// Another host wants a part proposed by the leader of this term, which is this host. Returns
+    /// the part if it was refused before: that answer may have been lost with its connection.
+    pub(crate) fn on_forward(
+        &mut self,
+        sender: Endpoint,
+        term: u64,
+        part: Bytes,
+    ) -> Option<Forwarded> {
         if term != self.seen_term {
-            self.seen_term = term;
-            self.seen.clear();
+            (self.seen_term, self.seen, self.refused) = (term, BTreeMap::new(), VecDeque::new());
         }
-        let Some(Part { origin, first, .. }) = Part::check(&part) else { return };
+        let Part { origin, first, .. } = Part::check(&part)?;
+        let forwarded = Forwarded { sender, origin, first, part };
         let seen = self.seen.entry(origin).or_default();
         if first > *seen {
             *seen = first;
-            self.forwarded.push(Forwarded { sender, origin, first, part });
+            self.forwarded.push(forwarded);
+            return None;
         }
+        self.refused.contains(&(origin, first)).then_some(forwarded)
     }
 
     /// The leader has certainly not proposed a part. With a reason, the callers get it.

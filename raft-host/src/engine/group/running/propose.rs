@@ -3,16 +3,23 @@
 use bytes::Bytes;
 
 use super::Running;
-use crate::engine::commands::proposals::Proposal;
+use crate::engine::commands::proposals::{Forwarded, Proposal};
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
 use crate::engine::formats::Version;
 use crate::engine::formats::command::{Kind, register};
 use crate::engine::formats::frame::GroupFrame;
-use crate::engine::ids::Endpoint;
+use crate::engine::ids::{Endpoint, GroupTag};
 use crate::engine::peers::{MAX_UNSENT_BEFORE_COMMANDS, MAX_UNSENT_BEFORE_ENTRIES};
 use crate::engine::state::members::Member;
 use crate::error::{Error, ErrorKind};
+
+/// Tells a host that its part is not in the log. Without a reason, it forwards the commands again.
+fn refuse(part: &Forwarded, tag: GroupTag, reason: Option<&str>, context: &mut Context) {
+    let (first, origin) = (part.first, Some(part.origin));
+    let frame = GroupFrame::NotProposed { first, reason: reason.map(str::to_owned), origin };
+    context.peers.send_to_group(part.sender, tag, frame);
+}
 
 impl Running {
     /// Appends or forwards the commands that wait, and asks for a read index.
@@ -80,10 +87,7 @@ impl Running {
                 continue;
             }
             for forwarded in proposals.on_not_appended(batch) {
-                let (first, origin) = (forwarded.first, Some(forwarded.origin));
-                let frame =
-                    GroupFrame::NotProposed { first, reason: refusal.map(str::to_owned), origin };
-                context.peers.send_to_group(forwarded.sender, self.tag, frame);
+                refuse(&forwarded, self.tag, refusal, context);
             }
             match refusal {
                 Some(reason) => proposals
@@ -112,9 +116,18 @@ impl Running {
 
     /// Handles commands that another host forwards to the leader of this term. If the term is over,
     /// it sends no refusal: the part may have arrived by another connection, and be in the log.
-    pub(super) fn on_forward(&mut self, sender: Endpoint, term: u64, part: Bytes) {
-        if self.is_leader() && self.term() == term {
-            self.calls.proposals.on_forward(sender, term, part);
+    pub(super) fn on_forward(
+        &mut self,
+        sender: Endpoint,
+        term: u64,
+        part: Bytes,
+        context: &mut Context,
+    ) {
+        if self.is_leader()
+            && self.term() == term
+            && let Some(refused) = self.calls.proposals.on_forward(sender, term, part)
+        {
+            refuse(&refused, self.tag, None, context);
         }
     }
 

@@ -28,7 +28,9 @@ impl Running {
             }
             GroupFrame::Invite { member } => self.on_invite(sender.endpoint, tag, member, context),
             _ if tag != self.tag => {}
-            GroupFrame::Forward { term, part } => self.on_forward(sender.endpoint, term, part),
+            GroupFrame::Forward { term, part } => {
+                self.on_forward(sender.endpoint, term, part, context);
+            }
             // A refusal of version 1 does not say for which run of this host it is.
             GroupFrame::NotProposed { origin: None, .. } => {}
             GroupFrame::NotProposed { first, reason, origin: Some(origin) } => {
