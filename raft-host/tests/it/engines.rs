@@ -139,6 +139,14 @@ impl Engines {
         self.side(host).outside.call_time = Some(Box::new(call_time));
     }
 
+    /// Lets each restore of group 1 take this long on a host.
+    pub(crate) fn set_restore_time(&mut self, host: u64, time: Duration) {
+        let gate = Arc::clone(&self.controls[&host].restore);
+        let mut before = gate.passed();
+        let call_time = move || time * (gate.passed() - replace(&mut before, gate.passed()));
+        self.side(host).outside.call_time = Some(Box::new(call_time));
+    }
+
     /// Ends the connections between two hosts. What is on its way is lost.
     pub(crate) fn cut(&mut self, hosts: [u64; 2]) {
         let is_cut = |wire: &&mut Wire| hosts.contains(&wire.from.0) && hosts.contains(&wire.to.0);

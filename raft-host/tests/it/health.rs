@@ -264,3 +264,28 @@ fn a_new_leader_does_not_remove_a_ready_voter_that_the_others_need() {
     let call = engines.ask(2, Ask::Propose(CommandKind::RemoveMember, 1u64.to_le_bytes().into()));
     assert_eq!(kind(engines.wait(call)), ErrorKind::Rejected);
 }
+
+#[test]
+fn after_an_outage_no_member_is_ready_before_the_first_entry_of_its_leader() {
+    let mut engines = Engines::founded(5);
+    engines.stop(2);
+    engines.hang(3, true);
+    engines.write(1, &"x".repeat(1 << 20));
+    engines.run(3 * ELECTION_TIMEOUT);
+    [1, 4, 5].into_iter().for_each(|host| engines.stop(host));
+    // Host 2 votes, but has no room for the long entry. So the new leader commits nothing.
+    let term = engines.status(3).term;
+    engines.start(2);
+    engines.fill_disk(2, true);
+    engines.start(1);
+    engines
+        .run_until(|engines| engines.status(3).term > term && engines.status(3).leader.is_some());
+    engines.run(3 * TICK);
+    engines.hang(3, false);
+    for _ in 0..20 {
+        engines.run(TICK);
+        assert!(!engines.status(3).is_ready);
+    }
+    let status = engines.status(3);
+    assert!(status.applied == status.commit && status.commit < status.last, "{status:?}");
+}

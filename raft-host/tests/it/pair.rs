@@ -157,7 +157,9 @@ impl Side {
             self.engine.on_done(done);
         }
         if self.has_jobs() {
-            self.outside.jobs.drain(..).for_each(|job| self.engine.on_done(job.run()));
+            for job in std::mem::take(&mut self.outside.jobs) {
+                self.outside.run_now(job).into_iter().for_each(|done| self.engine.on_done(done));
+            }
         }
         self.engine.turn(&mut self.outside);
     }

@@ -171,6 +171,23 @@ fn a_follower_on_a_small_volume_catches_up_from_snapshots() {
 }
 
 #[test]
+fn a_follower_with_the_extra_room_in_the_guide_catches_up_under_load() {
+    // The load writes the state once in an election timeout.
+    for written in [1, 3] {
+        let mut load = Load::new(3, 1, frequent_snapshots);
+        (1..=3).for_each(|host| load.disk(host).set_capacity(Some(VOLUME + 8 * written * STATE)));
+        load.engines.stop(3);
+        load.write(4);
+        load.engines.start(3);
+        load.engines.set_restore_time(3, ELECTION_TIMEOUT * written as u32);
+        load.write(written + 4);
+        assert!(load.engines.status(3).is_ready, "{written}: {:#?}", load.warnings(3));
+        assert_eq!(load.engines.controls[&3].restore.passed(), 1);
+        assert_eq!(load.count_warnings(3, "disk"), 0, "{:#?}", load.warnings(3));
+    }
+}
+
+#[test]
 fn a_follower_whose_state_machine_hangs_keeps_the_room_for_its_snapshot() {
     let mut load = Load::new(3, 1, small_files);
     load.disk(3).set_capacity(Some(VOLUME));

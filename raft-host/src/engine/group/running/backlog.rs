@@ -9,6 +9,10 @@ use crate::engine::context::Context;
 use crate::engine::snapshots::schedule::ENTRY_BYTES;
 use crate::engine::state::members::Member;
 
+/// The limit is so much higher during a restore. Stopping then would end in another snapshot, and
+/// in another restore.
+const RESTORE_FACTOR: u64 = 8;
+
 #[derive(Default)]
 pub(super) struct Backlog {
     /// The size of those that were stored since the start. The context has the sum of all groups.
@@ -53,6 +57,7 @@ impl Running {
         }
         let commit = std::mem::replace(&mut self.backlog.commit, self.node.hard_state().commit);
         let limit = self.snapshots.interval_bytes(&context.settings.options);
+        let limit = limit.saturating_mul(if self.work.is_restoring { RESTORE_FACTOR } else { 1 });
         let limit = limit.min(context.disk.space.max_backlog_bytes());
         self.backlog.has_commit_advanced = self.backlog.commit > commit;
         self.backlog.is_late = applied < commit;
