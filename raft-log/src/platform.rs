@@ -1,5 +1,6 @@
 //! The real disk, and all that differs between Linux, macOS and Windows.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File, OpenOptions};
 use std::hash::{BuildHasher, RandomState};
 use std::io;
@@ -140,6 +141,7 @@ impl RealDisk {
         disk.lock = Some(CloseOnFork::new(lock));
         // Otherwise the log would work until it needs its next file.
         system::check_writable(&disk.path).map_err(failed)?;
+        sync_path(path).map_err(failed)?;
         Ok(disk)
     }
 
@@ -195,21 +197,33 @@ impl Drop for RealDisk {
     }
 }
 
-/// Creates a folder and those above it, each synced in the folder that it is in.
+/// Makes the names durable that lead to a folder: its own, those above it, and those of links.
+/// Whoever has made or moved one of them may have ended without a sync.
+pub fn sync_path(folder: &Path) -> io::Result<()> {
+    use io::ErrorKind::{InvalidInput, PermissionDenied, ReadOnlyFilesystem, Unsupported};
+    let paths = [retry(|| system::resolve(folder))?, std::path::absolute(folder)?];
+    let above: BTreeSet<&Path> = paths.iter().flat_map(|path| path.ancestors().skip(1)).collect();
+    for path in above {
+        let synced = retry(|| system::Directory::open(path)).and_then(|it| it.sync());
+        match synced.as_ref().map_err(io::Error::kind) {
+            // The folders above may be closed to this user, or on other file systems.
+            Err(InvalidInput | PermissionDenied | ReadOnlyFilesystem | Unsupported) => {}
+            _ => synced?,
+        }
+    }
+    Ok(())
+}
+
+/// Creates a folder and those above it.
 fn create_folder(path: &Path) -> io::Result<()> {
     if path.is_dir() {
         return Ok(());
     }
-    let parent = match path.parent() {
-        Some(parent) if parent != Path::new("") => parent,
-        _ => Path::new("."),
-    };
-    create_folder(parent)?;
+    path.parent().filter(|parent| *parent != Path::new("")).map_or(Ok(()), create_folder)?;
     match retry(|| fs::create_dir(path)) {
-        Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
-        _ => {}
+        Err(error) if error.kind() != io::ErrorKind::AlreadyExists => Err(error),
+        _ => Ok(()),
     }
-    retry(|| system::Directory::open(parent))?.sync()
 }
 
 impl Disk for RealDisk {

@@ -41,7 +41,7 @@ MISTAKES = [
     ("memory has no bound", "groups::memory_is_bounded",
      "writer.rs", "state.shrink_memory(self.options.memory_bytes);", ""),
     ("a new folder is not synced in its parent", "system_calls",
-     "platform.rs", "retry(|| system::Directory::open(parent))?.sync()", "Ok(())"),
+     "platform.rs", "sync_path(path).map_err(failed)?;", ""),
     ("a sync holds up the node", "power_loss::a_hung_sync",
      "writer.rs", "            drop(state);\n            self.write_batch(writer, batch)?;",
      "            self.write_batch(writer, batch)?;\n            drop(state);"),

@@ -130,11 +130,12 @@ fn record(folder: &Path) -> Vec<Call> {
     let text = std::fs::read_to_string(&trace).unwrap();
     std::fs::remove_file(trace).unwrap();
     let lines = whole_lines(&text);
-    let parent: Vec<_> = folder.parent().unwrap().to_str().unwrap().bytes().collect();
-    let parent: String = parent.iter().map(|byte| format!("\\x{byte:02x}")).collect();
-    let syncs_parent =
-        |line: &str| line.contains(" fsync(") && line.contains(&format!("<{parent}>"));
-    assert!(lines.iter().any(|line| syncs_parent(line)), "the folder's own name is not durable");
+    for above in folder.ancestors().skip(1) {
+        let path = above.to_str().unwrap().bytes();
+        let path: String = path.map(|byte| format!("\\x{byte:02x}")).collect();
+        let syncs = |line: &String| line.contains(" fsync(") && line.contains(&format!("<{path}>"));
+        assert!(lines.iter().any(syncs), "a name in {} is not durable", above.display());
+    }
     lines.iter().filter_map(|line| parse(line, folder.to_str().unwrap())).collect()
 }
 
@@ -201,4 +202,16 @@ fn a_power_loss_after_every_call() {
             );
         }
     }
+}
+
+#[test]
+fn the_names_that_lead_to_an_existing_folder_are_synced() {
+    if skips_without("the_names_that_lead_to_an_existing_folder", &["strace", "-f", "true"]) {
+        return;
+    }
+    let top = env::temp_dir().join(format!("raftcore-log-existing-{}", std::process::id()));
+    let _ = std::fs::remove_dir_all(&top);
+    std::fs::create_dir_all(top.join("parent/data")).unwrap();
+    record(&top.join("parent/data"));
+    std::fs::remove_dir_all(&top).unwrap();
 }
