@@ -3,8 +3,10 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use clap::builder::{PathBufValueParser, TypedValueParser, ValueParser};
 use clap::{Arg, ArgAction, ArgGroup, ArgMatches, Command, ValueHint, value_parser};
 use clap_complete::Shell;
+use raftcore_host::{Error, paths};
 
 use crate::failure::MEANINGS;
 
@@ -142,7 +144,7 @@ fn recover() -> Command {
     family("recover", "Recover groups that have lost their quorum for good").subcommands([
         on_host("inspect", "Print the report of a stopped survivor, for the other survivors"),
         on_host("continue", "Continue with the newest log; run it on every stopped survivor")
-            .arg(reports.value_parser(value_parser!(PathBuf)).num_args(0..)),
+            .arg(reports.value_parser(place(paths::other)).num_args(0..)),
     ])
 }
 
@@ -158,7 +160,8 @@ fn log() -> Command {
 }
 
 fn certs() -> Command {
-    let step = |name, about| Command::new(name).about(about).arg(folder("The authority's folder"));
+    let folder = || folder("The authority's folder").value_parser(place(paths::other));
+    let step = |name, about| Command::new(name).about(about).arg(folder());
     let days = |name, default, help| {
         let range = value_parser!(u16).range(1..=36_500);
         option(name, "DAYS", help).value_parser(range).default_value(default)
@@ -209,7 +212,7 @@ fn required(name: &'static str, help: &'static str) -> Arg {
 }
 
 fn folder(help: &'static str) -> Arg {
-    required("FOLDER", help).value_parser(value_parser!(PathBuf)).value_hint(ValueHint::DirPath)
+    required("FOLDER", help).value_parser(place(paths::folder)).value_hint(ValueHint::DirPath)
 }
 
 fn host(name: &'static str, help: &'static str) -> Arg {
@@ -225,7 +228,12 @@ fn option(name: &'static str, value: &'static str, help: &'static str) -> Arg {
 }
 
 fn path(name: &'static str, value: &'static str, help: &'static str) -> Arg {
-    option(name, value, help).value_parser(value_parser!(PathBuf))
+    option(name, value, help).value_parser(place(paths::other))
+}
+
+/// Reads a path as a host does, so that all commands and the host mean the same place by it.
+fn place(meaning: fn(&Path) -> Result<PathBuf, Error>) -> ValueParser {
+    PathBufValueParser::new().try_map(move |path| meaning(&path).map_err(|it| it.reason)).into()
 }
 
 pub(crate) fn id(text: &str) -> Result<u64, &'static str> {

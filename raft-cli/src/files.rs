@@ -5,54 +5,89 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use crate::failure::{Failure, Result};
+use crate::system;
 
 /// The mode of a file that only its owner may read.
 pub(crate) const PRIVATE: u32 = 0o600;
 pub(crate) const PUBLIC: u32 = 0o644;
 
-/// A temporary name beside the final one. What has it is removed unless it is published.
+/// A temporary name beside the final one. What has it is removed unless it is published. If the
+/// process is killed, the next one removes it that writes to the same name.
 pub(crate) struct Partial {
     pub(crate) path: PathBuf,
     target: PathBuf,
+    /// Tells other processes that this is no leftover.
+    _lock: Option<File>,
 }
 
 impl Partial {
     pub(crate) fn file(target: &Path, mode: u32) -> Result<(Self, File)> {
-        let path = partial_path(target)?;
-        let file = create(&path, mode).map_err(|error| Failure::at(target, error))?;
-        Ok((Self { path, target: target.to_owned() }, file))
+        Self::new(target, |path| create(path, mode))
     }
 
     pub(crate) fn folder(target: &Path) -> Result<Self> {
-        let path = partial_path(target)?;
-        fs::create_dir(&path).map_err(|error| Failure::at(target, error))?;
-        Ok(Self { path, target: target.to_owned() })
+        Ok(Self::new(target, |path| fs::create_dir(path))?.0)
+    }
+
+    fn new<T>(target: &Path, make: impl FnOnce(&Path) -> io::Result<T>) -> Result<(Self, T)> {
+        let name =
+            target.file_name().ok_or_else(|| Failure::at(target, "name a new file or folder"))?;
+        let start = format!(".{:.50}.", name.to_string_lossy());
+        remove_leftovers(parent(target), &start);
+        // In containers, a process that was killed earlier may have had the same id.
+        let now = std::time::UNIX_EPOCH.elapsed().unwrap_or_default().subsec_nanos();
+        let path = target.with_file_name(format!("{start}{}-{now}.partial", std::process::id()));
+        let made = make(&path).map_err(|error| Failure::at(target, error))?;
+        Ok((Self { _lock: system::lock(&path), path, target: target.with_file_name(name) }, made))
     }
 
     /// The contents of files must be synced before.
     pub(crate) fn publish(self) -> Result<()> {
-        let parent = self.target.parent().filter(|it| *it != Path::new(""));
         let synced = if self.path.is_dir() { sync_folder(&self.path) } else { Ok(()) };
         synced
             .and_then(|()| fs::rename(&self.path, &self.target))
-            .and_then(|()| sync_folder(parent.unwrap_or(Path::new("."))))
+            .and_then(|()| sync_folder(parent(&self.target)))
             .map_err(|error| Failure::at(&self.target, error))
     }
 }
 
 impl Drop for Partial {
     fn drop(&mut self) {
-        let _ = fs::remove_file(&self.path).or_else(|_| fs::remove_dir_all(&self.path));
+        remove(&self.path);
     }
 }
 
-fn partial_path(target: &Path) -> Result<PathBuf> {
-    let name =
-        target.file_name().ok_or_else(|| Failure::at(target, "name a new file or folder"))?;
-    // In containers, a process that was killed earlier may have had the same id.
-    let now = std::time::UNIX_EPOCH.elapsed().unwrap_or_default().subsec_nanos();
-    let name: String = name.to_string_lossy().chars().take(50).collect();
-    Ok(target.with_file_name(format!(".{name}.{}-{now}.partial", std::process::id())))
+/// Nothing depends on its success: what stays is hidden, and the next run tries again.
+fn remove(path: &Path) {
+    let _ = fs::remove_file(path).or_else(|_| fs::remove_dir_all(path));
+}
+
+/// Removes what killed processes have left of a [`Partial`]: it may be large, or a private key.
+fn remove_leftovers(folder: &Path, start: &str) {
+    let is_partial = |name: &str| {
+        let numbers = name.strip_prefix(start)?.strip_suffix(".partial")?.split_once('-')?;
+        numbers.0.parse::<u32>().and(numbers.1.parse::<u32>()).ok()
+    };
+    for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
+        if entry.file_name().to_str().and_then(is_partial).is_some()
+            && entry.file_type().is_ok_and(|it| it.is_file() || it.is_dir())
+            && let Some(_lock) = system::lock(&entry.path())
+        {
+            remove(&entry.path());
+        }
+    }
+}
+
+/// The folder that a path is in.
+pub(crate) fn parent(path: &Path) -> &Path {
+    path.parent().filter(|it| *it != Path::new("")).unwrap_or(Path::new("."))
+}
+
+/// Makes the names in a folder durable, and those that lead to it. The user or an interrupted
+/// command may have made them just now.
+pub(crate) fn settle(folder: &Path) -> Result<()> {
+    let synced = raftcore_log::sync_path(folder).and_then(|()| sync_folder(folder));
+    synced.map_err(|error| Failure::at(folder, error))
 }
 
 /// Creates a file that does not exist, for writing and reading.

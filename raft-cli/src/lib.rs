@@ -10,6 +10,7 @@ mod arguments;
 mod certs;
 mod channel;
 mod commands;
+mod contents;
 mod failure;
 mod files;
 mod manual;

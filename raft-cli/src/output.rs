@@ -159,6 +159,12 @@ pub(crate) fn named(noun: &str, ids: &[impl Display]) -> String {
     }
 }
 
+/// As [`named`], where the user needs every one.
+pub(crate) fn all_named(noun: &str, ids: &[impl Display]) -> String {
+    let all: Vec<String> = ids.iter().map(ToString::to_string).collect();
+    format!("{noun}{} {}", if all.len() == 1 { "" } else { "s" }, all.join(", "))
+}
+
 /// A moment in UTC, as RFC 3339 writes it.
 pub(crate) fn date(unix_seconds: i64) -> String {
     let Ok(moment) = time::OffsetDateTime::from_unix_timestamp(unix_seconds) else {

@@ -1,6 +1,7 @@
-//! The user and the limits of this process.
+//! The user, the locks and the limits of this process.
 #![cfg_attr(unix, allow(unsafe_code, reason = "the standard library lacks these calls of libc"))]
 
+use std::fs::File;
 use std::path::Path;
 
 use crate::failure::Result;
@@ -56,4 +57,21 @@ pub(crate) fn allow_many_files() {
             libc::setrlimit(libc::RLIMIT_NOFILE, &raw const limit);
         }
     }
+}
+
+/// Locks a file or folder until the result is dropped. `None` if another process has the lock, or
+/// the system has no such locks.
+#[cfg(unix)]
+pub(crate) fn lock(path: &Path) -> Option<File> {
+    use std::os::fd::AsRawFd;
+
+    let file = File::open(path).ok()?;
+    // SAFETY: the descriptor is open, and the call takes only numbers.
+    let result = unsafe { libc::flock(file.as_raw_fd(), libc::LOCK_EX | libc::LOCK_NB) };
+    (result == 0).then_some(file)
+}
+
+#[cfg(not(unix))]
+pub(crate) const fn lock(_: &Path) -> Option<File> {
+    None
 }

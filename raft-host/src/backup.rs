@@ -5,6 +5,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use raftcore::Storage;
 use raftcore_log::Folder;
 
 use crate::calls::{Answer, Callback, check_may_wait, lock};
@@ -12,7 +13,6 @@ use crate::engine::{BackupSlot, Opened, OperationKind, Reader, Source, Unread, p
 use crate::error::{Error, ErrorKind};
 use crate::group::Group;
 use crate::pending::Pending;
-use crate::recover::unix_micros;
 use crate::runtime::Link;
 
 /// A backup waits for `save`, however large the state is.
@@ -157,7 +157,8 @@ pub struct BackupInfo {
     pub machine_version: u32,
     /// The term of the member that made it.
     pub term: u64,
-    /// When it was made, by that member's clock: the time since 1970.
+    /// When it was made, by that member's clock: the time since 1970. A backup of a stopped host's
+    /// last snapshot has the time of its last command.
     pub time: Duration,
     /// The size of the state, as the state machine's `save` wrote it.
     pub state_bytes: u64,
@@ -186,8 +187,15 @@ pub fn check_backup(from: &mut dyn Read) -> Result<BackupInfo, Error> {
     })
 }
 
+/// For the tool: whether [`backup_stored_snapshot`] has something to write.
+#[doc(hidden)]
+#[must_use]
+pub fn has_snapshot(folder: &Folder, group: u64) -> bool {
+    folder.group(group).is_ok_and(|it| it.snapshot().is_ok_and(|stored| !stored.is_empty()))
+}
+
 /// For the tool: writes a backup of the last snapshot in a folder whose host does not run, and
-/// returns its index. The commands after that snapshot are not in it.
+/// returns its index and time. The commands after that snapshot are not in it.
 ///
 /// # Errors
 /// [`ErrorKind::CannotContinue`] when the folder lacks the group;
@@ -197,6 +205,8 @@ pub fn backup_stored_snapshot(
     folder: &Folder,
     group: u64,
     out: &mut dyn Write,
-) -> Result<u64, Error> {
-    Source::open(&folder.group(group)?, unix_micros())?.write(out)
+) -> Result<(u64, Duration), Error> {
+    let mut source = Source::open(&folder.group(group)?, 0)?;
+    let time = Duration::from_micros(source.backdate()?);
+    Ok((source.write(out)?, time))
 }

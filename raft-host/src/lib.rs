@@ -113,7 +113,8 @@ mod metrics;
 mod opening;
 mod operations;
 mod options;
-mod paths;
+#[doc(hidden)]
+pub mod paths;
 mod pending;
 mod reads;
 mod recover;
@@ -132,9 +133,9 @@ mod traces;
 pub mod typed;
 mod verification;
 
-#[doc(hidden)]
-pub use crate::backup::backup_stored_snapshot;
 pub use crate::backup::{BackupInfo, check_backup};
+#[doc(hidden)]
+pub use crate::backup::{backup_stored_snapshot, has_snapshot};
 pub use crate::calls::{Answer, Callback};
 pub use crate::error::{Error, ErrorKind};
 pub use crate::event::Event;

@@ -1,4 +1,5 @@
-//! Paths as people write them in configuration files, where no shell expands `~`.
+//! Paths as people write them in configuration files, where no shell expands `~`. The tool
+//! `raftcore` reads its arguments in the same way.
 
 use std::fs;
 use std::path::{Component, Path, PathBuf};
@@ -7,16 +8,21 @@ use crate::error::Error;
 
 /// The folder of a host that a path means. Earlier releases took `~` literally, so a folder of that
 /// name stays in use if it has the data.
-pub(crate) fn folder(path: &Path) -> Result<PathBuf, Error> {
+pub fn folder(path: &Path) -> Result<PathBuf, Error> {
     if path.as_os_str().is_empty() {
         return Err(Error::misuse("the path of the host's folder is empty: name a folder"));
     }
     expand_home(path, has_log)
 }
 
+/// The file, or the folder of no host, that a path means.
+pub fn other(path: &Path) -> Result<PathBuf, Error> {
+    expand_home(path, Path::exists)
+}
+
 /// The file that a path means, also after the program has changed its working directory.
 pub(crate) fn file(path: &Path) -> Result<PathBuf, Error> {
-    let path = expand_home(path, Path::exists)?;
+    let path = other(path)?;
     Ok(std::path::absolute(&path).unwrap_or(path))
 }
 

@@ -3,7 +3,6 @@
 mod store;
 mod x509;
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::net::IpAddr;
 use std::path::Path;
@@ -16,34 +15,39 @@ use crate::files::{self, PUBLIC};
 use crate::output::{Output, cell, date, named};
 use crate::system;
 use crate::terminal::confirm;
-use store::{NEXT_KEY, SIGNING_KEY, Stage, Store, TRUSTED, read_key, read_or_make_key};
+use store::{
+    Hosts, NEXT_KEY, SIGNING_KEY, Stage, Store, TRUSTED, exists, read_key, read_or_make_key,
+};
 use x509::Certificate;
-
-/// The names of each host. They are empty where the user has given only the id.
-type Hosts = BTreeMap<u64, Vec<String>>;
 
 const COPY_NEW: &str = "Copy authority.pem, host-ID.pem and host-ID.key to each new host.";
 
 pub(crate) fn init(arguments: &Arguments<'_>) -> Result<Output> {
     let (path, hosts) = (arguments.folder(), new_hosts(arguments)?);
+    let (days, authority_days) = (arguments.value("days"), arguments.value("authority-days"));
     system::become_owner(&path)?;
-    if path.join(TRUSTED).symlink_metadata().is_ok() {
-        let cause = "an authority is here already: use `certs add`, `renew` or `authority`";
-        return Err(Failure::at(&path, cause));
+    if exists(&path.join(TRUSTED)) {
+        let is_same = |store: Store| {
+            store.stage() == Stage::Settled
+                && store.signer.is_new(authority_days)
+                && store.hosts.keys().eq(hosts.keys())
+                && store.check_new(&hosts, days).is_ok()
+        };
+        if !Store::open(&path).is_ok_and(is_same) {
+            let cause = "an authority is here already: use `certs add`, `renew` or `authority`";
+            return Err(Failure::at(&path, cause));
+        }
+        files::settle(&path)?;
+    } else {
+        Store::create(&path, &hosts, (days, authority_days))?;
     }
-    check_new(&path, &hosts)?;
-    fs::create_dir_all(&path).map_err(|error| Failure::at(&path, error))?;
-    let key = read_or_make_key(&path.join(SIGNING_KEY))?;
-    let authority = x509::authority(&key, arguments.value("authority-days"))?;
-    files::write(&path.join(TRUSTED), &authority, PUBLIC)?;
-    add_hosts(&Store::open(&path)?, &hosts, arguments)?;
     Ok(describe(&path)?.line(COPY_NEW).line("Keep authority.key off the hosts."))
 }
 
 pub(crate) fn add(arguments: &Arguments<'_>) -> Result<Output> {
     let (hosts, store) = (new_hosts(arguments)?, open_for_writing(arguments)?);
-    check_new(&store.path, &hosts)?;
-    add_hosts(&store, &hosts, arguments)?;
+    store.check_new(&hosts, arguments.value("days"))?;
+    store.add(&hosts, arguments.value("days"))?;
     Ok(describe(&store.path)?.line(COPY_NEW))
 }
 
@@ -122,22 +126,10 @@ pub(crate) fn finish(arguments: &Arguments<'_>) -> Result<Output> {
 
 fn open_for_writing(arguments: &Arguments<'_>) -> Result<Store> {
     system::become_owner(&arguments.folder())?;
-    Store::open(&arguments.folder())
-}
-
-fn check_new(path: &Path, hosts: &Hosts) -> Result<()> {
-    let mut files = hosts.keys().map(|id| path.join(format!("host-{id}.pem")));
-    let taken = files.find(|file| file.symlink_metadata().is_ok());
-    taken.map_or(Ok(()), |file| Err(Failure::at(&file, "this exists: use `certs renew`")))
-}
-
-fn add_hosts(store: &Store, hosts: &Hosts, arguments: &Arguments<'_>) -> Result<()> {
-    for (&id, names) in hosts {
-        let key = read_or_make_key(&store.host_file(id, "key"))?;
-        let certificate = store.sign((id, names), &key, arguments.value("days"))?;
-        files::write(&store.host_file(id, "pem"), &certificate, PUBLIC)?;
-    }
-    Ok(())
+    let store = Store::open(&arguments.folder())?;
+    // An interrupted command may have left a name unsynced on which this one builds.
+    files::settle(&store.path)?;
+    Ok(store)
 }
 
 fn describe(path: &Path) -> Result<Output> {

@@ -1,7 +1,7 @@
 //! The folder with an authority and the certificates that it has signed.
 //!
-//! The files alone say how far a renewal of the authority is. Each change replaces one file, so an
-//! interrupted step can be repeated.
+//! The files alone say how far a renewal of the authority is. Each change replaces one file, and
+//! each command accepts what an earlier run of itself has written, so it can be repeated.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -16,6 +16,9 @@ use crate::files::{self, PRIVATE, PUBLIC};
 pub(super) const TRUSTED: &str = "authority.pem";
 pub(super) const SIGNING_KEY: &str = "authority.key";
 pub(super) const NEXT_KEY: &str = "authority-next.key";
+
+/// The names of each host. They are empty where the user has given only the id.
+pub(super) type Hosts = BTreeMap<u64, Vec<String>>;
 
 /// How far the renewal of the authority is.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -43,7 +46,28 @@ impl Store {
             return Err(Failure::at(path, "no authority is here: `raftcore certs init` makes one"));
         }
         let trusted = read_certificates(&path.join(TRUSTED))?;
-        let key = read_key(&path.join(SIGNING_KEY))?;
+        Self::with(path, trusted, read_key(&path.join(SIGNING_KEY))?)
+    }
+
+    /// Makes an authority with these hosts. Its certificate comes last: no host starts without it.
+    pub(super) fn create(path: &Path, hosts: &Hosts, (days, own_days): (u16, u16)) -> Result<()> {
+        let mut certificates = hosts.keys().map(|id| path.join(format!("host-{id}.pem")));
+        if !exists(&path.join(SIGNING_KEY))
+            && let Some(file) = certificates.find(|file| exists(file))
+        {
+            return Err(taken(&file));
+        }
+        fs::create_dir_all(path).map_err(|error| Failure::at(path, error))?;
+        files::settle(path)?;
+        let key = read_or_make_key(&path.join(SIGNING_KEY))?;
+        let authority = x509::authority(&key, own_days)?;
+        let store = Self::with(path, Certificate::parse_all(&authority).unwrap_or_default(), key)?;
+        store.check_made_for(hosts)?;
+        store.add(hosts, days)?;
+        files::write(&path.join(TRUSTED), &authority, PUBLIC)
+    }
+
+    fn with(path: &Path, trusted: Vec<Certificate>, key: KeyPair) -> Result<Self> {
         let signer = trusted.iter().find(|it| it.has_key(&key)).cloned().ok_or_else(|| {
             Failure::at(path, format!("{SIGNING_KEY} does not belong to {TRUSTED}: put it back"))
         })?;
@@ -106,8 +130,39 @@ impl Store {
         Err(Failure::at(&self.path, cause))
     }
 
+    /// Refuses hosts that have a certificate, unless the same command has made it: one that is
+    /// unfinished, or that has ended just now and perhaps could not say so.
+    pub(super) fn check_new(&self, hosts: &Hosts, days: u16) -> Result<()> {
+        self.check_made_for(hosts)?;
+        let is_unfinished = hosts.keys().any(|id| !self.hosts.contains_key(id));
+        let is_old = |id: &&u64| !is_unfinished && !self.hosts[id].is_new(days);
+        hosts.keys().find(is_old).map_or(Ok(()), |id| Err(taken(&self.host_file(*id, "pem"))))
+    }
+
+    /// Refuses certificates of these hosts that [`add`](Self::add) cannot have made for them.
+    fn check_made_for(&self, hosts: &Hosts) -> Result<()> {
+        let has_all_keys = hosts.keys().all(|id| exists(&self.host_file(*id, "key")));
+        for (&id, names) in hosts.iter().filter(|(id, _)| self.hosts.contains_key(id)) {
+            let fits = |it: &Certificate| it.names == *names && it.issuer == self.signer.subject;
+            if !has_all_keys || !self.host(id).is_ok_and(|(certificate, _)| fits(certificate)) {
+                return Err(taken(&self.host_file(id, "pem")));
+            }
+        }
+        Ok(())
+    }
+
+    /// Makes what these hosts lack: first all keys, then the certificates.
+    pub(super) fn add(&self, hosts: &Hosts, days: u16) -> Result<()> {
+        let mut texts = Vec::new();
+        for (&id, names) in hosts.iter().filter(|(id, _)| !self.hosts.contains_key(id)) {
+            let key = read_or_make_key(&self.host_file(id, "key"))?;
+            texts.push((self.host_file(id, "pem"), self.sign((id, names), &key, days)?));
+        }
+        texts.iter().try_for_each(|(path, text)| files::write(path, text, PUBLIC))
+    }
+
     /// Replaces the certificates of these hosts. None is written unless all can be made.
-    pub(super) fn renew(&self, hosts: &BTreeMap<u64, Vec<String>>, days: u16) -> Result<()> {
+    pub(super) fn renew(&self, hosts: &Hosts, days: u16) -> Result<()> {
         let mut texts = Vec::new();
         for (&id, names) in hosts {
             let (old, key) = self.host(id)?;
@@ -118,9 +173,17 @@ impl Store {
     }
 }
 
+pub(super) fn exists(path: &Path) -> bool {
+    path.symlink_metadata().is_ok()
+}
+
+fn taken(certificate: &Path) -> Failure {
+    Failure::at(certificate, "this exists: use `certs renew`, or delete it to make another")
+}
+
 /// Reads the key that an interrupted command has left, or makes one.
 pub(super) fn read_or_make_key(path: &Path) -> Result<KeyPair> {
-    if path.symlink_metadata().is_ok() {
+    if exists(path) {
         return read_key(path);
     }
     let key = KeyPair::generate()?;

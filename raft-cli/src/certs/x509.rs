@@ -59,6 +59,12 @@ impl Certificate {
         })
     }
 
+    /// Whether it expires within half a day of one that is made now for so many days.
+    pub(super) fn is_new(&self, days: u16) -> bool {
+        let expected = OffsetDateTime::now_utc() + Duration::days(days.into());
+        (expected.unix_timestamp() - self.expires).abs() < Duration::DAY.whole_seconds() / 2
+    }
+
     pub(super) fn has_key(&self, key: &KeyPair) -> bool {
         let info = parts_of(&key.subject_public_key_info()).and_then(|mut all| all.pop());
         info.is_some_and(|info| info.value() == self.public_key)

@@ -3,16 +3,20 @@
 use std::fs::File;
 use std::io::{self, BufReader, IsTerminal, Seek, Write};
 use std::path::Path;
+use std::time::Duration;
 
-use raftcore_host::{BackupInfo, backup_stored_snapshot, check_backup};
+use raftcore_host::engine::stored_groups;
+use raftcore_host::{BackupInfo, backup_stored_snapshot, check_backup, has_snapshot};
 use raftcore_log::Folder;
 use serde_json::{Value, json};
 
 use crate::arguments::Arguments;
+use crate::contents::{self, Contents, Fingerprint};
 use crate::failure::{Failure, Result};
 use crate::files::{self, PRIVATE, Partial};
-use crate::output::{Output, cell, date, named, table};
+use crate::output::{Output, all_named, cell, date, named, table};
 use crate::running::Running;
+use crate::stopped::Stopped;
 use crate::target::{Target, unreachable};
 use crate::terminal::{Progress, confirm, tell};
 
@@ -26,8 +30,17 @@ enum Source {
 
 pub(crate) fn backup(arguments: &Arguments<'_>) -> Result<Output> {
     let (source, groups) = Source::find(arguments)?;
+    if arguments.path("to").is_some()
+        && let Some(unopened) = source.unopened(arguments).ok().filter(|it| !it.is_empty())
+    {
+        tell(&format!("Warning: the folder also stores {}.", named("group", &unopened)));
+    }
     let infos = match (arguments.path("to"), arguments.path("to-folder"), &groups[..]) {
-        (_, Some(folder), _) => source.write_folder(&groups, folder)?,
+        (_, Some(folder), _) => {
+            source.check_complete(&groups, arguments)?;
+            source.write_folder(&groups, folder)?
+        }
+        (_, _, []) => return Err(Failure::failed("the host has opened no group yet")),
         (Some(path), _, &[group]) if path == Path::new("-") => {
             return source.write_stream(group, arguments);
         }
@@ -47,13 +60,15 @@ impl Source {
     fn find(arguments: &Arguments<'_>) -> Result<(Self, Vec<u64>)> {
         match (Target::find(arguments)?, arguments.flag("last-snapshot")) {
             (Target::Running(running), false) => {
-                let groups = running.ids()?;
+                let groups = running.ids_where(|_| true);
                 Ok((Self::Host { running, is_local: arguments.flag("local") }, groups))
             }
             (Target::Stopped(stopped), true) => {
                 tell("The commands after the last snapshot are not in this backup.");
+                tell("Its time is that of the last command in the snapshot.");
                 let folder = stopped.read()?;
-                let groups = stopped.groups(&folder);
+                let is_all = arguments.groups().is_empty();
+                let groups = if is_all { stored_groups(&folder) } else { stopped.groups(&folder) };
                 if groups.is_empty() {
                     return Err(Failure::at(&stopped.path, "the folder has no group"));
                 }
@@ -70,10 +85,62 @@ impl Source {
         }
     }
 
-    fn write(&self, group: u64, out: &mut dyn Write) -> Result<u64> {
+    /// The groups that the user asks for, that the folder stores, and that its host has not opened.
+    fn unopened(&self, arguments: &Arguments<'_>) -> Result<Vec<u64>> {
+        let Self::Host { running, .. } = self else { return Ok(Vec::new()) };
+        if !arguments.groups().is_empty() {
+            return Ok(Vec::new());
+        }
+        if let Some(groups) = running.status["unopened_groups"].as_array() {
+            return Ok(groups.iter().filter_map(Value::as_u64).collect());
+        }
+        // Reading a log while it is written can fail, but finds the groups if it does not.
+        let stopped = Stopped::new(arguments.folder(), Vec::new());
+        let folder = (0..5).find_map(|_| stopped.read().ok()).ok_or_else(|| {
+            Failure::failed(
+                "this host's release does not say which groups it stores, and its log cannot be \
+                 read now: repeat the command, or name all groups with --group",
+            )
+        })?;
+        let (mut stored, open) = (stored_groups(&folder), running.ids_where(|_| true));
+        stored.retain(|group| !open.contains(group));
+        Ok(stored)
+    }
+
+    /// Fails, and names them all, if groups of the set are known to have no backup to give.
+    fn check_complete(&self, groups: &[u64], arguments: &Arguments<'_>) -> Result<()> {
+        let obstacles = match self {
+            Self::Host { running, .. } => vec![
+                ("the program has not opened", self.unopened(arguments)?),
+                ("the host has stopped in", running.ids_where(|it| !it["stopped"].is_null())),
+            ],
+            Self::LastSnapshot(folder) => {
+                let lacking = groups.iter().copied().filter(|it| !has_snapshot(folder, *it));
+                vec![("there is no snapshot of", lacking.collect())]
+            }
+        };
+        let found = obstacles.iter().filter(|(_, groups)| !groups.is_empty());
+        let causes: Vec<_> = found
+            .map(|(cause, groups)| format!("{cause} {}", all_named("group", groups)))
+            .collect();
+        if !causes.is_empty() {
+            return Err(incomplete(&causes.join(", and ")));
+        }
+        if groups.is_empty() {
+            return Err(Failure::failed("the host has opened no group yet"));
+        }
+        Ok(())
+    }
+
+    /// Returns the backup's index, and its time unless that is now.
+    fn write(&self, group: u64, out: &mut dyn Write) -> Result<(u64, Option<Duration>)> {
         let written = match self {
-            Self::Host { running, is_local } => running.backup(group, *is_local, out),
-            Self::LastSnapshot(folder) => Ok(backup_stored_snapshot(folder, group, out)?),
+            Self::Host { running, is_local } => {
+                running.backup(group, *is_local, out).map(|index| (index, None))
+            }
+            Self::LastSnapshot(folder) => backup_stored_snapshot(folder, group, out)
+                .map(|(index, time)| (index, Some(time)))
+                .map_err(Failure::from),
         };
         // A backup changes nothing, so it has no unknown outcome.
         written.map_err(|it| Failure::failed(format!("no backup of group {group}: {}", it.message)))
@@ -86,11 +153,12 @@ impl Source {
         }
         let progress = Progress::start("writing the backup", 1);
         let mut out = progress.counting(io::stdout().lock());
-        let index = self.write(group, &mut out)?;
+        let (index, time) = self.write(group, &mut out)?;
         out.flush().map_err(|error| Failure::at(Path::new("standard output"), error))?;
         drop(out);
         drop(progress);
-        tell(&format!("The backup has group {group} up to command {index}."));
+        let time = time.map(|it| format!(", of {}", date(it.as_secs() as i64))).unwrap_or_default();
+        tell(&format!("The backup has group {group} up to command {index}{time}."));
         Ok(Output::raw(Vec::new()))
     }
 
@@ -105,23 +173,42 @@ impl Source {
             Err(_) => {}
         }
         let (partial, file) = Partial::file(path, PRIVATE)?;
-        let info = self.fill(group, (file, path), &Progress::start("writing the backup", 1))?;
+        files::settle(files::parent(path))?;
+        let info = self.fill(group, (&file, path), &Progress::start("writing the backup", 1))?;
         partial.publish()?;
         Ok(info)
     }
 
+    /// The folder gets its name when it is complete, and never replaces another set.
     fn write_folder(&self, groups: &[u64], path: &Path) -> Result<Vec<BackupInfo>> {
+        // An earlier run may have ended between naming the folder and syncing that name.
+        files::settle(files::parent(path))?;
         if path.symlink_metadata().is_ok() {
-            return Err(Failure::at(path, "this exists: name a new folder, for example by date"));
+            let is_set = matches!(Contents::read(path), Ok(Some(_)));
+            let what = if is_set { ", with a backup that was finished earlier" } else { "" };
+            let cause = format!("this exists{what}: name a new folder, for example by date");
+            return Err(Failure::at(path, cause));
         }
-        let (partial, mut infos) = (Partial::folder(path)?, Vec::new());
+        let (partial, failed) = (Partial::folder(path)?, |error| Failure::at(path, error));
+        // While the list is empty, what a crash leaves does not pass for a set without one.
+        let mut list =
+            files::create(&partial.path.join(contents::FILE), PRIVATE).map_err(failed)?;
+        files::sync_folder(&partial.path).map_err(failed)?;
+        let (mut contents, mut infos) = (Contents::default(), Vec::new());
         let progress = Progress::start("writing backups", groups.len());
-        for &group in groups {
-            let file = partial.path.join(format!("group-{group}.{EXTENSION}"));
-            let file = files::create(&file, PRIVATE).map_err(|error| Failure::at(path, error))?;
-            infos.push(self.fill(group, (file, path), &progress)?);
+        for (place, &group) in groups.iter().enumerate() {
+            let name = format!("group-{group}.{EXTENSION}");
+            let file = files::create(&partial.path.join(&name), PRIVATE).map_err(failed)?;
+            let info = self.fill(group, (&file, path), &progress);
+            infos.push(info.map_err(|failure| with_untried(failure, &groups[place + 1..]))?);
+            contents.0.insert(name, Fingerprint::of(&file).map_err(failed)?);
             progress.add_group();
         }
+        list.write_all(contents.encode().as_bytes())
+            .and_then(|()| list.sync_all())
+            .map_err(failed)?;
+        // Windows does not rename a folder with open files.
+        drop(list);
         partial.publish()?;
         Ok(infos)
     }
@@ -130,13 +217,29 @@ impl Source {
     fn fill(
         &self,
         group: u64,
-        (mut file, path): (File, &Path),
+        (mut file, path): (&File, &Path),
         progress: &Progress,
     ) -> Result<BackupInfo> {
-        self.write(group, &mut progress.counting(&file))?;
+        self.write(group, &mut progress.counting(file))?;
         file.sync_all().and_then(|()| file.rewind()).map_err(|error| Failure::at(path, error))?;
         check_backup(&mut BufReader::new(file)).map_err(|error| Failure::at(path, error.reason))
     }
+}
+
+fn incomplete(cause: &str) -> Failure {
+    Failure::failed(format!(
+        "no backup was made, because {cause}. Take it on a member where all groups run, or name \
+         those that you want with --group"
+    ))
+}
+
+/// Each further group might wait for its timeout, so the first failure ends the backup.
+fn with_untried(mut failure: Failure, untried: &[u64]) -> Failure {
+    failure.message += ". The folder was not made";
+    if !untried.is_empty() {
+        failure.message += &format!("; not tried: {}", all_named("group", untried));
+    }
+    failure
 }
 
 fn entry(info: &BackupInfo) -> Value {

@@ -1,43 +1,43 @@
 //! `restore`.
 
 use std::fs::{self, File};
-use std::hash::{BuildHasher, RandomState};
 use std::io::{self, BufReader, IsTerminal, Read, Seek};
 use std::path::{Path, PathBuf};
-use std::time::UNIX_EPOCH;
 
-use raftcore_host::check_restored_members;
-use raftcore_host::{BackupInfo, Restored, check_backup, restore_backup, restore_backup_on};
-use raftcore_log::{Folder, Options};
+use raftcore_host::{BackupInfo, Restored, check_backup, check_restored_members, restore_backups};
 use serde_json::{Value, json};
 
 use super::backup::{EXTENSION, to_json, to_table};
 use crate::arguments::Arguments;
+use crate::contents::{self, Contents, Fingerprint};
 use crate::failure::{Failure, Result};
+use crate::files;
 use crate::output::{Output, named};
 use crate::system;
 use crate::target::check_unused;
-use crate::terminal::{Progress, confirm};
+use crate::terminal::{Progress, confirm, tell};
 
 /// A backup. It is opened while the process is still the user who may read it.
 struct Input {
     path: PathBuf,
     /// `None` for standard input.
     file: Option<File>,
+    /// What the list of its folder says about it.
+    listed: Option<Fingerprint>,
 }
 
 pub(crate) fn restore(arguments: &Arguments<'_>) -> Result<Output> {
     let inputs = open(&arguments.value::<PathBuf>("from"))?;
     if arguments.flag("check") {
-        let infos = check(&inputs)?;
+        let infos = check(inputs.iter())?;
         return Ok(Output::new(to_json(&infos)).lines(to_table(&infos)).line("All is intact."));
     }
     let (host, members) = (arguments.value("id"), arguments.values("member"));
     check_restored_members(host, &members).map_err(|error| Failure::usage(error.reason))?;
     let folder = arguments.folder();
     check_unused(&folder)?;
-    // A stream can be read only once. The library checks it before it changes anything, too.
-    let infos = if inputs.iter().all(Input::is_plain_file) { check(&inputs)? } else { Vec::new() };
+    // A stream can be read only once. The library checks it before it stores any group.
+    let infos = check(inputs.iter().filter(|input| input.is_plain_file()))?;
     let mut lines = if infos.is_empty() { Vec::new() } else { to_table(&infos) };
     lines.push("The new cluster has each group up to the index of its backup.".to_owned());
     lines.push("Later commands are lost, also acknowledged ones.".to_owned());
@@ -59,56 +59,88 @@ fn open(from: &Path) -> Result<Vec<Input>> {
         if io::stdin().is_terminal() {
             return Err(Failure::usage("--from - needs a pipe or a file as standard input"));
         }
-        return Ok(vec![Input { path: "standard input".into(), file: None }]);
+        return Ok(vec![Input { path: "standard input".into(), file: None, listed: None }]);
     }
-    let mut paths = vec![from.to_owned()];
     if from.is_dir() {
-        let entries = fs::read_dir(from).and_then(|all| all.map(|it| Ok(it?.path())).collect());
-        paths = entries.map_err(|error| Failure::at(from, error))?;
-        paths.retain(|path| path.extension().is_some_and(|it| it == EXTENSION));
-        paths.sort();
-        system::allow_many_files();
+        return open_folder(from);
     }
+    let name = from.file_name().unwrap_or_default().to_string_lossy();
+    if let Ok(Some(Contents(set))) = Contents::read(files::parent(from))
+        && set.len() > 1
+        && set.contains_key(&*name)
+    {
+        let count = set.len();
+        tell(&format!("Warning: this is one of {count} backups. For all groups, give its folder."));
+    }
+    Ok(vec![Input::open(from.to_owned(), None)?])
+}
+
+fn open_folder(folder: &Path) -> Result<Vec<Input>> {
+    let entries = fs::read_dir(folder).and_then(|all| all.map(|it| Ok(it?.path())).collect());
+    let mut paths: Vec<PathBuf> = entries.map_err(|error| Failure::at(folder, error))?;
+    paths.retain(|path| path.extension().is_some_and(|it| it == EXTENSION));
+    paths.sort();
+    let name = |path: &PathBuf| path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+    let names: Vec<String> = paths.iter().map(name).collect();
+    let contents = Contents::read(folder)?;
+    contents.iter().try_for_each(|contents| contents.check_names(folder, &names))?;
     if paths.is_empty() {
-        return Err(Failure::at(from, format!("the folder has no file *.{EXTENSION}")));
+        return Err(Failure::at(folder, format!("the folder has no file *.{EXTENSION}")));
     }
-    let open = |path: PathBuf| match File::open(&path) {
-        Ok(file) => Ok(Input { path, file: Some(file) }),
-        Err(error) => Err(Failure::at(&path, error)),
-    };
-    paths.into_iter().map(open).collect()
+    if contents.is_none() {
+        tell(&format!(
+            "Warning: the folder has no list, {}, so a missing or foreign backup is not noticed. \
+             Check that it has all groups.",
+            contents::FILE
+        ));
+    }
+    system::allow_many_files();
+    let listed = |name| contents.as_ref()?.0.get(name).copied();
+    paths.into_iter().zip(&names).map(|(path, name)| Input::open(path, listed(name))).collect()
 }
 
 impl Input {
+    fn open(path: PathBuf, listed: Option<Fingerprint>) -> Result<Self> {
+        if listed.is_some() && path.metadata().is_ok_and(|it| !it.is_file()) {
+            return Err(contents::refusal(&path, "this is no plain file"));
+        }
+        let file = File::open(&path).map_err(|error| Failure::at(&path, error))?;
+        Ok(Self { path, file: Some(file), listed })
+    }
+
     fn is_plain_file(&self) -> bool {
         self.file.as_ref().is_some_and(|file| file.metadata().is_ok_and(|it| it.is_file()))
     }
 
     /// Reads it from its start.
-    fn read<T>(
-        &self,
-        progress: &Progress,
-        reader: impl FnOnce(&mut dyn Read) -> std::result::Result<T, raftcore_host::Error>,
-    ) -> Result<T> {
-        let result = match self.file.as_ref() {
-            Some(mut file) => {
-                if self.is_plain_file() {
-                    file.rewind().map_err(|error| Failure::at(&self.path, error))?;
-                }
-                reader(&mut BufReader::new(progress.counting(file)))
-            }
-            None => reader(&mut progress.counting(io::stdin().lock())),
+    fn reader<'a>(&'a self, progress: &'a Progress) -> Result<Box<dyn Read + 'a>> {
+        let Some(mut file) = self.file.as_ref() else {
+            return Ok(Box::new(progress.counting(io::stdin().lock())));
         };
+        if self.is_plain_file() {
+            file.rewind().map_err(|error| Failure::at(&self.path, error))?;
+        }
+        Ok(Box::new(BufReader::new(progress.counting(file))))
+    }
+
+    fn check(&self, progress: &Progress) -> Result<BackupInfo> {
+        let info = check_backup(&mut self.reader(progress)?);
+        let info = info.map_err(|error| Failure::at(&self.path, error.reason))?;
+        if let Some((listed, file)) = self.listed.zip(self.file.as_ref())
+            && listed != Fingerprint::of(file).map_err(|error| Failure::at(&self.path, error))?
+        {
+            let cause = format!("this is another backup than the one in {}", contents::FILE);
+            return Err(contents::refusal(&self.path, &cause));
+        }
         progress.add_group();
-        result.map_err(|error| Failure::at(&self.path, error.reason))
+        Ok(info)
     }
 }
 
 /// Returns what the backups have, sorted by group.
-fn check(inputs: &[Input]) -> Result<Vec<BackupInfo>> {
-    let progress = Progress::start("checking", inputs.len());
-    let infos = inputs.iter().map(|input| input.read(&progress, check_backup));
-    let mut infos = infos.collect::<Result<Vec<_>>>()?;
+fn check<'a>(inputs: impl Iterator<Item = &'a Input> + Clone) -> Result<Vec<BackupInfo>> {
+    let progress = Progress::start("checking", inputs.clone().count());
+    let mut infos = inputs.map(|input| input.check(&progress)).collect::<Result<Vec<_>>>()?;
     infos.sort_by_key(|info| info.group);
     if let Some(pair) = infos.windows(2).find(|pair| pair[0].group == pair[1].group) {
         let group = pair[0].group;
@@ -118,26 +150,14 @@ fn check(inputs: &[Input]) -> Result<Vec<BackupInfo>> {
 }
 
 fn write(inputs: &[Input], path: &Path, cluster: (u64, &[(u64, String)])) -> Result<Vec<Restored>> {
-    let progress = Progress::start("restoring", inputs.len());
-    let Some((first, others)) = inputs.split_first() else { return Ok(Vec::new()) };
-    let create = |from: &mut dyn Read| restore_backup(from, path, cluster.0, cluster.1.to_vec());
-    let mut restored = vec![first.read(&progress, create)?];
-    if others.is_empty() {
-        return Ok(restored);
-    }
-    let incomplete = |failure: Failure| {
-        let cure = "Only some groups are restored: do not start the host, but restore all of them \
-                    into an empty folder";
-        Failure::failed(format!("{}. {cure}", failure.message))
-    };
-    // Opening the folder for each of thousands of groups would take minutes.
-    let folder = Folder::open(path, &Options::default()).map_err(|it| incomplete(it.into()))?;
-    for input in others {
-        let now = UNIX_EPOCH.elapsed().unwrap_or_default().as_micros() as u64;
-        let random = RandomState::new().hash_one(now);
-        let add = |from: &mut dyn Read| restore_backup_on(from, &folder, cluster, (random, now));
-        restored.push(input.read(&progress, add).map_err(incomplete)?);
-    }
+    let progress = Progress::start("restoring", 0);
+    let mut readers = inputs.iter().map(|it| it.reader(&progress)).collect::<Result<Vec<_>>>()?;
+    let mut readers: Vec<_> = readers.iter_mut().map(|it| it as &mut dyn Read).collect();
+    let mut restored =
+        restore_backups(&mut readers, path, cluster).map_err(|error| match inputs {
+            [input] => Failure::at(&input.path, error.reason),
+            _ => error.into(),
+        })?;
     restored.sort_by_key(|restored| restored.group);
     Ok(restored)
 }

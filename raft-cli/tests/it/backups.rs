@@ -7,7 +7,7 @@ use std::process::Stdio;
 
 use crate::support::Site;
 
-const NEW: &str = "--id 1 --member 1=127.0.0.1:0";
+pub(crate) const NEW: &str = "--id 1 --member 1=127.0.0.1:0";
 
 #[test]
 fn a_folder_of_backups_becomes_a_new_cluster_unless_one_is_damaged() {

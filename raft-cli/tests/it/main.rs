@@ -4,7 +4,9 @@
 mod backups;
 mod certificates;
 mod channel;
+mod interruptions;
 mod members;
 mod repairs;
+mod sets;
 mod support;
 mod usage;

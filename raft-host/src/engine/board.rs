@@ -1,6 +1,6 @@
 //! The published statuses and counters. The engine writes what has changed, and any thread reads.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -15,6 +15,8 @@ pub(crate) struct Board(Arc<Mutex<Contents>>);
 #[derive(Debug, Default)]
 struct Contents {
     groups: IdMap<u64, Entry>,
+    /// The groups that the folder stores. It is up to date only for those that are not open.
+    stored: BTreeSet<u64>,
     /// It has no groups.
     host: Metrics,
     contacts: Arc<Contacts>,
@@ -92,6 +94,17 @@ impl Board {
 
     pub(super) fn remove(&self, group: u64) {
         lock(&self.0).groups.remove(&group);
+    }
+
+    pub(super) fn set_stored(&self, group: u64, is_stored: bool) {
+        let stored = &mut lock(&self.0).stored;
+        _ = if is_stored { stored.insert(group) } else { stored.remove(&group) };
+    }
+
+    /// The groups that the folder stores, or stored when they were opened.
+    #[cfg(unix)]
+    pub(crate) fn stored(&self) -> BTreeSet<u64> {
+        lock(&self.0).stored.clone()
     }
 
     pub(super) fn set_host(&self, host: Metrics, contacts: Contacts) {

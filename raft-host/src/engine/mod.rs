@@ -52,6 +52,8 @@ pub(crate) use self::backups::restore::Target;
 #[doc(hidden)]
 pub use self::backups::source::BackupSlot;
 pub(crate) use self::backups::source::Source;
+#[doc(hidden)]
+pub use self::backups::stored_groups;
 pub(crate) use self::backups::{Opened, Unread, raised_term};
 pub(crate) use self::board::Board;
 pub use self::environment::{Ask, Environment, Operation, OperationKind, Request};

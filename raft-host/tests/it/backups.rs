@@ -167,7 +167,7 @@ fn a_stopped_host_gives_its_last_snapshot() {
     let mut cluster = Cluster::founded(&[1]);
     let stored = |cluster: &Cluster, group| {
         let mut backup = Vec::new();
-        let index = backup_stored_snapshot(
+        let (index, _) = backup_stored_snapshot(
             &raftcore_log::Folder::open(cluster.path(1), &Default::default())?,
             group,
             &mut backup,

@@ -7,7 +7,8 @@ use std::sync::Arc;
 
 use raftcore::Storage;
 use raftcore_host::engine::Engine;
-use raftcore_host::{Error, ErrorKind, Host, Restored, restore_backup, restore_backup_on};
+use raftcore_host::{Error, ErrorKind, Host, Restored};
+use raftcore_host::{restore_backup, restore_backup_on, restore_backups};
 use raftcore_log::{Folder, Options, PowerLoss, SimDisk, inspect};
 
 use crate::backups::backup_of;
@@ -278,6 +279,28 @@ fn a_power_loss_at_any_write_leaves_a_whole_group_or_one_that_can_be_restored() 
         failures += 1;
     }
     assert!(failures > 3, "{failures}");
+}
+
+#[test]
+fn a_set_with_a_flawed_backup_restores_no_group_and_one_that_crashed_opens_none() {
+    let old = Cluster::founded(&[1]);
+    let others = [2, 3].map(|id| old.hosts[&1].0.group(id, Box::new(List::default())).unwrap());
+    let (first, [second, third]) = (backup_of(old.group(1)), others.each_ref().map(backup_of));
+    let (new, crashed) = (Cluster::new(&[1]), Cluster::new(&[1]));
+    let (path, copied) = (new.path(1), crashed.path(1));
+    let restore = |mut second: &mut dyn Read, path: &Path| {
+        restore_backups(&mut [&mut &first[..], &mut second, &mut &third[..]], path, (1, &alone()))
+    };
+    restore(&mut second[..second.len() - 1].chain(Crash(&path, &copied)), &path).unwrap_err();
+    assert!(!path.exists());
+
+    let host = Host::open(&copied, &crashed.founder_options(1)).unwrap();
+    for id in 1..=3 {
+        let error = host.group(id, Box::new(List::default())).unwrap_err();
+        assert!(error.reason.contains("restore the backup again"), "group {id}: {error}");
+    }
+    wait_for("the host to close", || host.try_close().is_ok());
+    assert_eq!(restore(&mut &second[..], &copied).unwrap().len(), 3);
 }
 
 #[test]

@@ -7,8 +7,10 @@ pub(crate) mod source;
 use std::io::{self, Read};
 
 use raftcore::Term;
+use raftcore_log::Folder;
 
 use super::formats::backup::{Flaw, Header, Reader};
+use super::formats::records::{GroupRecords, HOST_GROUP};
 use super::state::{State, prefix};
 use crate::error::{Error, ErrorKind};
 
@@ -23,6 +25,22 @@ const MAX_CLOCK_TERM: u64 = 1 << 52;
 /// passes its elections. The clock also passes its restores and recoveries.
 pub(crate) fn raised_term(known: Term, time: u64) -> Term {
     Term(known.0.saturating_add(TERM_STEP).max(time.min(MAX_CLOCK_TERM)))
+}
+
+/// Whether a backup of the whole folder needs a group: the folder is a member of it, or is on its
+/// way to be one. A group that was deleted or left is not needed, and one that is unreadable is.
+pub(crate) fn is_stored(folder: &Folder, group: u64) -> bool {
+    let is_gone =
+        |it: GroupRecords| it.seat.is_none() && !it.is_restoring && !it.tombstones.is_empty();
+    let is_kept = |storage| !GroupRecords::read(&storage).is_ok_and(is_gone);
+    group != HOST_GROUP.0 && folder.group(group).is_ok_and(is_kept)
+}
+
+/// For the tool: the groups that a backup of the whole folder needs, sorted.
+#[doc(hidden)]
+#[must_use]
+pub fn stored_groups(folder: &Folder) -> Vec<u64> {
+    folder.groups().into_iter().filter(|group| is_stored(folder, *group)).collect()
 }
 
 /// A backup of which only the header is read. It holds little memory.

@@ -43,6 +43,13 @@ impl Source {
         })
     }
 
+    /// Gives the backup the time of the snapshot's last command, and returns that time.
+    pub(crate) fn backdate(&mut self) -> Result<u64, Error> {
+        self.header.time = read_state(&mut self.snapshot).map_err(unreadable)?.time;
+        self.snapshot.seek_to(0);
+        Ok(self.header.time)
+    }
+
     /// Writes the backup. Returns the number of commands that it contains.
     pub(crate) fn write(mut self, out: &mut dyn Write) -> Result<u64, Error> {
         let commands = read_state(&mut self.snapshot).map_err(unreadable)?.commands;

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use crate::engine::backups::is_stored;
 use crate::engine::context::Context;
 use crate::engine::group::Group;
 use crate::engine::id_map::IdMap;
@@ -129,6 +130,7 @@ impl Groups {
                 slot.alarm = alarm;
             }
             if is_closed {
+                context.out.board.set_stored(id.0, is_stored(&context.disk.folder, id.0));
                 context.out.publish_closed(id);
                 self.ticked.remove(&id);
                 self.all.remove(&id);

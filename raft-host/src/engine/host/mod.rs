@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use raftcore_log::Folder;
 
+use super::backups::stored_groups;
 use super::board::Board;
 use super::context::{Context, Settings};
 use super::disk::Disk;
@@ -188,6 +189,9 @@ impl Engine {
             have_members_changed: false,
             seed,
         };
+        for group in stored_groups(&context.disk.folder) {
+            context.out.board.set_stored(group, true);
+        }
         Ok(Self {
             context,
             groups: Groups::default(),

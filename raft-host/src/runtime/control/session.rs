@@ -67,6 +67,9 @@ fn status(link: &Link, wanted: &[u64]) -> String {
         link.metrics();
     let is_wanted = |group| wanted.is_empty() || wanted.contains(&group);
     groups.retain(|status| is_wanted(status.group));
+    let is_open = |group: &u64| groups.binary_search_by_key(group, |it| it.group).is_ok();
+    let unopened = link.board.stored().into_iter().filter(|it| is_wanted(*it) && !is_open(it));
+    let unopened: Vec<u64> = unopened.collect();
     // A host that was removed stays unconnected. Before a group has members, any host may be one.
     let is_needed = |host| {
         let mut tables = groups.iter().map(|group| &group.members);
@@ -88,6 +91,7 @@ fn status(link: &Link, wanted: &[u64]) -> String {
         ("warnings", &warnings),
         ("connection_errors", &connection_errors),
         ("groups", &json::array(&groups)),
+        ("unopened_groups", &json::array(&unopened)),
     ])
 }
 

@@ -1,0 +1,111 @@
+//! The list in a folder of backups, which says what belongs to the set.
+//!
+//! It has a title, a line for each file with its length and its checksum, and a last line with the
+//! number of files. That checksum is the last one in the backup, which covers all before it.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+use std::fs::{self, File};
+use std::io::{self, Read, Seek, SeekFrom};
+use std::path::Path;
+
+use crate::failure::{Failure, Result};
+use crate::output::all_named;
+
+/// It sorts before the backups, so a copy that was interrupted is likely to have it.
+pub(crate) const FILE: &str = "contents.txt";
+const TITLE: &str = "raftcore backups 1";
+
+/// What tells one intact backup from another.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Fingerprint {
+    bytes: u64,
+    checksum: u32,
+}
+
+impl Fingerprint {
+    pub(crate) fn of(mut backup: &File) -> io::Result<Self> {
+        let mut last = [0; 4];
+        let bytes = backup.seek(SeekFrom::End(-4))? + 4;
+        backup.read_exact(&mut last)?;
+        Ok(Self { bytes, checksum: u32::from_le_bytes(last) })
+    }
+}
+
+/// The backups of a set, by the names of their files.
+#[derive(Default, PartialEq, Eq, Debug)]
+pub(crate) struct Contents(pub(crate) BTreeMap<String, Fingerprint>);
+
+impl Contents {
+    pub(crate) fn encode(&self) -> String {
+        let mut text = format!("{TITLE}\n");
+        for (name, Fingerprint { bytes, checksum }) in &self.0 {
+            let _ = writeln!(text, "{name} {bytes} {checksum:08x}");
+        }
+        text + &format!("end {}\n", self.0.len())
+    }
+
+    /// A copy in text mode may have changed the ends of the lines.
+    fn decode(text: &str) -> Option<Self> {
+        let text = text.trim_start_matches('\u{feff}').trim_start().strip_prefix(TITLE)?;
+        let words: Vec<&str> = text.strip_prefix(char::is_whitespace)?.split_whitespace().collect();
+        let (lines, ["end", count]) = words.as_chunks() else { return None };
+        let entry = |[name, bytes, checksum]: &[&str; 3]| {
+            let (bytes, checksum) = (bytes.parse().ok()?, u32::from_str_radix(checksum, 16).ok()?);
+            Some(((*name).to_owned(), Fingerprint { bytes, checksum }))
+        };
+        let files: BTreeMap<_, _> = lines.iter().map(entry).collect::<Option<_>>()?;
+        (count.parse() == Ok(files.len())).then_some(Self(files))
+    }
+
+    /// `None` if the folder has no list, as those of earlier releases.
+    pub(crate) fn read(folder: &Path) -> Result<Option<Self>> {
+        let path = folder.join(FILE);
+        if path.symlink_metadata().is_err_and(|it| it.kind() == io::ErrorKind::NotFound) {
+            return Ok(None);
+        }
+        let bytes = fs::read(&path).map_err(|error| Failure::at(&path, error))?;
+        let cause = "this list is unfinished, damaged or of a later release";
+        let contents = str::from_utf8(&bytes).ok().and_then(Self::decode);
+        contents.map(Some).ok_or_else(|| refusal(&path, cause))
+    }
+
+    /// Fails unless a folder's backups have exactly the listed names.
+    pub(crate) fn check_names(&self, folder: &Path, sorted: &[String]) -> Result<()> {
+        let missing: Vec<_> =
+            self.0.keys().filter(|it| sorted.binary_search(it).is_err()).collect();
+        let foreign: Vec<_> = sorted.iter().filter(|it| !self.0.contains_key(*it)).collect();
+        let mut causes = Vec::new();
+        if !missing.is_empty() {
+            causes.push(format!("the folder lacks {}", all_named("file", &missing)));
+        }
+        if !foreign.is_empty() {
+            causes.push(format!("{FILE} does not list {}", all_named("file", &foreign)));
+        }
+        if causes.is_empty() { Ok(()) } else { Err(refusal(folder, &causes.join(", and "))) }
+    }
+}
+
+/// The failure for a set that is not what its list says.
+pub(crate) fn refusal(path: &Path, cause: &str) -> Failure {
+    let cure = format!(
+        "copy the backups again, or use another set. To take the files as they are, remove {FILE}"
+    );
+    Failure::at(path, format!("{cause}: {cure}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_list_is_read_back_also_from_windows_but_not_when_it_is_cut() {
+        let file = |id| (format!("group-{id}.backup"), Fingerprint { bytes: id, checksum: 0xabc });
+        let contents = Contents((1..=12).map(file).collect());
+        let text = contents.encode();
+        assert!((0..text.len() - 1).all(|end| Contents::decode(&text[..end]).is_none()));
+        assert_eq!(Contents::decode(&text.replace("backups 1", "backups 12")), None);
+        let from_windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
+        assert_eq!(Contents::decode(&from_windows), Some(contents));
+    }
+}

@@ -1,0 +1,130 @@
+//! A host's groups are one set, in `backup --to-folder` and in `restore`.
+
+use std::fs;
+use std::time::UNIX_EPOCH;
+
+use raftcore_host::check_backup;
+
+use crate::backups::NEW;
+use crate::support::Site;
+
+/// With a command in each of three groups, and their backups in `all`.
+pub(crate) fn backed_up() -> Site {
+    let site = Site::started(3);
+    (1..=3).for_each(|group| site.write(1, group, &format!("in {group}")));
+    site.until("backup 1 --to-folder all");
+    site
+}
+
+#[test]
+fn a_backup_of_all_groups_names_those_that_are_unopened_closed_or_stopped() {
+    let mut site = Site::started(5);
+    site.stop(1);
+    site.groups = 4;
+    site.start(1);
+    site.until("ready 1 --wait");
+    site.group(1, 4).close().unwrap();
+    site.group(1, 3).delete().unwrap();
+    let _ = site.group(1, 2).propose("fail");
+    site.until_it("alive 1", |ran| ran.code == 1);
+    let refused = site.expect(1, "backup 1 --to-folder all");
+    refused.says("has not opened groups 4, 5, and the host has stopped in group 2.");
+    assert!(!site.folder.join("all").exists());
+    assert_eq!(site.until("backup 1 --to-folder all -g 1 --json").each("group"), [1]);
+}
+
+#[test]
+fn a_stopped_hosts_backup_has_all_groups_but_deleted_ones_and_the_time_of_the_snapshot() {
+    let mut site = Site::started(4);
+    site.write(1, 1, "a");
+    site.group(1, 2).delete().unwrap();
+    site.until("snapshot 1 -g 1");
+    let after_snapshot = UNIX_EPOCH.elapsed().unwrap();
+    site.stop(1);
+    site.expect(1, "backup 1 --to-folder all --last-snapshot").says("no snapshot of groups 3, 4.");
+    site.start(1);
+    [3, 4].into_iter().for_each(|group| site.group(1, group).delete().unwrap());
+    site.stop(1);
+    let made = site.expect(0, "backup 1 --to-folder all --last-snapshot --json");
+    assert_eq!(made.each("group"), [1]);
+    let time = check_backup(&mut &site.files("all")["group-1.backup"][..]).unwrap().time;
+    assert!(!time.is_zero() && time <= after_snapshot, "{time:?}");
+}
+
+#[test]
+fn a_host_that_waits_to_join_gives_no_set() {
+    let mut site = Site::new(2);
+    site.start(2);
+    site.expect(1, "backup 2 --to-folder all --timeout 0.05").says("not tried: group 2");
+    site.stop(2);
+    site.expect(1, "backup 2 --to-folder all --last-snapshot").says("groups 1, 2");
+    site.groups = 1;
+    site.start(2);
+    site.expect(1, "backup 2 --to-folder all").says("has not opened group 2");
+}
+
+#[test]
+fn a_missing_foreign_or_exchanged_file_is_noticed_unless_there_is_no_list() {
+    let site = backed_up();
+    site.write(1, 2, "later");
+    site.until("backup 1 --to later -g 2");
+    let (all, later) = (site.files("all"), fs::read(site.folder.join("later")).unwrap());
+    let path = |name| site.folder.join("all").join(name);
+    for (name, bytes, cause) in [
+        ("group-2.backup", None, "lacks file group-2.backup"),
+        ("group-2.backup", Some(&later[..]), "another backup"),
+        ("group-2.backup", Some(&all["group-3.backup"]), "another backup"),
+        ("group-4.backup", Some(&later), "does not list file group-4.backup"),
+        ("contents.txt", Some(&[]), "unfinished"),
+    ] {
+        bytes.map_or_else(|| fs::remove_file(path(name)), |it| fs::write(path(name), it)).unwrap();
+        site.expect(1, "restore --check --from all").says(cause);
+        site.expect(1, &format!("restore new --from all {NEW} --yes")).says(cause);
+        assert!(!site.folder.join("new").exists());
+        let _ = fs::remove_file(path(name));
+        all.iter()
+            .for_each(|(name, it)| fs::write(site.folder.join("all").join(name), it).unwrap());
+    }
+    assert_eq!(site.expect(0, "restore --check --from all").errors, "");
+    site.expect(0, "restore --check --from all/group-1.backup").says("one of 3 backups");
+    fs::remove_file(path("contents.txt")).unwrap();
+    site.expect(0, &format!("restore new --from all {NEW} --yes")).says("has no list");
+}
+
+#[test]
+fn a_restore_can_be_repeated_until_a_group_has_run() {
+    let mut site = backed_up();
+    site.write(1, 2, "later");
+    site.until("backup 1 --to-folder later");
+    site.stop(1);
+    let restore = |from: &str| format!("restore new --from {from} {NEW} --yes");
+    site.expect(0, &restore("all/group-2.backup"));
+    site.expect(1, &restore("later")).says("has group 2 already");
+    assert_eq!(site.expect(0, "log list new --json").each("group"), [2]);
+    for _ in 0..2 {
+        assert_eq!(site.expect(0, &(restore("all") + " --json")).each("index"), [1, 1, 1]);
+    }
+    site.start_with("new", &site.options(1));
+    assert_eq!([1, 2, 3].map(|group| site.read(1, group)), ["in 1", "in 2", "in 3"]);
+    site.stop(1);
+    site.expect(1, &restore("all")).says("it has run");
+}
+
+#[test]
+fn a_tilde_means_the_home_folder_in_every_path() {
+    let mut site = backed_up();
+    site.stop(1);
+    for line in [
+        "backup ~/1 --last-snapshot --to-folder ~/copy",
+        "backup ~/1 --last-snapshot --to ~/one -g 1",
+        &format!("restore ~/new --from ~/copy {NEW} --yes"),
+        "log check ~/new",
+        "certs init ~/ca 1=db1",
+    ] {
+        let ran = site.command(line).env("HOME", &site.folder).output().unwrap();
+        assert!(ran.status.success(), "{line}: {ran:?}");
+    }
+    assert!(!site.folder.join("~").exists());
+    assert_eq!(site.expect(0, "log list new --json").each("group"), [1, 2, 3]);
+    site.expect(2, "status ~nobody/data").says("~user");
+}
