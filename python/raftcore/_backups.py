@@ -129,6 +129,9 @@ def restore_backup(
     groups, repeat it. The other hosts start with empty folders, and join by themselves. The group
     has a new identity, so it never mixes with the old one.
 
+    After a crash in this call, repeat it. That succeeds also if the first call was complete, as
+    long as the group has not run. With several groups, open the host only after the last call.
+
     Raises UsageError when the backup is damaged or cut, when `id` or `members` are wrong, and when
     the folder has the group; StoppedError when the folder is in use or its disk fails. A refusal,
     an exception of the file, and Ctrl-C before the end of the file leave the folder as it was.

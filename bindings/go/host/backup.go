@@ -56,6 +56,9 @@ type Restored struct {
 // groups, repeat it on the same folder. Then open this host, and the others on empty folders: they
 // join by themselves. A [Durable] state machine starts with an empty database on every host.
 //
+// After a crash in this call, repeat it. That succeeds also if the first call was complete, as
+// long as the group has not run. With several groups, start the host only after the last call.
+//
 // The error is [ErrMisuse] if the backup is damaged or cut, if id or members are wrong, and if the
 // folder has the group or belongs to another host. An error of r or of ctx is [ErrNotAccepted], and
 // wraps that error. These change nothing.

@@ -61,6 +61,8 @@ fn a_host_that_waits_to_join_gives_no_set() {
     site.groups = 1;
     site.start(2);
     site.expect(1, "backup 2 --to-folder all").says("has not opened group 2");
+    site.group(2, 1).delete().unwrap();
+    site.expect(1, "backup 2 --to-folder all").says("has not opened group 2.");
 }
 
 #[test]

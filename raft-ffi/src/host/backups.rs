@@ -112,6 +112,9 @@ sized!(raftcore_restored);
 /// groups, repeat it on the same folder. Then start this host, and the others on empty folders:
 /// they join by themselves. A durable state machine starts with an empty database on every host.
 ///
+/// After a crash in this call, repeat it. That succeeds also if the first call was complete, as
+/// long as the group has not run. With several groups, start the host only after the last call.
+///
 /// RAFTCORE_ERR_MISUSE when the backup is damaged or cut, when id or members are wrong, and when
 /// the folder has the group or belongs to another host. RAFTCORE_ERR_NOT_ACCEPTED when source
 /// fails. These change nothing. RAFTCORE_ERR_CANNOT_CONTINUE when the folder is in use or its disk

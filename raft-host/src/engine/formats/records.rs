@@ -314,6 +314,10 @@ impl GroupRecords {
         let mut records = Self::read(&folder.group(group.0)?)?;
         records.vacate();
         folder.delete_group(group.0)?;
+        if records.tombstones.is_empty() {
+            // Empty records would look like those of a group that waits to join.
+            return Ok(());
+        }
         let storage = folder.create_group(group.0, ConfState::default())?;
         Self { tombstones: records.tombstones, ..Self::default() }.write(&storage)
     }
