@@ -532,13 +532,15 @@ typedef struct raftcore_recoveries {
 /// folders, and writes to out which they are. The hosts must be stopped, and those that are lost
 /// must never run again.
 ///
-/// Each group that still has a quorum among the folders stays as it is. Of the others, the member
-/// with the newest log becomes the only one, with a new identity. What only lost members had is
-/// lost, even if it was acknowledged. In the other folders the group is deleted. Start the hosts
-/// again, and add them to the group by raftcore_group_add_member.
+/// Each group that still has a quorum among the folders stays as it is. Of the others, the intact
+/// member with the newest log becomes the only one, with a new identity. What it lacks is lost,
+/// even if it was acknowledged. The other folders give the group up, after each was copied into its
+/// subfolder set-aside-1, or the next free number. Start the hosts again, add them to the group by
+/// raftcore_group_add_member, and then delete those copies. A group that no survivor can continue
+/// is left out, and named on standard error.
 ///
-/// The caller owns the list and frees it with raftcore_recoveries_destroy. When the call fails,
-/// what was recovered before stays so, and it can be repeated.
+/// The caller owns the list and frees it with raftcore_recoveries_destroy. After an error or an
+/// interruption, repeat the call: until then no host starts on a folder that is half done.
 raftcore_status raftcore_host_recover_lost_quorum(const char *const *folders,
                                                   size_t count,
                                                   raftcore_recoveries **out,
@@ -1276,18 +1278,19 @@ raftcore_status raftcore_group_skip_command_async(raftcore_group *group,
 
 /// Writes to out a report on the folder of a stopped host: a few lines of ASCII text, with nothing
 /// of the state. The caller owns the buffer and frees it with raftcore_buffer_free.
-/// RAFTCORE_ERR_CANNOT_CONTINUE when path holds no log, or the folder is damaged or in use.
+/// RAFTCORE_ERR_CANNOT_CONTINUE when path holds no log, or the log is damaged or in use.
 raftcore_status raftcore_host_inspect_survivor(const char *path,
                                                raftcore_buffer *out,
                                                raftcore_error *error);
 
-/// As raftcore_host_recover_lost_quorum, for the folder at path and the reports of the other
+/// As raftcore_host_recover_lost_quorum, for the folder at path and the reports of all
 /// survivors, in any order. Each machine comes to the same decision. A survivor without a report
 /// counts as lost. It writes to out the groups that continue in this folder. The caller owns the
 /// list and frees it with raftcore_recoveries_destroy.
 ///
 /// RAFTCORE_ERR_MISUSE for a report that is cut, changed, known to be outdated, or of another
-/// history of a group: nothing is changed then. After an error of the folder, repeat the call.
+/// history of a group: nothing is changed then. After an error of the folder or an interruption,
+/// repeat the call. If it was complete, that changes nothing and returns the same.
 raftcore_status raftcore_host_recover_survivor(const char *path,
                                                const raftcore_slice *reports,
                                                size_t count,

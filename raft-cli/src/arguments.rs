@@ -140,10 +140,10 @@ fn restore() -> Command {
 }
 
 fn recover() -> Command {
-    let reports = Arg::new("REPORT").help("Files with the reports of all other survivors");
+    let reports = Arg::new("REPORT").help("Files with the reports of all survivors");
     family("recover", "Recover groups that have lost their quorum for good").subcommands([
         on_host("inspect", "Print the report of a stopped survivor, for the other survivors"),
-        on_host("continue", "Continue with the newest log; run it on every stopped survivor")
+        on_host("continue", "Continue with the best log; run it on every stopped survivor")
             .arg(reports.value_parser(place(paths::other)).num_args(0..)),
     ])
 }

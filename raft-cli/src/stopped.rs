@@ -45,6 +45,23 @@ impl Stopped {
         Ok(folder)
     }
 
+    /// The same for a recovery, which can do without a snapshot whose file is lost.
+    pub(crate) fn read_survivor(&self) -> Result<Folder> {
+        let _progress = Progress::start("reading the log", 0);
+        let mut options = Options::default();
+        options.allows_lost_snapshots = true;
+        Folder::open_on(Arc::new(ReadOnly(self.path.clone())), &options).map_err(|error| {
+            let cure = "Recover the other survivors without this folder: it counts as lost. If \
+                        there are none, use `raftcore restore`";
+            match error.kind {
+                ErrorKind::Damaged | ErrorKind::MissingFile if check_unused(&self.path).is_ok() => {
+                    Failure::at(&self.path, format!("{error}. {cure}"))
+                }
+                _ => self.unreadable(&error),
+            }
+        })
+    }
+
     /// The chosen groups of a folder that [`read`](Self::read) has opened.
     pub(crate) fn groups(&self, folder: &Folder) -> Vec<u64> {
         folder.groups().into_iter().filter(|group| *group != 0 && self.is_wanted(*group)).collect()

@@ -153,7 +153,8 @@ pub use crate::recover::{
 };
 #[doc(hidden)]
 pub use crate::recover::{
-    inspect_survivor_on, plan_recovery_on, recover_lost_quorum_on, reporting_hosts,
+    RecoveryPlan, Rejoining, inspect_survivor_on, open_survivor, plan_recovery_on,
+    recover_lost_quorum_on, recover_survivor_on, reporting_hosts,
 };
 pub use crate::restore::{Restored, restore_backup};
 #[doc(hidden)]

@@ -35,11 +35,17 @@ pub(crate) fn receiver(host: u64) -> OnEvent {
     let filter = Mutex::<Filter>::default();
     Arc::new(move |event| {
         let needs_attention = lock(&filter).needs_attention(event, Instant::now());
-        if needs_attention && is_usable() {
-            // One write keeps the line whole. A failure cannot be reported anywhere.
-            let _ = io::stderr().write_all(format!("raftcore: host {host}: {event}\n").as_bytes());
+        if needs_attention {
+            write_line(&format!("host {host}: {event}"));
         }
     })
+}
+
+pub(crate) fn write_line(line: &str) {
+    if is_usable() {
+        // One write keeps the line whole. A failure cannot be reported anywhere.
+        let _ = io::stderr().write_all(format!("raftcore: {line}\n").as_bytes());
+    }
 }
 
 #[cfg(unix)]

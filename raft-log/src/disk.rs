@@ -62,6 +62,21 @@ pub trait Disk: Send + Sync {
         None
     }
 
+    /// Opens a subfolder, and creates it durably if it does not exist. `None` on a disk that has
+    /// no subfolders.
+    #[doc(hidden)]
+    fn subfolder(&self, name: &str) -> Option<io::Result<Arc<dyn Disk>>> {
+        let _ = name;
+        None
+    }
+
+    /// Gives a file a second name: the same one in a subfolder.
+    #[doc(hidden)]
+    fn link(&self, name: &str, subfolder: &str) -> io::Result<()> {
+        let _ = (name, subfolder);
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
     /// Runs slow work that no sync should wait for. A real disk uses a thread. The default runs it
     /// at once, which keeps a simulated disk deterministic.
     fn spawn(&self, work: Box<dyn FnOnce() + Send>) {

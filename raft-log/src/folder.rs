@@ -48,6 +48,9 @@ pub struct Options {
     /// Whether the reserve is filled up only if the next snapshot still has room then.
     #[doc(hidden)]
     pub keeps_snapshot_room: bool,
+    /// Whether the folder opens although the file of a snapshot is missing or cut short.
+    #[doc(hidden)]
+    pub allows_lost_snapshots: bool,
 }
 
 impl Default for Options {
@@ -59,6 +62,7 @@ impl Default for Options {
             blocking_reads: true,
             log: None,
             keeps_snapshot_room: false,
+            allows_lost_snapshots: false,
         }
     }
 }

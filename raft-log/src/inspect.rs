@@ -60,6 +60,7 @@ pub fn inspect(path: impl AsRef<Path>, reads_snapshots: bool) -> Result<Report, 
 pub fn inspect_disk(disk: &dyn Disk, reads_snapshots: bool) -> Result<Report, Error> {
     let names = disk.list().map_err(|error| Error::io("", error))?;
     let (identity, log) = Log::verify(disk, &names)?;
+    log.check_snapshots(disk)?;
     let mut groups = Vec::new();
     for (&id, group) in &log.groups {
         if let Some(stored) = group.snapshot.as_ref().filter(|_| reads_snapshots) {

@@ -56,6 +56,7 @@
 mod background;
 mod batch;
 mod buffer;
+mod copy;
 mod disk;
 mod error;
 mod folder;
@@ -81,6 +82,8 @@ use std::path::Path;
 
 use raftcore::ConfState;
 
+#[doc(hidden)]
+pub use crate::copy::subfolder;
 pub use crate::disk::{Disk, DiskFile};
 pub use crate::error::{Error, ErrorKind};
 pub use crate::folder::{Folder, LogLine, Metrics, Options};

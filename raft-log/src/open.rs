@@ -38,6 +38,9 @@ pub(crate) fn open(disk: Arc<dyn Disk>, mut options: Options) -> Result<Shared, 
         names = disk.list().map_err(failed)?;
     }
     let (identity, log) = Log::verify(&*disk, &names)?;
+    if !options.allows_lost_snapshots {
+        log.check_snapshots(&*disk)?;
+    }
     // The last process may have ended between naming a file and syncing that name.
     disk.sync().map_err(failed)?;
     let writer = log.repair(identity)?;
@@ -171,14 +174,13 @@ pub(crate) struct Unfinished {
 }
 
 impl Log {
-    /// Reads a folder with these files, and verifies that it is whole. Changes nothing.
+    /// Reads a folder with these files, and verifies that the log is whole. Changes nothing.
     pub(crate) fn verify(disk: &dyn Disk, names: &[String]) -> Result<(Identity, Self), Error> {
         let identity = Identity::read(disk)?;
         let numbers = segment_numbers(names)?;
         identity.check_last_file(disk, &numbers)?;
         let log = Self::read(disk, &numbers)?;
         identity.check_last_batch(disk, log.next_batch)?;
-        log.check_snapshots(disk)?;
         Ok((identity, log))
     }
 
@@ -328,7 +330,7 @@ impl Log {
     }
 
     /// Checks that each snapshot file that a group refers to exists.
-    fn check_snapshots(&self, disk: &dyn Disk) -> Result<(), Error> {
+    pub(crate) fn check_snapshots(&self, disk: &dyn Disk) -> Result<(), Error> {
         for (&id, group) in &self.groups {
             let Some(stored) = &group.snapshot else { continue };
             snapshot::check_file(disk, stored)

@@ -273,6 +273,20 @@ impl Disk for RealDisk {
         self.directory.free_bytes()
     }
 
+    fn subfolder(&self, name: &str) -> Option<io::Result<Arc<dyn Disk>>> {
+        let open = || -> io::Result<Arc<dyn Disk>> {
+            let disk = Self::open(&self.path_of(name)?).map_err(Error::into_io)?;
+            // An interrupted call may have created it.
+            self.sync()?;
+            Ok(Arc::new(disk))
+        };
+        Some(open())
+    }
+
+    fn link(&self, name: &str, subfolder: &str) -> io::Result<()> {
+        fs::hard_link(self.path_of(name)?, self.path.join(subfolder).join(name))
+    }
+
     fn random(&self) -> u64 {
         // Its keys come from the operating system's randomness.
         RandomState::new().hash_one(std::process::id())

@@ -71,11 +71,12 @@ pub(crate) struct SnapshotFiles {
 impl SnapshotFiles {
     /// For a folder with these files and groups.
     pub(crate) fn new(names: &[String], groups: &Groups) -> Self {
-        let last = names.iter().filter_map(|name| number(name)).max();
         let mut shared = BTreeMap::new();
         for stored in groups.values().filter_map(|group| group.snapshot.as_ref()) {
             *shared.entry(stored.file).or_default() += 1;
         }
+        // A record may refer to a file that is lost.
+        let last = names.iter().filter_map(|name| number(name)).chain(shared.keys().copied()).max();
         shared.retain(|_, groups| *groups > 1);
         let next_number = last.map_or(1, |last| last + 1);
         Self { next_number, staged: BTreeMap::new(), shared, unfinished_bytes: 0 }

@@ -477,6 +477,18 @@ impl GroupStorage {
         }
     }
 
+    /// Whether the file of the stored snapshot is missing or cut short, so that the folder opens
+    /// only with [`allows_lost_snapshots`](crate::Options::allows_lost_snapshots).
+    #[doc(hidden)]
+    pub fn is_snapshot_lost(&self) -> Result<bool, Error> {
+        let shared = &self.folder.shared;
+        let stored = lock(&shared.state).group(self.id)?.snapshot.clone();
+        match stored.map(|stored| snapshot::check_file(&*shared.disk, &stored)) {
+            Some(Err(error)) if error.os_error().is_some() => Err(shared.locate(error)),
+            checked => Ok(matches!(checked, Some(Err(_)))),
+        }
+    }
+
     /// Calls `write` with a snapshot that this group may adopt: it is newer than the stored one,
     /// and its file is whole and belongs to this group.
     fn adopt(

@@ -14,9 +14,12 @@ type Recovered struct {
 // RecoverLostQuorum lets groups go on that have lost more members than they can, with the survivors
 // in these folders. The hosts must be stopped, and those that are lost must never run again.
 //
-// Each group that still has a quorum among the folders stays as it is. Of the others, the member
-// with the newest log becomes the only one. What only lost members had is lost, even if it was
-// acknowledged. Open the hosts again, and add them to the group by [Group.AddMember].
+// Each group that still has a quorum among the folders stays as it is. Of the others, the intact
+// member with the newest log becomes the only one. What it lacks is lost, even if it was
+// acknowledged. The other folders give the group up, after each was copied into its subfolder
+// set-aside-1, or the next free number. Open the hosts again, add them to the group by
+// [Group.AddMember], and then delete those copies. A group that no survivor can continue is left
+// out, and named on standard error. After an interruption, repeat the call.
 func RecoverLostQuorum(folders ...string) ([]Recovered, error) {
 	list, err := capi.RecoverLostQuorum(folders)
 	var recovered []Recovered

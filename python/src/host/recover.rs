@@ -25,9 +25,11 @@ value! {
 /// The hosts must be stopped, and those that are lost must never run again.
 ///
 /// A group that still has a quorum among the folders stays as it is. In each other group, the
-/// member with the newest log becomes the only one, and the other folders drop the group. What only
-/// lost members had is lost, even if it was acknowledged. Open the hosts again, and add them with
-/// `Group.add_member`.
+/// intact member with the newest log becomes the only one. What it lacks is lost, even if it was
+/// acknowledged. The other folders give the group up, after each was copied into its subfolder
+/// `set-aside-1`, or the next free number. Open the hosts again, add them with `Group.add_member`,
+/// and then delete those copies. A group that no survivor can continue is left out, and named on
+/// standard error.
 ///
 /// Raises StoppedError when a folder has no log or is in use. The call can be repeated.
 #[pyfunction]
@@ -44,7 +46,7 @@ pub(crate) fn recover_lost_quorum(folders: &Bound<'_, PyAny>) -> PyResult<Vec<Re
 /// Returns a report on the folder of a stopped host, for `recover_survivor` on the other survivors.
 /// It is a few lines of text, and has nothing of the state.
 ///
-/// Raises StoppedError when the folder has no log, is damaged or is in use.
+/// Raises StoppedError when the folder has no log, or the log is damaged or in use.
 #[pyfunction]
 pub(crate) fn inspect_survivor(folder: &Bound<'_, PyAny>) -> PyResult<String> {
     let (py, folder) = (folder.py(), path("folder", folder)?);
@@ -56,8 +58,8 @@ pub(crate) fn inspect_survivor(folder: &Bound<'_, PyAny>) -> PyResult<String> {
 /// this folder.
 ///
 /// Stop all survivors, and call `inspect_survivor` on each. Then call this on each, with the
-/// reports of the others: all come to the same decision. A survivor without a report counts as
-/// lost. Where a group continues, `Group.add_member` adds the others.
+/// reports of all of them: all come to the same decision. A survivor without a report counts as
+/// lost. Where a group continues, `Group.add_member` adds the others. The call can be repeated.
 ///
 /// Raises UsageError for a report that is cut, changed or outdated, and changes nothing then.
 #[pyfunction]

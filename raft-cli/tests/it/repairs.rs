@@ -72,10 +72,41 @@ fn a_survivor_continues_alone_after_the_question() {
     assert_eq!(asked.each("action"), ["continue"]);
     assert!(site.files("1") == before);
     site.expect(0, "recover continue 1 --yes").says("continues group 1 alone");
-    site.expect(1, "recover continue 1 own --yes").says("may be recovered already");
+    site.expect(0, "recover continue 1 own").says("was complete already");
     site.start(1);
     site.write(1, 1, "b");
     assert_eq!(site.read(1, 1), "ab");
+}
+
+#[test]
+fn a_lost_snapshot_is_set_aside_and_the_printed_command_adds_its_host_again() {
+    let mut site = Site::started(1);
+    site.join(2);
+    site.write(2, 1, "a");
+    site.until("snapshot 2");
+    let add = |site: &Site| format!("members add 1 2 {} --group 1 --wait", site.address(2));
+    let printed = format!("raftcore {}", add(&site));
+    [1, 2].into_iter().for_each(|host| site.stop(host));
+    for name in site.files("2").keys().filter(|name| name.ends_with(".snapshot")) {
+        fs::write(site.folder.join("2").join(name), "cut").unwrap();
+    }
+    // One is saved by PowerShell, and one is copied from a chat.
+    let one = format!("\u{feff}{}", site.expect(0, "recover inspect 1 --json").text());
+    let one: Vec<u8> = one.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    fs::write(site.folder.join("one"), one).unwrap();
+    let two = site.expect(0, "recover inspect 2");
+    two.says("snapshot lost");
+    fs::write(site.folder.join("two"), format!("```text\n{}```\n", two.text())).unwrap();
+
+    let left = site.expect(0, "recover continue 2 one two --yes");
+    left.says("raftcore recover continue FOLDER one two");
+    left.says("rm -r 2/set-aside-1");
+    assert_eq!(site.expect(0, "recover inspect 2/set-aside-1").bytes, two.bytes);
+    site.expect(0, "recover continue 1 one two --yes").says(&printed);
+    [1, 2].into_iter().for_each(|host| site.start(host));
+    // A host gets another port at each start.
+    site.until(&add(&site));
+    assert_eq!(site.read(2, 1), "a");
 }
 
 #[test]

@@ -236,13 +236,15 @@ pub struct raftcore_recoveries {
 /// folders, and writes to out which they are. The hosts must be stopped, and those that are lost
 /// must never run again.
 ///
-/// Each group that still has a quorum among the folders stays as it is. Of the others, the member
-/// with the newest log becomes the only one, with a new identity. What only lost members had is
-/// lost, even if it was acknowledged. In the other folders the group is deleted. Start the hosts
-/// again, and add them to the group by raftcore_group_add_member.
+/// Each group that still has a quorum among the folders stays as it is. Of the others, the intact
+/// member with the newest log becomes the only one, with a new identity. What it lacks is lost,
+/// even if it was acknowledged. The other folders give the group up, after each was copied into its
+/// subfolder set-aside-1, or the next free number. Start the hosts again, add them to the group by
+/// raftcore_group_add_member, and then delete those copies. A group that no survivor can continue
+/// is left out, and named on standard error.
 ///
-/// The caller owns the list and frees it with raftcore_recoveries_destroy. When the call fails,
-/// what was recovered before stays so, and it can be repeated.
+/// The caller owns the list and frees it with raftcore_recoveries_destroy. After an error or an
+/// interruption, repeat the call: until then no host starts on a folder that is half done.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_host_recover_lost_quorum(
     folders: *const *const c_char,

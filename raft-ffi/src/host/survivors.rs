@@ -19,7 +19,7 @@ use crate::host::options::misuse;
 
 /// Writes to out a report on the folder of a stopped host: a few lines of ASCII text, with nothing
 /// of the state. The caller owns the buffer and frees it with raftcore_buffer_free.
-/// RAFTCORE_ERR_CANNOT_CONTINUE when path holds no log, or the folder is damaged or in use.
+/// RAFTCORE_ERR_CANNOT_CONTINUE when path holds no log, or the log is damaged or in use.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_host_inspect_survivor(
     path: *const c_char,
@@ -34,13 +34,14 @@ pub unsafe extern "C" fn raftcore_host_inspect_survivor(
     })
 }
 
-/// As raftcore_host_recover_lost_quorum, for the folder at path and the reports of the other
+/// As raftcore_host_recover_lost_quorum, for the folder at path and the reports of all
 /// survivors, in any order. Each machine comes to the same decision. A survivor without a report
 /// counts as lost. It writes to out the groups that continue in this folder. The caller owns the
 /// list and frees it with raftcore_recoveries_destroy.
 ///
 /// RAFTCORE_ERR_MISUSE for a report that is cut, changed, known to be outdated, or of another
-/// history of a group: nothing is changed then. After an error of the folder, repeat the call.
+/// history of a group: nothing is changed then. After an error of the folder or an interruption,
+/// repeat the call. If it was complete, that changes nothing and returns the same.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_host_recover_survivor(
     path: *const c_char,

@@ -8,6 +8,7 @@ use raftcore_log::{Error, ErrorKind, Folder, GroupStorage};
 
 use super::failure::Failure;
 use super::formats::records::{GroupRecords, HOST_GROUP, HostRecords, Incarnation};
+use super::formats::recovery::Unfinished;
 use super::ids::{FolderId, GroupId, GroupIdentity, HostId};
 use super::space::Space;
 use crate::options::Options;
@@ -79,6 +80,9 @@ impl Disk {
         // A folder of version 1 names its host only if that was a founder.
         if let Some(owner) = owner.or(founder).filter(|owner| *owner != host) {
             return Err(Failure::WrongHost { owner, opener: host });
+        }
+        if Unfinished::read(&records)?.is_some() {
+            return Err(Failure::RecoveryInterrupted);
         }
         if let Some(reason) = refusal {
             return Err(Failure::OldCopy(reason));

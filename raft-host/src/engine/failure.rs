@@ -45,6 +45,8 @@ pub(crate) enum Failure {
     OldCopy(String),
     /// The restore of a backup into this folder has not ended.
     RestoreInterrupted,
+    /// The recovery of a lost quorum has begun in this folder, and has not ended.
+    RecoveryInterrupted,
     /// The removal of this member is settled.
     Removed,
     /// The program has closed the group.
@@ -117,6 +119,10 @@ impl fmt::Display for Failure {
             Self::RestoreInterrupted => f.write_str(
                 "the restore of a backup into this folder was interrupted: stop the host, and \
                  restore the backup again",
+            ),
+            Self::RecoveryInterrupted => f.write_str(
+                "the recovery of a lost quorum was interrupted in this folder, or has set it \
+                 aside: run the recovery again, with the same reports or folders",
             ),
             Self::Removed => f.write_str(
                 "this host was removed from the group. To join it again, add it, and restart it or \

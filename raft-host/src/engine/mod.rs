@@ -30,6 +30,7 @@ mod disk;
 
 mod backups;
 mod machine;
+mod replay;
 
 mod jobs;
 
@@ -56,14 +57,18 @@ pub(crate) use self::backups::source::Source;
 pub use self::backups::stored_groups;
 pub(crate) use self::backups::{Opened, Unread, raised_term};
 pub(crate) use self::board::Board;
+pub(crate) use self::disk::open_group;
 pub use self::environment::{Ask, Environment, Operation, OperationKind, Request};
 pub(crate) use self::failure::{guarded, panic_text};
 pub(crate) use self::formats::command::MAX_REQUEST_ID_BYTES;
 pub use self::formats::command::{CommandKind, MAX_COMMAND_BYTES, add_member, session_command};
+pub(crate) use self::formats::decision::Decision as LoggedDecision;
 pub(crate) use self::formats::records::{GroupRecords, HOST_GROUP, HostRecords, Seat};
+pub(crate) use self::formats::recovery::{Continued, LastRecovery, Unfinished};
 pub(crate) use self::formats::repairs::Repairs;
 pub use self::host::Engine;
 pub(crate) use self::host::check_host_id;
-pub(crate) use self::ids::{GroupId, GroupIdentity, HostId, MemberId};
+pub(crate) use self::ids::{Endpoint, FolderId, GroupId, GroupIdentity, HostId, MemberId};
 pub use self::jobs::{Done, Job};
 pub use self::machine::read::Reader;
+pub(crate) use self::replay::Replay;

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use raftcore::{Position, Term};
+use raftcore::{Index, Position, Term};
 
 use crate::engine::Seat;
 
@@ -29,21 +29,63 @@ pub(super) struct Survivor {
     pub(super) last: Position,
     /// The numbers of the members that vote.
     pub(super) voters: Vec<u64>,
+    /// Those at the end of the log, if a change is not known to be committed.
+    pub(super) next_voters: Option<Vec<u64>>,
+    pub(super) snapshot: Snapshot,
+}
+
+/// What reading all of a member's snapshot has shown. The best comes last.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Snapshot {
+    /// Its file is missing or cut short. No host starts on the folder while it has the group.
+    Lost,
+    Damaged,
+    /// It is damaged, but a durable state machine has stored a later state, and starts from that.
+    Superseded,
+    /// Or the member has none.
+    Intact,
+}
+
+impl Survivor {
+    /// What a report of format 1 says of it.
+    pub(super) fn in_format_one(&self) -> Self {
+        Self { next_voters: None, snapshot: Snapshot::Intact, ..self.clone() }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.last.index == Index::ZERO
+    }
+
+    fn can_continue(&self) -> bool {
+        self.snapshot >= Snapshot::Superseded && !self.is_empty()
+    }
+}
+
+/// What becomes of a group.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Outcome {
+    /// The survivors are a quorum.
+    Kept,
+    /// The best survivor goes on alone.
+    Recovered,
+    /// No survivor can do that.
+    LeftOut,
 }
 
 /// What happens to a group. Folders are named by their place among the surveys.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Decision {
     pub(super) group: u64,
-    /// The folder with the newest log: of equals, the last.
+    pub(super) outcome: Outcome,
+    /// The folder with the newest log among the intact ones, if there are any: of equals, the last.
+    pub(super) best: usize,
+    /// The folder with the newest log of all.
     pub(super) newest: usize,
-    /// Whether the group stays as it is. If not, the newest folder goes on alone.
-    pub(super) has_quorum: bool,
-    /// How many of the newest one's voters have survived.
+    /// How many of the newest one's voters have survived and count.
     pub(super) surviving_voters: usize,
     /// The highest term that a survivor knows.
     pub(super) term: Term,
-    /// The folders that delete the group.
+    /// The folders that give the group up.
     pub(super) leaving: Vec<usize>,
 }
 
@@ -54,32 +96,112 @@ pub(super) struct TwoHistories {
     pub(super) folders: [usize; 2],
 }
 
+/// A survivor of a group, and its folder.
+#[derive(Clone, Copy)]
+struct Found<'a> {
+    place: usize,
+    is_old_copy: bool,
+    member: &'a Survivor,
+}
+
+impl Found<'_> {
+    /// Whether it can vote and follow as the member that it was.
+    fn counts(&self) -> bool {
+        !self.is_old_copy && self.member.snapshot == Snapshot::Intact
+    }
+}
+
+/// Returns the decisions, sorted by group.
 pub(super) fn decide(surveys: &[Survey]) -> Result<Vec<Decision>, TwoHistories> {
-    let mut groups: BTreeMap<u64, Vec<(usize, &Survivor)>> = BTreeMap::new();
-    for (place, survey) in surveys.iter().enumerate() {
-        for (&group, survivor) in &survey.groups {
-            groups.entry(group).or_default().push((place, survivor));
+    let mut groups: BTreeMap<u64, Vec<Found<'_>>> = BTreeMap::new();
+    for (place, Survey { is_old_copy, groups: members, .. }) in surveys.iter().enumerate() {
+        for (&group, member) in members {
+            groups.entry(group).or_default().push(Found {
+                place,
+                is_old_copy: *is_old_copy,
+                member,
+            });
         }
     }
-    let mut decisions = Vec::new();
-    for (group, all) in groups {
-        let Some(&(newest, chosen)) = all.iter().max_by_key(|(_, it)| it.last) else { continue };
-        if let Some(&(other, _)) = all.iter().find(|it| it.1.seat.identity != chosen.seat.identity)
-        {
-            return Err(TwoHistories { group, folders: [other.min(newest), other.max(newest)] });
-        }
-        let has_survived = |number: &&u64| {
-            let mut current = all.iter().filter(|(place, _)| !surveys[*place].is_old_copy);
-            current.any(|(_, survivor)| survivor.seat.member.0 == **number)
-        };
-        let surviving_voters = chosen.voters.iter().filter(has_survived).count();
-        let has_quorum = surviving_voters > chosen.voters.len() / 2;
-        // An old copy of a group must not run again, but its folder may.
-        let leaves =
-            |place: &usize| if has_quorum { surveys[*place].is_old_copy } else { *place != newest };
-        let leaving = all.iter().map(|(place, _)| *place).filter(leaves).collect();
-        let term = all.iter().map(|(_, it)| it.term).fold(chosen.last.term, Term::max);
-        decisions.push(Decision { group, newest, has_quorum, surviving_voters, term, leaving });
+    groups.iter().filter_map(|(group, all)| decide_group(*group, all).transpose()).collect()
+}
+
+fn decide_group(group: u64, all: &[Found<'_>]) -> Result<Option<Decision>, TwoHistories> {
+    let history = one_history(group, all)?;
+    let by_log = |found: &&Found<'_>| found.member.last;
+    let by_worth = |it: &&Found<'_>| (it.member.can_continue(), it.member.snapshot, it.member.last);
+    let (newest, best) = (history.iter().max_by_key(by_log), history.iter().max_by_key(by_worth));
+    let (Some(newest), Some(best)) = (newest, best) else { return Ok(None) };
+    let counting = || history.iter().filter(|found| found.counts());
+    let surviving = |voters: &[u64]| {
+        let has_survived = |voter: &&u64| counting().any(|it| it.member.seat.member.0 == **voter);
+        voters.iter().filter(has_survived).count()
+    };
+    // The next leader needs the voters that it knows, and then those of a change that it commits.
+    let has_quorum = [newest].into_iter().chain(counting().max_by_key(by_log)).all(|found| {
+        let mut sets = [&found.member.voters].into_iter().chain(&found.member.next_voters);
+        sets.all(|voters| surviving(voters) > voters.len() / 2)
+    });
+    let outcome = match (has_quorum, best.member.can_continue()) {
+        (true, _) => Outcome::Kept,
+        (false, true) => Outcome::Recovered,
+        (false, false) => Outcome::LeftOut,
+    };
+    let leaves = |found: &&Found<'_>| match outcome {
+        Outcome::Kept => !found.counts(),
+        Outcome::Recovered => found.place != best.place,
+        // Nothing intact stays, so a damaged copy goes only if it keeps its host from starting.
+        Outcome::LeftOut => found.is_old_copy || found.member.snapshot != Snapshot::Damaged,
+    };
+    Ok(Some(Decision {
+        group,
+        outcome,
+        best: best.place,
+        newest: newest.place,
+        surviving_voters: surviving(&newest.member.voters),
+        term: all.iter().map(|it| it.member.term).fold(newest.member.last.term, Term::max),
+        leaving: all.iter().filter(leaves).map(|found| found.place).collect(),
+    }))
+}
+
+/// The survivors of the group as it is now. An old copy may be from before an earlier recovery.
+fn one_history<'a>(group: u64, all: &[Found<'a>]) -> Result<Vec<Found<'a>>, TwoHistories> {
+    let Some(first) = all.iter().min_by_key(|found| found.is_old_copy) else {
+        return Ok(Vec::new());
+    };
+    let is_same = |found: &Found<'_>| found.member.seat.identity == first.member.seat.identity;
+    match all.iter().find(|it| !is_same(it) && it.is_old_copy == first.is_old_copy) {
+        Some(other) => Err(TwoHistories { group, folders: [first.place, other.place] }),
+        None => Ok(all.iter().copied().filter(is_same).collect()),
     }
-    Ok(decisions)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::engine::{GroupIdentity, MemberId};
+
+    /// The folder of one of two voters.
+    fn survey(host: u64, identity: u64, last: u64, is_old_copy: bool) -> Survey {
+        let seat = Seat { member: MemberId(host), identity: GroupIdentity(identity) };
+        let (term, last) = (Term(1), Position { term: Term(1), index: Index(last) });
+        let (voters, snapshot) = (vec![1, 2], Snapshot::Intact);
+        let member = Survivor { seat, term, last, voters, next_voters: None, snapshot };
+        Survey { host: Some(host), folder: 0, starts: 1, is_old_copy, groups: [(1, member)].into() }
+    }
+
+    #[test]
+    fn a_refused_copy_from_before_an_earlier_recovery_leaves_and_blocks_nothing() {
+        let decision = &decide(&[survey(1, 8, 90, true), survey(2, 9, 50, false)]).unwrap()[0];
+        assert_eq!((decision.outcome, decision.best), (Outcome::Recovered, 1));
+        assert_eq!(decision.leaving, [0]);
+    }
+
+    #[test]
+    fn voters_are_no_quorum_if_a_change_in_their_log_would_end_that() {
+        let mut surveys = [survey(1, 9, 50, false), survey(2, 9, 51, false)];
+        assert_eq!(decide(&surveys).unwrap()[0].outcome, Outcome::Kept);
+        surveys[1].groups.get_mut(&1).unwrap().next_voters = Some(vec![1, 3]);
+        assert_eq!(decide(&surveys).unwrap()[0].outcome, Outcome::Recovered);
+    }
 }

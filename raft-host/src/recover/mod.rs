@@ -1,24 +1,35 @@
 //! Recovery of groups that have lost their quorum for good.
+//!
+//! `survey` reads a folder, `report` carries that to other machines, `decision` chooses, `plan`
+//! says what follows, and `changes` writes it.
 
+mod changes;
 mod decision;
-mod folder;
+mod plan;
 mod report;
+mod survey;
 mod survivor;
 
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use raftcore_log::{ErrorKind, Folder, Options, inspect};
+use raftcore_log::{ErrorKind, Folder, Options};
 
+pub use self::plan::{RecoveryAction, RecoveryPlan, RecoveryStep, Rejoining};
 pub use self::survivor::{
-    RecoveryAction, RecoveryStep, inspect_survivor, inspect_survivor_on, plan_recovery,
-    plan_recovery_on, recover_survivor, reporting_hosts,
+    inspect_survivor, inspect_survivor_on, plan_recovery, plan_recovery_on, recover_survivor,
+    recover_survivor_on, reporting_hosts,
 };
-use crate::engine::{GroupId, GroupRecords};
+use crate::engine::{Continued, HostRecords, LastRecovery};
 use crate::error::Error;
-use crate::paths;
 use crate::runtime::random;
-use decision::{Decision, Survey, TwoHistories, decide};
+use crate::{paths, stderr};
+use changes::Changes;
+use decision::{Outcome, TwoHistories, decide};
+use survey::of_host;
+
+/// Returns a random number, and the time in microseconds since 1970.
+type RandomAndTime<'a> = &'a mut dyn FnMut() -> (u64, u64);
 
 /// A group that was recovered with one member.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -32,40 +43,30 @@ pub struct Recovered {
     pub last: u64,
 }
 
-impl Recovered {
-    /// Makes the newest survivor the only member, with the next sync of its folder.
-    fn go_on(
-        decision: &Decision,
-        survey: &Survey,
-        (opened, path): (&Folder, &Path),
-        random_and_time: (u64, u64),
-    ) -> Result<Self, Error> {
-        let (group, survivor) = (decision.group, &survey.groups[&decision.group]);
-        folder::go_on_alone(&opened.group(group)?, survivor.seat, decision.term, random_and_time)?;
-        Ok(Self { group, folder: path.to_owned(), last: survivor.last.index.0 })
-    }
-}
-
 /// Recovers groups that have lost their quorum for good, from the survivors in these folders. The
 /// hosts must be stopped, and the lost hosts must never run again.
 ///
-/// Each group that still has a quorum among the folders stays as it is. Of the others, the member
-/// with the newest log becomes the only one, with a new identity and a much higher term: nobody
-/// else can go on as the old group. **What only lost members had is lost**, even if it was
-/// acknowledged. In the other folders the group is deleted. Start the hosts again, and add them by
-/// [`Group::add_member`](crate::Group::add_member).
+/// Each group that still has a quorum among the folders stays as it is. Of the others, the intact
+/// member with the newest log becomes the only one, with a new identity and a much higher term:
+/// nobody else can go on as the old group. **What that member lacks is lost**, even if it was
+/// acknowledged. The other folders give the group up, after each was copied into its subfolder
+/// `set-aside-1`, or the next free number. Start the hosts again, add them by
+/// [`Group::add_member`](crate::Group::add_member), and then delete those copies.
 ///
-/// A folder that was refused as an old copy does not count towards a quorum, but its log can be
-/// chosen. Afterwards its host can start again. For folders on several machines, see
-/// [`recover_survivor`].
+/// A member with a damaged snapshot does not count towards a quorum. Nor does a folder that was
+/// refused as an old copy, but its log can be chosen, and its host can start again. A group that no
+/// survivor can continue is left out. Standard error names such groups, and the copies. For folders
+/// on several machines, see [`recover_survivor`].
 ///
 /// # Errors
-/// A path that holds no log, and folders that have different histories of one group, are refused
-/// before any group changes. After another error of a folder,
-/// what was recovered before stays so, and the call can be repeated.
+/// A path whose log is missing or damaged, and folders that have different histories of one group,
+/// are refused before any group changes. After another error or an interruption, repeat the call:
+/// until then no host starts on a folder that it has begun to change.
 pub fn recover_lost_quorum(folders: &[&Path]) -> Result<Vec<Recovered>, Error> {
-    let opened = folders.iter().copied().map(open_existing).collect::<Result<Vec<Folder>, _>>()?;
-    recover_lost_quorum_on(&opened, folders, &mut random_and_time)
+    let opened = folders.iter().copied().map(open_survivor).collect::<Result<Vec<Folder>, _>>()?;
+    let (recovered, plans) = recover_all(&opened, folders, &mut random_and_time)?;
+    folders.iter().zip(&plans).for_each(|(path, plan)| warn(path, plan));
+    Ok(recovered)
 }
 
 /// For the simulator: [`recover_lost_quorum`] on open folders, which have these paths. Each
@@ -79,7 +80,15 @@ pub fn recover_lost_quorum_on(
     folders: &[&Path],
     random_and_time: &mut dyn FnMut() -> (u64, u64),
 ) -> Result<Vec<Recovered>, Error> {
-    let surveys = opened.iter().map(folder::survey).collect::<Result<Vec<Survey>, _>>()?;
+    Ok(recover_all(opened, folders, random_and_time)?.0)
+}
+
+fn recover_all(
+    opened: &[Folder],
+    folders: &[&Path],
+    random_and_time: RandomAndTime<'_>,
+) -> Result<(Vec<Recovered>, Vec<RecoveryPlan>), Error> {
+    let surveys = opened.iter().map(survey::survey).collect::<Result<Vec<_>, _>>()?;
     let decisions = decide(&surveys).map_err(|TwoHistories { group, folders: places }| {
         let [one, other] = places.map(|place| folders[place].display());
         Error::misuse(format!(
@@ -88,38 +97,66 @@ pub fn recover_lost_quorum_on(
              its folder"
         ))
     })?;
+    let (mut plans, mut all) = (Vec::new(), Vec::new());
+    for own in opened.iter().zip(0..) {
+        plans.push(RecoveryPlan::new(own, &surveys, &decisions)?);
+        all.push(Changes::new(own, &surveys, &decisions)?);
+    }
+    changes::carry_out(&all, random_and_time)?;
+
+    // The result includes what an interrupted call has done.
+    let is_resumed = all.iter().any(Changes::is_resumed);
+    let starts =
+        |folder| of_host(folder, HostRecords::read).map(|it| it.own.map_or(0, |it| it.start));
     let mut recovered = Vec::new();
-    for decision in &decisions {
-        // The others leave first, so that a repeated call finds one history.
-        for &place in &decision.leaving {
-            GroupRecords::leave(&opened[place], GroupId(decision.group))?;
-            opened[place].sync()?;
-        }
-        if !decision.has_quorum {
-            let place = decision.newest;
-            let newest = (&opened[place], folders[place]);
-            recovered.push(Recovered::go_on(decision, &surveys[place], newest, random_and_time())?);
-            opened[place].sync()?;
+    for decision in decisions.iter().filter(|it| is_resumed || it.outcome == Outcome::Recovered) {
+        let (group, folder) = (decision.group, &opened[decision.best]);
+        if let Some(continued) = Continued::read(&folder.group(group)?)?
+            && continued.starts == starts(folder)?
+        {
+            let (folder, last) = (folders[decision.best].to_owned(), continued.kept.0);
+            recovered.push(Recovered { group, folder, last });
         }
     }
-    for (folder, _) in opened.iter().zip(&surveys).filter(|(_, survey)| survey.is_old_copy) {
-        folder::lift_refusal(folder)?;
-        folder.sync()?;
+    for (plan, folder) in plans.iter_mut().zip(opened) {
+        let (last, starts) = (of_host(folder, LastRecovery::read)?, starts(folder)?);
+        plan.set_aside = last.filter(|last| last.starts == starts).and_then(|last| last.set_aside);
     }
-    Ok(recovered)
+    Ok((recovered, plans))
 }
 
-/// A mistyped path must not become an empty folder: its host would count as lost.
-pub(crate) fn open_existing(path: &Path) -> Result<Folder, Error> {
+/// Tells the operator what the result of a call has no place for.
+fn warn(folder: &Path, plan: &RecoveryPlan) {
+    let copy = plan.set_aside.iter().map(|name| {
+        format!("It was set aside in {name}. Delete that when all hosts are members again.")
+    });
+    for line in plan.remarks.iter().cloned().chain(copy) {
+        stderr::write_line(&format!("{}: {line}", folder.display()));
+    }
+}
+
+/// For the tool: opens the folder of a survivor, also if it has lost a snapshot.
+///
+/// # Errors
+/// As [`inspect_survivor`].
+#[doc(hidden)]
+pub fn open_survivor(path: &Path) -> Result<Folder, Error> {
     let path = paths::folder(path)?;
-    let opened = inspect(&path, false).and_then(|_| Folder::open(&path, &Options::default()));
-    opened.map_err(|error| {
-        let is_readable = !path.exists() || path.read_dir().is_ok();
-        if is_readable && !paths::has_log(&path) {
-            let cause = "no host has used this folder: give the one that the program opens";
-            return Error::stopped(format!("{}: {cause}", path.display()));
+    // A mistyped path must not become an empty folder: its host would count as lost.
+    if !paths::has_log(&path) {
+        let cause = match path.read_dir() {
+            Err(error) if path.exists() => error.to_string(),
+            _ => "no host has used this folder: give the one that the program opens".to_owned(),
+        };
+        return Err(Error::stopped(format!("{}: {cause}", path.display())));
+    }
+    let mut options = Options::default();
+    options.allows_lost_snapshots = true;
+    Folder::open(&path, &options).map_err(|error| match error.kind {
+        ErrorKind::Damaged | ErrorKind::MissingFile => {
+            Error::stopped(format!("{error}. Recover without this folder: it counts as lost"))
         }
-        needs_stopped_host(error)
+        _ => needs_stopped_host(error),
     })
 }
 

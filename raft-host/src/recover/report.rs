@@ -8,21 +8,29 @@
 //! ```
 //!
 //! Only the words count, and the checksum at the end is theirs. So line ends, indentation, wrapped
-//! lines and byte order marks do no harm.
+//! lines, byte order marks and code fences do no harm.
+//!
+//! Format 2 adds two optional fields to a group: `next-voters` and `snapshot`. A report that needs
+//! neither has format 1.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Write};
 
 use raftcore::{Index, Position, Term};
 
-use super::decision::{Survey, Survivor};
+use super::decision::{Snapshot, Survey, Survivor};
 use crate::engine::{GroupIdentity, MemberId, Seat};
 
 const MAGIC: &str = "raftcore-survivor";
-const FORMAT: u32 = 1;
+const FORMAT: u32 = 2;
 const END: &str = "end";
 /// Stands for an unknown host, and for an empty list.
 const NONE: &str = "-";
+const DAMAGES: [(Snapshot, &str); 3] = [
+    (Snapshot::Superseded, "superseded"),
+    (Snapshot::Damaged, "damaged"),
+    (Snapshot::Lost, "lost"),
+];
 
 /// Why a text is no usable report.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -48,8 +56,11 @@ impl fmt::Display for Flaw {
 }
 
 fn words(text: &str) -> Vec<&str> {
-    let is_space = |c: char| c.is_whitespace() || c == '\u{feff}';
-    text.split(is_space).filter(|word| !word.is_empty()).collect()
+    let is_space = |c: char| c.is_whitespace() || matches!(c, '\u{feff}' | '>');
+    let is_fence =
+        |word: &str| (word.starts_with("```") || word.starts_with("~~~")) && !word.ends_with(MAGIC);
+    let words = text.split(is_space).filter(|word| !is_fence(word));
+    words.map(|word| word.trim_matches('`')).filter(|word| !word.is_empty()).collect()
 }
 
 fn checksum(words: &[&str]) -> String {
@@ -60,22 +71,34 @@ pub(super) fn write(survey: &Survey) -> String {
     let Survey { host, folder, starts, is_old_copy, groups } = survey;
     let host = host.map_or_else(|| NONE.to_owned(), |host| host.to_string());
     let old_copy = if *is_old_copy { "yes" } else { "no" };
+    let format = if groups.values().all(|it| *it == it.in_format_one()) { 1 } else { FORMAT };
     let mut text = format!(
-        "{MAGIC} {FORMAT}\nhost {host} folder {folder:032x} starts {starts} old-copy {old_copy}\n"
+        "{MAGIC} {format}\nhost {host} folder {folder:032x} starts {starts} old-copy {old_copy}\n"
     );
-    for (group, Survivor { seat, term, last, voters }) in groups {
-        let voters: Vec<String> = voters.iter().map(u64::to_string).collect();
-        let voters = if voters.is_empty() { NONE.to_owned() } else { voters.join(",") };
+    for (group, Survivor { seat, term, last, voters, next_voters, snapshot }) in groups {
+        let (identity, member, voters) = (seat.identity.0, seat.member, list(voters));
         // Writing to a string cannot fail.
-        let _ = writeln!(
+        let _ = write!(
             text,
-            "group {group} identity {:016x} member {} term {} last-term {} last-index {} voters \
-             {voters}",
-            seat.identity.0, seat.member, term.0, last.term.0, last.index.0
+            "group {group} identity {identity:016x} member {member} term {term} last-term {} \
+             last-index {} voters {voters}",
+            last.term, last.index
         );
+        if let Some(voters) = next_voters {
+            let _ = write!(text, " next-voters {}", list(voters));
+        }
+        if let Some((_, word)) = DAMAGES.iter().find(|(damage, _)| damage == snapshot) {
+            let _ = write!(text, " snapshot {word}");
+        }
+        text.push('\n');
     }
     let checksum = checksum(&words(&text));
-    text + &format!("{END} {checksum}\n")
+    format!("{text}{END} {checksum}\n")
+}
+
+fn list(numbers: &[u64]) -> String {
+    let numbers: Vec<String> = numbers.iter().map(u64::to_string).collect();
+    if numbers.is_empty() { NONE.to_owned() } else { numbers.join(",") }
 }
 
 /// Reads a text with one report or several.
@@ -141,9 +164,23 @@ impl<'a> Fields<'a> {
         let term = self.term("term")?;
         let last =
             Position { term: self.term("last-term")?, index: Index(self.number("last-index")?) };
-        let voters = self.value("voters")?.split(',').filter(|voter| *voter != NONE);
-        let voters = voters.map(|voter| voter.parse().ok()).collect::<Option<_>>()?;
-        Some(Survivor { seat, term, last, voters })
+        let voters = self.list("voters")?;
+        let next_voters = if self.0.first() == Some(&"next-voters") {
+            Some(self.list("next-voters")?)
+        } else {
+            None
+        };
+        let mut snapshot = Snapshot::Intact;
+        if self.0.first() == Some(&"snapshot") {
+            let found = self.value("snapshot")?;
+            snapshot = DAMAGES.iter().find(|(_, word)| *word == found)?.0;
+        }
+        Some(Survivor { seat, term, last, voters, next_voters, snapshot })
+    }
+
+    fn list(&mut self, name: &str) -> Option<Vec<u64>> {
+        let numbers = self.value(name)?.split(',').filter(|number| *number != NONE);
+        numbers.map(|number| number.parse().ok()).collect()
     }
 }
 
@@ -159,7 +196,9 @@ mod tests {
             let seat = Seat { member: MemberId(random()), identity: GroupIdentity(random()) };
             let last = Position { term: Term(random()), index: Index(random()) };
             let voters = (0..random() % 4).map(|_| random()).collect();
-            groups.insert(random(), Survivor { seat, term: Term(random()), last, voters });
+            let (term, next_voters) = (Term(random()), (seed % 5 == 1).then(|| vec![random()]));
+            let snapshot = DAMAGES.get(seed as usize % 7).map_or(Snapshot::Intact, |it| it.0);
+            groups.insert(random(), Survivor { seat, term, last, voters, next_voters, snapshot });
         }
         let (host, folder) = (Some(random()).filter(|host| host % 5 > 0), random().into());
         Survey { host, folder, starts: random(), is_old_copy: seed.is_multiple_of(3), groups }
@@ -170,7 +209,10 @@ mod tests {
         for seed in 0..100 {
             let text = write(&survey(seed));
             let from_windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
-            for text in [&text, &from_windows, &text.replace(' ', "\n  "), text.trim()] {
+            let (fenced, quoted) = (format!("```text\n{text}```\n"), text.replace('\n', "\n> "));
+            for text in
+                [&text, &from_windows, &fenced, &quoted, &text.replace(' ', "\n  "), text.trim()]
+            {
                 assert_eq!(read(text), Ok(vec![survey(seed)]), "{text}");
             }
             let both = write(&survey(seed + 1)) + &from_windows;

@@ -4,52 +4,23 @@ use std::path::Path;
 
 use raftcore_log::Folder;
 
-use super::decision::{Decision, Survey, TwoHistories, decide};
-use super::{Recovered, folder, open_existing, random_and_time, report};
-use crate::engine::{GroupId, GroupRecords};
+use super::changes::{Changes, carry_out, digest};
+use super::decision::{Decision, Snapshot, Survey, Survivor, TwoHistories, decide};
+use super::plan::{RecoveryAction, RecoveryPlan, RecoveryStep, action, name};
+use super::survey::{of_host, survey};
+use super::{RandomAndTime, Recovered, open_survivor, random_and_time, report, warn};
+use crate::engine::{HostRecords, LastRecovery, Unfinished};
 use crate::error::Error;
 
-/// What [`recover_survivor`] would do with a group of the folder.
-#[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub struct RecoveryStep {
-    /// The group.
-    pub group: u64,
-    /// What happens in this folder.
-    pub action: RecoveryAction,
-    /// The host with the newest log. `None` if its folder is of an early release and does not say.
-    pub newest_host: Option<u64>,
-    /// The last entry of that log. If the group is recovered, what came later is lost.
-    pub last: u64,
-    /// The last entry in this folder.
-    pub own_last: u64,
-    /// How many voters the group has.
-    pub voters: usize,
-    /// How many of them are among the survivors.
-    pub surviving_voters: usize,
-}
-
-/// What a recovery does with a group in one folder.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub enum RecoveryAction {
-    /// Nothing: the survivors are a quorum.
-    Keep,
-    /// This folder becomes the only member.
-    Continue,
-    /// The group is deleted here: another survivor continues, or this folder is an old copy. The
-    /// host must be added again.
-    Leave,
-}
-
 /// Returns a report on the folder of a stopped host, for [`recover_survivor`] on the other
-/// survivors. It is a few lines of ASCII text, and has nothing of the state.
+/// survivors. It is a few lines of ASCII text, and has nothing of the state. The call reads all
+/// snapshots and the whole log, and the report says which groups are damaged.
 ///
 /// # Errors
 /// [`ErrorKind::CannotContinue`](crate::ErrorKind::CannotContinue) when the path holds no log, or
-/// the folder is damaged or in use.
+/// the log is damaged or in use.
 pub fn inspect_survivor(folder: &Path) -> Result<String, Error> {
-    inspect_survivor_on(&open_existing(folder)?)
+    inspect_survivor_on(&open_survivor(folder)?)
 }
 
 /// For the tool: [`inspect_survivor`] on an open folder. It writes nothing.
@@ -58,7 +29,7 @@ pub fn inspect_survivor(folder: &Path) -> Result<String, Error> {
 /// Those of the log.
 #[doc(hidden)]
 pub fn inspect_survivor_on(folder: &Folder) -> Result<String, Error> {
-    Ok(report::write(&folder::survey(folder)?))
+    Ok(report::write(&survey(folder)?))
 }
 
 /// As [`recover_lost_quorum`](crate::recover_lost_quorum), for survivors on several machines.
@@ -71,32 +42,39 @@ pub fn inspect_survivor_on(folder: &Folder) -> Result<String, Error> {
 ///
 /// **A survivor without a report counts as lost.** The order of the reports does not matter, a text
 /// may hold several, and one may be given twice. The folder's own report is optional, and shows
-/// that the others decide by what the folder has now.
+/// that the others decide by what the folder has now. It is needed if the folder is damaged.
+///
+/// After an interruption, repeat the call with the same reports. If it was complete, that changes
+/// nothing and returns the same.
 ///
 /// # Errors
 /// [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) for a report that is cut, changed, known to be
 /// outdated, or of another history of a group. Nothing is changed then. After an error of the
 /// folder, the call can be repeated.
 pub fn recover_survivor(folder: &Path, reports: &[&str]) -> Result<Vec<Recovered>, Error> {
-    let opened = open_existing(folder)?;
-    let Plan { surveys, own, decisions } = Plan::new(&opened, reports)?;
-    let mut recovered = Vec::new();
-    for decision in &decisions {
-        match action(decision, own) {
-            RecoveryAction::Keep => {}
-            RecoveryAction::Leave => GroupRecords::leave(&opened, GroupId(decision.group))?,
-            RecoveryAction::Continue => {
-                let (survey, place) = (&surveys[own], (&opened, folder));
-                recovered.push(Recovered::go_on(decision, survey, place, random_and_time())?);
-            }
-        }
-    }
-    if surveys[own].is_old_copy {
-        folder::lift_refusal(&opened)?;
-    }
-    // With one sync, a crash leaves no folder that agrees with the reports only in some groups.
-    opened.sync()?;
-    Ok(recovered)
+    let plan = recover_survivor_on(&open_survivor(folder)?, reports, None)?;
+    warn(folder, &plan);
+    let continued = plan.steps.iter().filter(|step| step.action == RecoveryAction::Continue);
+    Ok(continued
+        .map(|it| Recovered { group: it.group, folder: folder.into(), last: it.last })
+        .collect())
+}
+
+/// For the tool and the simulator: [`recover_survivor`] on an open folder. Returns what it has
+/// done. Each recovered group takes a random number and the time from `given`, if there is one.
+///
+/// # Errors
+/// As [`recover_survivor`].
+#[doc(hidden)]
+pub fn recover_survivor_on(
+    folder: &Folder,
+    reports: &[&str],
+    given: Option<RandomAndTime<'_>>,
+) -> Result<RecoveryPlan, Error> {
+    let situation = Situation::new(folder, reports)?;
+    let (plan, changes) = situation.plan(folder)?;
+    carry_out(changes.as_slice(), given.unwrap_or(&mut random_and_time))?;
+    Ok(plan)
 }
 
 /// Says what [`recover_survivor`] would do with each group of the folder, and changes nothing.
@@ -104,30 +82,26 @@ pub fn recover_survivor(folder: &Path, reports: &[&str]) -> Result<Vec<Recovered
 /// # Errors
 /// As [`recover_survivor`].
 pub fn plan_recovery(folder: &Path, reports: &[&str]) -> Result<Vec<RecoveryStep>, Error> {
-    plan_recovery_on(&open_existing(folder)?, reports)
+    plan_recovery_on(&open_survivor(folder)?, reports)
 }
 
-/// For the tool: [`plan_recovery`] on an open folder. It writes nothing.
+/// For the simulator: [`plan_recovery`] on an open folder. It writes nothing.
 ///
 /// # Errors
 /// As [`recover_survivor`].
 #[doc(hidden)]
 pub fn plan_recovery_on(folder: &Folder, reports: &[&str]) -> Result<Vec<RecoveryStep>, Error> {
-    let Plan { surveys, own, decisions } = Plan::new(folder, reports)?;
-    let step = |decision: &Decision| {
-        let (group, newest) = (decision.group, &surveys[decision.newest]);
-        let chosen = newest.groups.get(&group)?;
-        Some(RecoveryStep {
-            group,
-            action: action(decision, own),
-            newest_host: newest.host,
-            last: chosen.last.index.0,
-            own_last: surveys[own].groups.get(&group)?.last.index.0,
-            voters: chosen.voters.len(),
-            surviving_voters: decision.surviving_voters,
-        })
-    };
-    Ok(decisions.iter().filter_map(step).collect())
+    Ok(RecoveryPlan::of(folder, reports)?.steps)
+}
+
+impl RecoveryPlan {
+    /// Plans the recovery of an open folder. It writes nothing.
+    ///
+    /// # Errors
+    /// As [`recover_survivor`].
+    pub fn of(folder: &Folder, reports: &[&str]) -> Result<Self, Error> {
+        Ok(Situation::new(folder, reports)?.plan(folder)?.0)
+    }
 }
 
 /// For the tool: the hosts that these reports are of, sorted. A folder of an early release does not
@@ -140,30 +114,29 @@ pub fn reporting_hosts(reports: &[&str]) -> Result<Vec<Option<u64>>, Error> {
     Ok(read_reports(reports)?.iter().map(|survey| survey.host).collect())
 }
 
-fn action(decision: &Decision, folder: usize) -> RecoveryAction {
-    if decision.leaving.contains(&folder) {
-        RecoveryAction::Leave
-    } else if decision.newest == folder && !decision.has_quorum {
-        RecoveryAction::Continue
-    } else {
-        RecoveryAction::Keep
-    }
-}
-
-struct Plan {
+/// What every machine decides by, and the decisions.
+struct Situation {
     /// One for each folder, in the same order on every machine.
     surveys: Vec<Survey>,
     /// The place of the opened folder among them.
     own: usize,
     decisions: Vec<Decision>,
+    /// The record of this very recovery, if the folder has carried it out already.
+    done: Option<LastRecovery>,
 }
 
-impl Plan {
-    fn new(opened: &Folder, reports: &[&str]) -> Result<Self, Error> {
-        let mut surveys = read_reports(reports)?;
-        let own = folder::survey(opened)?;
-        check_current(&surveys, &own, opened)?;
-        surveys.retain(|survey| survey.folder != own.folder);
+impl Situation {
+    fn new(folder: &Folder, reports: &[&str]) -> Result<Self, Error> {
+        let (mut surveys, now) = (read_reports(reports)?, survey(folder)?);
+        let given = surveys.iter().position(|survey| survey.folder == now.folder);
+        let given = given.map(|place| surveys.remove(place));
+        let (own, done) = match repetition(folder, &now, given.as_ref(), &surveys)? {
+            Some((before, done)) => (before, Some(done)),
+            None => {
+                check_others(folder, &surveys)?;
+                (own_survey(folder, &now, given, &surveys)?, None)
+            }
+        };
         let place = surveys.partition_point(|survey| order(survey) < order(&own));
         surveys.insert(place, own);
         let decisions = decide(&surveys).map_err(|TwoHistories { group, folders }| {
@@ -174,17 +147,112 @@ impl Plan {
                  before the recovery, or join with an empty folder"
             ))
         })?;
-        Ok(Self { surveys, own: place, decisions })
+        let situation = Self { surveys, own: place, decisions, done };
+        situation.check_damage(&now)?;
+        Ok(situation)
     }
+
+    /// Refuses to let the others rely on a copy whose damage they may not know of.
+    fn check_damage(&self, now: &Survey) -> Result<(), Error> {
+        let reported = &self.surveys[self.own].groups;
+        let is_worse = |group: &u64| {
+            let both = now.groups.get(group).zip(reported.get(group));
+            both.is_some_and(|(now, reported)| now.snapshot < reported.snapshot)
+        };
+        let stays = |it: &&Decision| action(it, self.own) != RecoveryAction::Leave;
+        match self.decisions.iter().filter(stays).map(|it| it.group).find(is_worse) {
+            Some(group) if self.done.is_none() => Err(Error::misuse(format!(
+                "the snapshot of group {group} is damaged here, and no given report says so: \
+                 inspect this folder again, and use its new report on all survivors, this one too, \
+                 with the others' old reports"
+            ))),
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns no changes if they were made already.
+    fn plan<'a>(
+        &'a self,
+        folder: &'a Folder,
+    ) -> Result<(RecoveryPlan, Option<Changes<'a>>), Error> {
+        let Self { surveys, own, decisions, done } = self;
+        let mut plan = RecoveryPlan::new((folder, *own), surveys, decisions)?;
+        if let Some(done) = done {
+            (plan.is_repetition, plan.set_aside) = (true, done.set_aside.clone());
+            return Ok((plan, None));
+        }
+        let changes = Changes::new((folder, *own), surveys, decisions)?;
+        (plan.has_changes, plan.set_aside) = (!changes.is_empty(), changes.set_aside.clone());
+        Ok((plan, Some(changes)))
+    }
+}
+
+/// If the reports are those of the folder's last recovery: the folder before it, and its record.
+fn repetition(
+    folder: &Folder,
+    now: &Survey,
+    given: Option<&Survey>,
+    others: &[Survey],
+) -> Result<Option<(Survey, LastRecovery)>, Error> {
+    let Some(last) = of_host(folder, LastRecovery::read)? else { return Ok(None) };
+    let Some(before) = report::read(&last.own_report).ok().and_then(|mut it| it.pop()) else {
+        return Ok(None);
+    };
+    // A command without any report may be that of a later loss, if the host has run since.
+    let is_same = last.others == digest(others.iter())
+        && given.is_none_or(|given| *given == before || given == now)
+        && (!others.is_empty() || given == Some(&before) || last.starts == now.starts);
+    let is_repaired = |(group, member): (&u64, &Survivor)| {
+        member.snapshot < Snapshot::Superseded
+            && now
+                .groups
+                .get(group)
+                .is_some_and(|now| now.seat == member.seat && now.snapshot > member.snapshot)
+    };
+    let needs_more = now.is_old_copy
+        || before.groups.iter().any(is_repaired)
+        || of_host(folder, Unfinished::read)?.is_some();
+    Ok((is_same && !needs_more).then_some((before, last)))
+}
+
+/// What the other machines take this folder to be. They cannot know of damage since its report.
+fn own_survey(
+    folder: &Folder,
+    now: &Survey,
+    given: Option<Survey>,
+    others: &[Survey],
+) -> Result<Survey, Error> {
+    let changed = |survey: &Survey, change: fn(&Survivor) -> Survivor| {
+        let groups = survey.groups.iter().map(|(group, member)| (*group, change(member)));
+        Survey { groups: groups.collect(), ..*survey }
+    };
+    let Some(given) = given else {
+        let intact = |member: &Survivor| Survivor { snapshot: Snapshot::Intact, ..member.clone() };
+        return Ok(if others.is_empty() { now.clone() } else { changed(now, intact) });
+    };
+    if changed(&given, Survivor::in_format_one) == changed(now, Survivor::in_format_one) {
+        return Ok(given);
+    }
+    let last = of_host(folder, LastRecovery::read)?.filter(|last| last.starts == now.starts);
+    let cause = match last.map(|last| last.set_aside) {
+        Some(Some(copy)) => format!(
+            "this folder was recovered with other reports. To use these, first put its subfolder \
+             {copy} in its place"
+        ),
+        Some(None) => "this folder was recovered with other reports, and has given up nothing. \
+                       Start its host"
+            .to_owned(),
+        None => format!("this folder has changed since. Unless it was recovered, {INSPECT_AGAIN}"),
+    };
+    Err(outdated(&given, &cause))
+}
+
+fn outdated(report: &Survey, cause: &str) -> Error {
+    Error::misuse(format!("the report of {} is outdated: {cause}", name(report)))
 }
 
 const fn order(survey: &Survey) -> (Option<u64>, u128) {
     (survey.host, survey.folder)
-}
-
-fn name(survey: &Survey) -> String {
-    let folder = format!("folder {:08x}", survey.folder >> 96);
-    survey.host.map_or_else(|| folder.clone(), |host| format!("host {host} ({folder})"))
 }
 
 const INSPECT_AGAIN: &str = "keep all survivors stopped, and inspect each of them again";
@@ -212,27 +280,17 @@ fn read_reports(reports: &[&str]) -> Result<Vec<Survey>, Error> {
     Ok(surveys)
 }
 
-/// Refuses the reports that this folder knows to be outdated.
-fn check_current(reports: &[Survey], own: &Survey, opened: &Folder) -> Result<(), Error> {
-    let known = folder::host_records(opened)?.others;
-    for report in reports {
-        let has_run_since = known.values().flatten().any(|run| {
-            run.folder.0 == report.folder && run.start > report.starts && !report.is_old_copy
-        });
-        let cause = if report.folder == own.folder && report != own {
-            "this folder has changed since, and may be recovered already. If it was recovered, \
-             nothing is left to do here: use the same reports on the others. If none was, inspect \
-             all again"
-                .to_owned()
-        } else if report.folder != own.folder && has_run_since {
-            format!(
-                "that host has run since, so {INSPECT_AGAIN}. If its folder is an older copy, \
-                 leave the report out and empty that folder"
-            )
-        } else {
-            continue;
-        };
-        return Err(Error::misuse(format!("the report of {} is outdated: {cause}", name(report))));
-    }
-    Ok(())
+/// Refuses the reports of other folders that this one knows to be outdated.
+fn check_others(folder: &Folder, reports: &[Survey]) -> Result<(), Error> {
+    let known = of_host(folder, HostRecords::read)?.others;
+    let has_run_since = |report: &&Survey| {
+        let mut runs = known.values().flatten().filter(|run| run.folder.0 == report.folder);
+        !report.is_old_copy && runs.any(|run| run.start > report.starts)
+    };
+    let Some(report) = reports.iter().find(has_run_since) else { return Ok(()) };
+    let cause = format!(
+        "that host has run since, so {INSPECT_AGAIN}. If its folder is an older copy, leave the \
+         report out and empty that folder"
+    );
+    Err(outdated(report, &cause))
 }

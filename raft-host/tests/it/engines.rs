@@ -44,6 +44,7 @@ pub(crate) struct Engines {
     groups: u64,
     pub(crate) disks: BTreeMap<u64, SimDisk>,
     wires: Vec<Wire>,
+    holds_all: bool,
     /// The pairs of hosts that cannot connect.
     parted: Vec<[u64; 2]>,
     calls: u64,
@@ -72,6 +73,7 @@ impl Engines {
             groups,
             disks: (1..=hosts).map(|host| (host, SimDisk::new(host))).collect(),
             wires: Vec::new(),
+            holds_all: false,
             parted: Vec::new(),
             calls: 0,
         };
@@ -105,6 +107,31 @@ impl Engines {
         self.disks.insert(host, self.disks[&host].restart(PowerLoss::WholeSectors));
         self.close_ends(|end| end.0 == host);
         self.settle();
+    }
+
+    /// Ends all hosts at the same moment. What is on its way is lost.
+    pub(crate) fn stop_all(&mut self) {
+        self.sides.clear();
+        self.wires.clear();
+        self.holds_all = false;
+        self.disks.values_mut().for_each(|disk| *disk = disk.restart(PowerLoss::WholeSectors));
+    }
+
+    /// From now on, bytes arrive only in [`pass_one_round`](Self::pass_one_round).
+    pub(crate) const fn hold_all(&mut self) {
+        self.holds_all = true;
+    }
+
+    /// Delivers the bytes that are on their way, but not the answers to them. A tick passes.
+    pub(crate) fn pass_one_round(&mut self) {
+        let arriving = self.wires.iter_mut().map(|wire| (wire.to, take(&mut wire.bytes)));
+        for ((host, connection), bytes) in arriving.collect::<Vec<_>>() {
+            if let Some(connection) = connection.filter(|_| !bytes.is_empty()) {
+                self.side(host).engine.on_received(connection, &bytes);
+                self.turn(host);
+            }
+        }
+        self.run(TICK);
     }
 
     /// Holds back the bytes from one host to another on the connections that exist, or lets them
@@ -325,7 +352,8 @@ impl Engines {
     fn deliver(&mut self) -> Option<u64> {
         self.wires.retain(|wire| wire.to.1.is_some());
         let has_news = |wire: &Wire| !wire.bytes.is_empty() || wire.from.1.is_none();
-        let wire = self.wires.iter_mut().find(|wire| !wire.is_held && has_news(wire))?;
+        let may_pass = |wire: &Wire| !wire.is_held && !self.holds_all;
+        let wire = self.wires.iter_mut().find(|wire| may_pass(wire) && has_news(wire))?;
         let (to, bytes) = (wire.to, take(&mut wire.bytes));
         if bytes.is_empty() {
             self.side(to.0).engine.on_closed(to.1?, "closed");

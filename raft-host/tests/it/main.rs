@@ -47,6 +47,7 @@ mod slow;
 mod snapshots;
 mod space;
 mod support;
+mod survivor_states;
 mod survivors;
 mod test_kit;
 mod timers;

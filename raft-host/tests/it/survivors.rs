@@ -55,8 +55,13 @@ fn each_machine_decides_for_the_newest_survivor_and_the_others_join_it() {
     let recovered: Vec<_> =
         recovered.into_iter().map(|it| (it.group, it.folder, it.last)).collect();
     assert_eq!(recovered, [(1, cluster.path(2), step.last)]);
-    cluster.assert_refuses(2, &[&two, &four], "If it was recovered, nothing is left to do");
-    cluster.assert_refuses(2, &[&four], "one was recovered already");
+    let after = cluster.report(2);
+    for reports in [&[&*two, &four][..], &[&four]] {
+        assert_eq!(recover_survivor(&cluster.path(2), reports).unwrap()[0].last, step.last);
+    }
+    assert_eq!(cluster.report(2), after, "a repetition changes nothing");
+    cluster.assert_refuses(2, &[&two], "was recovered with other reports");
+    cluster.assert_refuses(1, &[&after], "one was recovered already");
 
     [2, 4].into_iter().for_each(|host| cluster.start(host));
     cluster.wipe(1);
@@ -101,7 +106,7 @@ fn reports_that_are_cut_changed_outdated_or_of_another_cluster_are_refused() {
         (&[&*two, ""][..], "report 2 is empty"),
         (&[&two[..two.len() / 2]], "report 1 is cut short"),
         (&[&two.replace("member 2", "member 3")], "was changed"),
-        (&[&two.replace("survivor 1", "survivor 2")], "has format 2"),
+        (&[&two.replace("survivor 1", "survivor 3")], "has format 3"),
         (&[&other.report(2)], "different histories of group 1"),
         (&[&outdated[0], &two], "this folder has changed since"),
         (&[&outdated[1]], "that host has run since"),

@@ -5,7 +5,7 @@
 
 use super::Version;
 use crate::codec::{Put, Take};
-use crate::engine::ids::MemberId;
+use crate::engine::ids::{Endpoint, FolderId, HostId, MemberId};
 
 /// The first byte of a decision. Entries with commands begin with 1.
 const ENTRY_KIND: u8 = 2;
@@ -15,6 +15,7 @@ const SETTLE: u8 = 2;
 const REFUSE_REMOVAL: u8 = 3;
 const REPLACE: u8 = 4;
 const KEEP: u8 = 5;
+const RECOVER: u8 = 6;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Decision {
@@ -32,6 +33,9 @@ pub(crate) enum Decision {
     Replace(MemberId),
     /// The member was added again, but still has its folder.
     Keep(MemberId),
+    /// The member is the only one, and a voter. The recovery of a lost quorum appends this, only if
+    /// the table would not say so otherwise: earlier releases do not know it.
+    Recover(MemberId, Endpoint),
 }
 
 impl Decision {
@@ -61,6 +65,12 @@ impl Decision {
                 out.put_u8(KEEP);
                 out.put_u64(member.0);
             }
+            Self::Recover(member, Endpoint { host, folder }) => {
+                out.put_u8(RECOVER);
+                out.put_u64(member.0);
+                out.put_u64(host.0);
+                out.put_u128(folder.0);
+            }
         }
         out
     }
@@ -80,6 +90,10 @@ impl Decision {
             }
             REPLACE => Some(Self::Replace(MemberId(from.u64()?))),
             KEEP => Some(Self::Keep(MemberId(from.u64()?))),
+            RECOVER => {
+                let (member, host) = (MemberId(from.u64()?), HostId(from.u64()?));
+                Some(Self::Recover(member, Endpoint { host, folder: FolderId(from.u128()?) }))
+            }
             _ => None,
         }
     }
@@ -98,6 +112,7 @@ mod tests {
             Decision::RefuseRemoval { member, reason: "a reason".to_owned() },
             Decision::Replace(member),
             Decision::Keep(member),
+            Decision::Recover(member, Endpoint { host: HostId(3), folder: FolderId(5) }),
         ] {
             let entry = decision.encode();
             assert!((0..entry.len()).all(|len| Decision::decode(&entry[..len]).is_none()));

@@ -7,6 +7,7 @@ pub(crate) mod founding;
 pub(crate) mod frame;
 pub(crate) mod hello;
 pub(crate) mod records;
+pub(crate) mod recovery;
 pub(crate) mod repairs;
 pub(crate) mod report;
 pub(crate) mod vitals;

@@ -18,10 +18,13 @@ pub(crate) const HOST_GROUP: GroupId = GroupId(0);
 const OWN_INCARNATION: u64 = 0;
 const OWN_ID: u64 = 1 << 63;
 const REFUSAL: u64 = OWN_ID + 1;
+pub(super) const UNFINISHED_RECOVERY: u64 = OWN_ID + 20;
+pub(super) const LAST_RECOVERY: u64 = OWN_ID + 21;
 
 /// Keys in every other group.
 const SEAT: u64 = 1;
 const IS_RESTORING: u64 = 16;
+pub(super) const RECOVERED: u64 = 20;
 const FOUNDERS: u64 = 2;
 const TOMBSTONES: u64 = 3;
 /// Set while the folder has never been a member. Version 1 has neither this nor tombstones.

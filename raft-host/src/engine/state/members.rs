@@ -8,8 +8,9 @@ use std::fmt;
 use raftcore::Membership;
 
 use crate::codec::{Put, Take};
+use crate::engine::formats::decision::Decision;
 use crate::engine::formats::{Version, put_folder, put_text, take_folder, take_text};
-use crate::engine::ids::{FolderId, HostId, MemberId, Route};
+use crate::engine::ids::{Endpoint, FolderId, HostId, MemberId, Route};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Member {
@@ -276,6 +277,35 @@ impl Members {
         if let Some(member) = self.get_mut(id) {
             member.may_be_replaced = false;
         }
+    }
+
+    /// Makes this the only member, whatever the table has said of it.
+    fn recover(&mut self, id: MemberId, Endpoint { host, folder }: Endpoint) {
+        let address = self.get(id).filter(|it| it.host == host).and_then(|it| it.address.clone());
+        self.all.clear();
+        let member = Member::new(id, host, address);
+        self.insert(Member { folder: Some(folder), is_settled_voter: true, ..member });
+    }
+
+    /// Carries out a decision from the log. Returns the members whose removal it settles.
+    pub(crate) fn decide(
+        &mut self,
+        version: &mut Version,
+        decision: &Decision,
+        configuration: &Membership,
+    ) -> Vec<Member> {
+        match *decision {
+            Decision::RaiseVersion(raised) => {
+                *version = raised.max(*version);
+                self.settle(configuration);
+            }
+            Decision::Settle => return self.settle(configuration),
+            Decision::RefuseRemoval { member, .. } => self.cancel_removal(member),
+            Decision::Replace(member) => self.replace(member),
+            Decision::Keep(member) => self.keep(member),
+            Decision::Recover(member, at) => self.recover(member, at),
+        }
+        Vec::new()
     }
 
     /// Whether status shows this member as a voter.

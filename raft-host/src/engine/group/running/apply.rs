@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use raftcore::{Entry, EntryKind, Index};
 
-use super::Running;
 use super::log::configuration_after;
+use super::{Applied, Running};
 use crate::calls::Answer;
 use crate::engine::commands::proposals::Proposal;
 use crate::engine::commands::window::Sample;
@@ -149,31 +149,21 @@ impl Running {
     }
 
     fn apply_decision(&mut self, decision: Decision, context: &mut Context) {
-        let state = &mut self.applied.state;
+        let Applied { state, configuration, .. } = &mut self.applied;
+        for member in state.members.decide(&mut state.version, &decision, configuration) {
+            let notice = GroupFrame::Removed { member: Some(member.id) };
+            context.peers.send_to_group(member.route(), self.tag, notice);
+        }
         match decision {
-            Decision::RaiseVersion(version) => {
-                state.version = state.version.max(version);
-                state.members.settle(&self.applied.configuration);
-                // The new version may store the state more exactly.
-                if self.snapshots.has_any() {
-                    self.snapshots.request();
-                }
-            }
-            Decision::Settle => {
-                for member in state.members.settle(&self.applied.configuration) {
-                    let notice = GroupFrame::Removed { member: Some(member.id) };
-                    context.peers.send_to_group(member.route(), self.tag, notice);
-                }
-            }
+            // The new version may store the state more exactly.
+            Decision::RaiseVersion(_) if self.snapshots.has_any() => self.snapshots.request(),
             Decision::RefuseRemoval { member, reason } => {
-                state.members.cancel_removal(member);
                 let refusal = || Err(Error::rejected(reason.clone().into_bytes()));
                 self.calls.finish_waits(&mut context.out, |until| {
                     (until == Until::Removed(member)).then(refusal)
                 });
             }
-            Decision::Replace(member) => state.members.replace(member),
-            Decision::Keep(member) => state.members.keep(member),
+            _ => {}
         }
     }
 

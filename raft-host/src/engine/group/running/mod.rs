@@ -84,6 +84,8 @@ pub(crate) struct Running {
     tag: GroupTag,
     /// The number of this host as a member.
     own: MemberId,
+    /// The last entry that a recovery has appended in this folder. The table counts from there on.
+    recovered_at: Index,
     storage: GroupStorage,
     node: Node<NodeLog>,
     routes: Routes,
@@ -296,6 +298,7 @@ impl Running {
     fn check_own_member(&self, context: &mut Context) -> Result<(), Failure> {
         let (members, opener) = (&self.applied.state.members, context.host());
         match members.get(self.own) {
+            _ if self.applied.position.index < self.recovered_at => Ok(()),
             Some(own) if own.host != opener => Err(Failure::WrongHost { owner: own.host, opener }),
             Some(_) => Ok(context.disk.record_owner(opener)?),
             None if members.was_removed(self.own) => Err(Failure::Removed),

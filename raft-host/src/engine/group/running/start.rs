@@ -14,6 +14,7 @@ use crate::engine::formats::command::Origin;
 use crate::engine::formats::founding::Answer;
 use crate::engine::formats::frame::Frame;
 use crate::engine::formats::records::{Founders, GroupRecords, Seat};
+use crate::engine::formats::recovery::Continued;
 use crate::engine::formats::repairs::Repairs;
 use crate::engine::group::skips::Skips;
 use crate::engine::group::started_answer;
@@ -107,6 +108,7 @@ impl Running {
         let mut running = Box::new(Self {
             tag: GroupTag { group: GroupId(storage.id()), identity: seat.identity },
             own: seat.member,
+            recovered_at: Continued::read(&storage)?.map(|it| it.appended).unwrap_or_default(),
             storage,
             node,
             routes: Routes {

@@ -1,0 +1,149 @@
+//! `recover`: a lost quorum, with survivors on several machines.
+
+mod next;
+mod reports;
+
+use std::path::{Path, PathBuf};
+
+use raftcore_host::{RecoveryAction, RecoveryPlan, RecoveryStep, reporting_hosts};
+use raftcore_host::{inspect_survivor_on, open_survivor, recover_survivor_on};
+use serde_json::{Value, json};
+
+use crate::arguments::Arguments;
+use crate::failure::{Failure, Result};
+use crate::output::{Output, cell, named, table};
+use crate::target::Target;
+use crate::terminal::{Progress, confirm};
+
+pub(crate) fn inspect(arguments: &Arguments<'_>) -> Result<Output> {
+    let folder = Target::stopped(&arguments.folder())?.read_survivor()?;
+    let _progress = Progress::start("reading the snapshots", 0);
+    let report = inspect_survivor_on(&folder)?;
+    Ok(Output::new(json!({ "report": report })).lines(report.lines().map(str::to_owned)))
+}
+
+pub(crate) fn carry_out(arguments: &Arguments<'_>) -> Result<Output> {
+    let stopped = Target::stopped(&arguments.folder())?;
+    let paths: Vec<PathBuf> = arguments.values("REPORT");
+    let given = paths.iter().map(|path| reports::read(path)).collect::<Result<Vec<_>>>()?;
+    let given: Vec<&str> = given.iter().map(String::as_str).collect();
+    let folder = stopped.read_survivor()?;
+    let progress = Progress::start("reading the snapshots", 0);
+    let mut plan = RecoveryPlan::of(&folder, &given).map_err(|it| with_path(&it.reason, &paths))?;
+    drop((folder, progress));
+    // With its own report, a folder that changes during the question is refused.
+    let own = plan.own_report.clone();
+    let reports = [&given[..], &[&own]].concat();
+    let hosts = reporting_hosts(&reports)?;
+    if plan.has_changes {
+        if let Err(failure) = confirm(arguments, &warning(&plan, &stopped.path, &hosts)) {
+            return Ok(output(&plan, &stopped.path).failing(Some(failure)));
+        }
+        let _progress = Progress::start("recovering", 0);
+        plan = recover_survivor_on(&open_survivor(stopped.for_writing()?)?, &reports, None)?;
+    }
+    let own_host = reporting_hosts(&[&own])?;
+    let own_place = hosts.iter().position(|host| own_host.contains(host));
+    let others = hosts.iter().enumerate().filter(|(place, _)| Some(*place) != own_place);
+    let others: Vec<String> = others.map(|(_, host)| host_name(*host)).collect();
+    let has_all = reporting_hosts(&given)? == hosts && !paths.contains(&"-".into());
+    let next = next::steps(&plan, &stopped.path, &others, has_all.then_some(&paths));
+    let failure = (!plan.damaged.is_empty()).then(|| {
+        Failure::failed(format!(
+            "no survivor has an intact copy of {}",
+            named("group", &plan.damaged)
+        ))
+    });
+    Ok(output(&plan, &stopped.path).lines(outcome(&plan, &stopped.path, next)).failing(failure))
+}
+
+fn groups_with(plan: &RecoveryPlan, action: RecoveryAction) -> Vec<u64> {
+    plan.steps.iter().filter(|step| step.action == action).map(|step| step.group).collect()
+}
+
+fn outcome(plan: &RecoveryPlan, folder: &Path, next: Vec<String>) -> Vec<String> {
+    let mut lines = plan.remarks.clone();
+    if !plan.has_changes && !plan.is_repetition && plan.rejoining.is_empty() {
+        let is_whole = groups_with(plan, RecoveryAction::LeaveOut).is_empty();
+        let which = if is_whole { "No group" } else { "No other group" };
+        if groups_with(plan, RecoveryAction::Keep).is_empty() && !is_whole {
+            lines.push("Nothing was changed.".to_owned());
+        } else {
+            lines.push(format!("{which} of this folder has lost its quorum. Start the host."));
+        }
+        return lines;
+    }
+    if plan.is_repetition {
+        lines.push("This recovery was complete already, and nothing was changed.".to_owned());
+    }
+    let [continued, left] = [RecoveryAction::Continue, RecoveryAction::Leave]
+        .map(|action| named("group", &groups_with(plan, action)));
+    lines.push(format!("This host continues {continued} alone."));
+    lines.push(format!("It has given up {left}."));
+    if let Some(copy) = &plan.set_aside {
+        lines
+            .push(format!("The folder as it was is set aside in {}.", folder.join(copy).display()));
+    }
+    lines.push("Next:".to_owned());
+    lines.extend(next);
+    lines
+}
+
+/// The library calls a report by its number.
+fn with_path(reason: &str, paths: &[PathBuf]) -> Failure {
+    let named = (1..).zip(paths).find_map(|(number, path)| {
+        let flaw = reason.strip_prefix(&format!("report {number} "))?;
+        Some(Failure::at(path, format!("this report {flaw}")))
+    });
+    named.unwrap_or_else(|| Failure::failed(reason))
+}
+
+fn output(plan: &RecoveryPlan, folder: &Path) -> Output {
+    Output::new(json!({
+        "groups": plan.steps.iter().map(entry).collect::<Value>(),
+        "remarks": plan.remarks,
+        "set_aside": plan.set_aside.as_ref().map(|copy| folder.join(copy).display().to_string()),
+        "commands": next::additions(plan, folder),
+    }))
+}
+
+fn entry(step: &RecoveryStep) -> Value {
+    let action = match step.action {
+        RecoveryAction::Continue => "continue",
+        RecoveryAction::Leave => "delete",
+        RecoveryAction::LeaveOut => "leave-out",
+        _ => "keep",
+    };
+    json!({
+        "group": step.group, "action": action, "newest_host": step.newest_host,
+        "last": step.last, "own_last": step.own_last,
+        "voters": step.voters, "surviving_voters": step.surviving_voters,
+    })
+}
+
+fn host_name(host: Option<u64>) -> String {
+    host.map_or_else(|| "a host of an early release".to_owned(), |id| format!("host {id}"))
+}
+
+fn warning(plan: &RecoveryPlan, folder: &Path, hosts: &[Option<u64>]) -> Vec<String> {
+    let header =
+        ["group", "action", "voters", "surviving_voters", "newest_host", "last", "own_last"];
+    let rows = plan.steps.iter().map(entry).map(|entry| header.map(|field| cell(&entry[field])));
+    let mut lines = table(header, rows);
+    let hosts = hosts.iter().map(|host| host_name(*host)).collect::<Vec<_>>().join(", ");
+    lines.push(format!("The survivors are: {hosts}. Every other voter counts as lost."));
+    let always = [
+        "A group without a quorum continues on the newest host, with its log up to the entry LAST.",
+        "What only the lost members had is lost, even if it was acknowledged.",
+        "A lost host must never run on its old folder again. If one has survived, add its report.",
+    ];
+    lines.extend(always.map(str::to_owned));
+    lines.extend(plan.remarks.iter().cloned());
+    if let Some(copy) = plan.set_aside.as_ref().map(|copy| folder.join(copy)) {
+        lines.push(format!(
+            "Before a group is deleted here, the folder is copied to {}.",
+            copy.display()
+        ));
+    }
+    lines
+}

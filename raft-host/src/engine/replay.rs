@@ -1,0 +1,96 @@
+//! The members of a stored group, from its snapshot and its log, without a state machine. The
+//! recovery of a lost quorum reads them so.
+
+use raftcore::{Entry, EntryKind, Index, Membership, Storage, wire};
+use raftcore_log::GroupStorage;
+
+use super::failure::Failure;
+use super::formats::Version;
+use super::formats::command::{self, Command, MemberRequest, Part};
+use super::formats::decision::Decision;
+use super::ids::{Endpoint, MemberId};
+use super::state::members::{Member, Members};
+use super::state::{State, prefix};
+
+/// The size of one read of the log.
+const PAGE_BYTES: u64 = 1 << 20;
+
+/// The members after some entry.
+pub(crate) struct Replay {
+    version: Version,
+    pub(crate) members: Members,
+    configuration: Membership,
+}
+
+impl Replay {
+    /// Reads the start of the snapshot, and the entries from there up to `last`.
+    pub(crate) fn up_to(storage: &GroupStorage, last: Index) -> Result<Self, Failure> {
+        let snapshot = storage.snapshot()?;
+        let State { version, members, .. } = if snapshot.is_empty() {
+            State::default()
+        } else {
+            prefix::read(&mut storage.open_snapshot(&snapshot)?)?.ok_or(Failure::UnknownFormat)?
+        };
+        let configuration = Membership::from_conf_state(&snapshot.conf_state);
+        let configuration = configuration.map_err(|_| Failure::UnknownFormat)?;
+        let (mut replay, mut at) = (Self { version, members, configuration }, snapshot.index());
+        while at < last {
+            for entry in storage.entries(at.next(), last.next(), PAGE_BYTES)?.iter() {
+                replay.apply(entry).ok_or(Failure::UnknownFormat)?;
+                at = entry.index;
+            }
+        }
+        Ok(replay)
+    }
+
+    /// Returns `None` for an entry that this release does not know.
+    pub(crate) fn apply(&mut self, entry: &Entry) -> Option<()> {
+        let Self { version, members, configuration } = self;
+        if entry.kind != EntryKind::Normal {
+            let change = wire::decode_conf_change(entry).ok().flatten();
+            if let Some(new) = change.and_then(|change| configuration.apply(&change.into()).ok()) {
+                members.on_configuration(*version, configuration, &new);
+                *configuration = new;
+            }
+        } else if Decision::is_in(&entry.data) {
+            members.decide(version, &Decision::decode(&entry.data)?, configuration);
+        } else if !entry.data.is_empty() {
+            let (_, mut parts) = command::read_entry(&entry.data)?;
+            while !parts.is_empty() {
+                for (kind, body) in Part::take(&mut parts)? {
+                    if let Command::Members(request) = Command::read(kind, body)? {
+                        self.apply_request(request);
+                    }
+                }
+            }
+        }
+        if self.version < Version::TWO {
+            self.members.drop_departed(&self.configuration);
+        }
+        Some(())
+    }
+
+    /// It leaves out what a recovery does not need: answers, and metadata.
+    fn apply_request(&mut self, request: MemberRequest<'_>) {
+        let Self { version, members, .. } = self;
+        match request {
+            MemberRequest::Add { host, address } => _ = members.add(*version, host, address),
+            MemberRequest::AddLearner { host, address } => _ = members.add_learner(host, address),
+            MemberRequest::Remove { host } => _ = members.remove(*version, host),
+            MemberRequest::Register { member, folder, address, .. } => {
+                members.register(member, folder, address);
+            }
+        }
+    }
+
+    /// Whether the table has this member as a voter at this endpoint, and no other one that stays.
+    pub(crate) fn has_only(&self, id: MemberId, at: Endpoint) -> bool {
+        let is_it = |member: &Member| {
+            (member.id, member.host) == (id, at.host)
+                && member.folder.is_none_or(|folder| folder == at.folder)
+                && !member.never_votes
+        };
+        let mut staying = self.members.iter().filter(|member| member.leaving.is_none());
+        staying.next().is_some_and(is_it) && staying.next().is_none()
+    }
+}

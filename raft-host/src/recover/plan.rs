@@ -1,0 +1,221 @@
+//! What a recovery does in one folder, for people: a step for each group, remarks on what is lost
+//! or left out, and the hosts to add afterwards.
+
+use raftcore_log::Folder;
+
+use super::decision::{Decision, Outcome, Snapshot, Survey};
+use super::report;
+use super::survey::stored_groups;
+use crate::engine::Replay;
+use crate::error::Error;
+
+/// What [`recover_survivor`](crate::recover_survivor) would do with a group of the folder.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct RecoveryStep {
+    /// The group.
+    pub group: u64,
+    /// What happens in this folder.
+    pub action: RecoveryAction,
+    /// The host with the newest log among the intact survivors. `None` if the group is left out, or
+    /// if that host's folder is of an early release and does not say.
+    pub newest_host: Option<u64>,
+    /// The last entry of that log. If the group is recovered, what came later is lost.
+    pub last: u64,
+    /// The last entry in this folder.
+    pub own_last: u64,
+    /// How many voters the group has.
+    pub voters: usize,
+    /// How many of them are among the survivors, and are neither damaged nor old copies.
+    pub surviving_voters: usize,
+}
+
+/// What a recovery does with a group in one folder.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum RecoveryAction {
+    /// Nothing: the survivors are a quorum.
+    Keep,
+    /// This folder becomes the only member.
+    Continue,
+    /// The group is set aside here: another survivor continues, or this copy is old or damaged. The
+    /// host must be added again.
+    Leave,
+    /// The group is left out: this folder is no member, or no survivor has a log that can be used.
+    LeaveOut,
+}
+
+/// For the tool: all that it says about the recovery of one folder.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct RecoveryPlan {
+    /// Sorted by group.
+    pub steps: Vec<RecoveryStep>,
+    /// Sentences that name what is lost, damaged or left out.
+    pub remarks: Vec<String>,
+    /// The groups that are left out because all their copies are damaged.
+    pub damaged: Vec<u64>,
+    /// The hosts that must be added afterwards, to groups that this folder is then a member of.
+    pub rejoining: Vec<Rejoining>,
+    /// The report that stands for this folder.
+    pub own_report: String,
+    /// The subfolder with the folder as it was before.
+    pub set_aside: Option<String>,
+    /// Whether the folder is still to be changed.
+    pub has_changes: bool,
+    /// Whether this very recovery has changed it already.
+    pub is_repetition: bool,
+}
+
+/// For the tool: a host that must be added to a group again.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Rejoining {
+    /// The group.
+    pub group: u64,
+    /// The host.
+    pub host: u64,
+    /// Its address, if the group knows it.
+    pub address: Option<String>,
+    /// Whether it was added as a member that never votes.
+    pub is_learner: bool,
+}
+
+impl RecoveryPlan {
+    /// Describes the decisions for the folder at this place among the surveys.
+    pub(super) fn new(
+        (folder, place): (&Folder, usize),
+        surveys: &[Survey],
+        decisions: &[Decision],
+    ) -> Result<Self, Error> {
+        let own = &surveys[place];
+        let mut plan = Self { own_report: report::write(own), ..Self::default() };
+        for decision in decisions.iter().filter(|it| own.groups.contains_key(&it.group)) {
+            let (group, step) = (decision.group, step(decision, surveys, place));
+            if matches!(step.action, RecoveryAction::Continue | RecoveryAction::Keep) {
+                plan.rejoining.extend(rejoining(decision, surveys, (folder, place)));
+            }
+            let is_left_out = decision.outcome == Outcome::LeftOut;
+            if is_left_out && !surveys[decision.newest].groups[&group].is_empty() {
+                plan.damaged.push(group);
+            }
+            plan.remarks.extend(remark(decision, surveys, place));
+            plan.steps.push(step);
+        }
+        for (group, records) in stored_groups(folder)? {
+            // A group that the folder has left for good needs no word.
+            let is_gone = !records.tombstones.is_empty() && !records.is_restoring;
+            if !own.groups.contains_key(&group) && records.seat.is_none() && !is_gone {
+                let cause = if records.is_restoring {
+                    "its restore was interrupted. Restore the backup again"
+                } else {
+                    "this folder is no member of it yet"
+                };
+                plan.remarks.push(format!("Group {group} is left out here: {cause}."));
+                plan.steps.push(RecoveryStep::left_out(group));
+            }
+        }
+        plan.steps.sort_by_key(|step| step.group);
+        Ok(plan)
+    }
+}
+
+impl RecoveryStep {
+    const fn left_out(group: u64) -> Self {
+        let (action, newest_host) = (RecoveryAction::LeaveOut, None);
+        Self { group, action, newest_host, last: 0, own_last: 0, voters: 0, surviving_voters: 0 }
+    }
+}
+
+pub(super) fn action(decision: &Decision, place: usize) -> RecoveryAction {
+    match decision.outcome {
+        Outcome::LeftOut => RecoveryAction::LeaveOut,
+        _ if decision.leaving.contains(&place) => RecoveryAction::Leave,
+        Outcome::Recovered => RecoveryAction::Continue,
+        Outcome::Kept => RecoveryAction::Keep,
+    }
+}
+
+fn step(decision: &Decision, surveys: &[Survey], place: usize) -> RecoveryStep {
+    let member = |place: usize| &surveys[place].groups[&decision.group];
+    let best = Some(decision.best).filter(|_| decision.outcome != Outcome::LeftOut);
+    RecoveryStep {
+        group: decision.group,
+        action: action(decision, place),
+        newest_host: best.and_then(|best| surveys[best].host),
+        last: best.map_or(0, |best| member(best).last.index.0),
+        own_last: member(place).last.index.0,
+        voters: member(decision.newest).voters.len(),
+        surviving_voters: decision.surviving_voters,
+    }
+}
+
+pub(super) fn name(survey: &Survey) -> String {
+    let folder = format!("folder {:08x}", survey.folder >> 96);
+    survey.host.map_or_else(|| folder.clone(), |host| format!("host {host} ({folder})"))
+}
+
+/// What an operator must know of a group that is damaged or left out.
+fn remark(decision: &Decision, surveys: &[Survey], place: usize) -> Option<String> {
+    let group = decision.group;
+    let [best, newest, own] =
+        [decision.best, decision.newest, place].map(|place| &surveys[place].groups[&group]);
+    Some(match decision.outcome {
+        Outcome::LeftOut if newest.is_empty() => format!(
+            "Group {group} is left out: no survivor has received any of its log. Restore a backup \
+             of it."
+        ),
+        Outcome::LeftOut => format!(
+            "Group {group} is left out: every survivor that has its log has a damaged snapshot. \
+             Put an intact copy of that file back and recover again, or delete the group and \
+             restore a backup."
+        ),
+        Outcome::Recovered if newest.last > best.last => format!(
+            "Group {group} continues with the log up to entry {}. The log of {} goes up to entry \
+             {}, but its snapshot is damaged: what only that log has is lost.",
+            best.last.index,
+            name(&surveys[decision.newest]),
+            newest.last.index
+        ),
+        Outcome::Recovered if best.snapshot != Snapshot::Intact => format!(
+            "No survivor has an intact snapshot of group {group}. It continues from the database \
+             of {}: keep that.",
+            name(&surveys[decision.best])
+        ),
+        _ if own.snapshot != Snapshot::Intact => {
+            format!("The snapshot of group {group} is damaged here, so this copy does not count.")
+        }
+        _ => return None,
+    })
+}
+
+/// The survivors that give a group up and, if it is recovered, all its other members.
+fn rejoining(
+    decision: &Decision,
+    surveys: &[Survey],
+    (folder, place): (&Folder, usize),
+) -> Vec<Rejoining> {
+    let (group, own) = (decision.group, &surveys[place]);
+    let is_recovered = decision.outcome == Outcome::Recovered;
+    if !is_recovered && decision.leaving.is_empty() {
+        return Vec::new();
+    }
+    // Without the table, the operator has to fill in the addresses.
+    let last = own.groups[&group].last.index;
+    let replay = folder.group(group).ok().and_then(|storage| Replay::up_to(&storage, last).ok());
+    let members = replay.map(|replay| replay.members).unwrap_or_default();
+    let staying = members.iter().filter(|member| is_recovered && member.leaving.is_none());
+    let leaving = decision.leaving.iter().filter_map(|place| surveys[*place].host);
+    let mut hosts: Vec<u64> = staying.map(|member| member.host.0).chain(leaving).collect();
+    // A folder of version 1 may not name its host.
+    let listed = members.get(own.groups[&group].seat.member).map(|member| member.host.0);
+    hosts.retain(|host| Some(*host) != own.host.or(listed));
+    hosts.sort_unstable();
+    hosts.dedup();
+    let of_host = |host: u64| {
+        let member = members.iter().rfind(|member| member.host.0 == host);
+        let address = member.and_then(|member| member.address.clone());
+        Rejoining { group, host, address, is_learner: member.is_some_and(|it| it.never_votes) }
+    };
+    hosts.into_iter().map(of_host).collect()
+}

@@ -1,0 +1,87 @@
+//! What a survivor's folder has. All that a member needs of it is read, and nothing is written.
+
+use std::collections::BTreeMap;
+use std::io;
+
+use raftcore::{Config, Membership, Node, Position, Storage};
+use raftcore_log::{Folder, GroupStorage};
+
+use super::decision::{Snapshot, Survey, Survivor};
+use crate::engine::{GroupRecords, HOST_GROUP, HostRecords, Replay, Seat};
+use crate::error::Error;
+
+pub(super) fn failed(error: impl std::fmt::Display) -> Error {
+    Error::stopped(error.to_string())
+}
+
+/// Reads a record of the host. A folder that no host has run on has none.
+pub(super) fn of_host<T: Default>(
+    folder: &Folder,
+    read: fn(&GroupStorage) -> Result<T, raftcore_log::Error>,
+) -> Result<T, Error> {
+    folder.group(HOST_GROUP.0).map_or_else(|_| Ok(T::default()), |storage| Ok(read(&storage)?))
+}
+
+/// The groups that the folder stores, whether it is a member or not.
+pub(super) fn stored_groups(folder: &Folder) -> Result<Vec<(u64, GroupRecords)>, Error> {
+    let groups = folder.groups().into_iter().filter(|group| *group != HOST_GROUP.0);
+    groups.map(|group| Ok((group, GroupRecords::read(&folder.group(group)?)?))).collect()
+}
+
+pub(super) fn survey(folder: &Folder) -> Result<Survey, Error> {
+    let mut groups = BTreeMap::new();
+    for (group, records) in stored_groups(folder)? {
+        let Some(seat) = records.seat else { continue };
+        let member = survivor(&folder.group(group)?, seat);
+        groups.insert(group, member.map_err(|it| failed(format!("group {group}: {}", it.reason)))?);
+    }
+    let HostRecords { owner, own, refusal, .. } = of_host(folder, HostRecords::read)?;
+    Ok(Survey {
+        host: owner.map(|owner| owner.0),
+        folder: folder.identity(),
+        starts: own.map_or(0, |own| own.start),
+        is_old_copy: refusal.is_some(),
+        groups,
+    })
+}
+
+fn survivor(storage: &GroupStorage, seat: Seat) -> Result<Survivor, Error> {
+    let status = node(storage, seat)?.status();
+    let index = status.last_index;
+    let last = Position { term: storage.term(index).map_err(failed)?, index };
+    let snapshot = read_snapshot(storage)?;
+    if snapshot == Snapshot::Intact {
+        // The log has verified its checksums. This shows that the entries can be applied.
+        Replay::up_to(storage, index).map_err(failed)?;
+    }
+    let voters_of = |members: &Membership| -> Vec<u64> {
+        members.voters_of_both().map(raftcore::NodeId::get).collect()
+    };
+    let voters = voters_of(&status.membership);
+    let at_end = Membership::from_conf_state(&storage.conf_state_at(index)?).map_err(failed)?;
+    let next_voters = Some(voters_of(&at_end)).filter(|next| *next != voters && !voters.is_empty());
+    Ok(Survivor { seat, term: status.hard_state.term, last, voters, next_voters, snapshot })
+}
+
+fn read_snapshot(storage: &GroupStorage) -> Result<Snapshot, Error> {
+    if storage.is_snapshot_lost()? {
+        return Ok(Snapshot::Lost);
+    }
+    let stored = storage.snapshot().map_err(failed)?;
+    if stored.is_empty() || io::copy(&mut storage.open_snapshot(&stored)?, &mut io::sink()).is_ok()
+    {
+        return Ok(Snapshot::Intact);
+    }
+    // The configuration is stored apart from a snapshot whenever a durable state is.
+    let is_superseded = storage.membership_index()? > stored.index();
+    Ok(if is_superseded { Snapshot::Superseded } else { Snapshot::Damaged })
+}
+
+pub(super) fn node(storage: &GroupStorage, seat: Seat) -> Result<Node<GroupStorage>, Error> {
+    let mut config = Config::new(seat.member.0, 1);
+    let index = storage.membership_index()?;
+    let (stored, _) = storage.initial_state().map_err(failed)?;
+    // The members are those after the last entry that is known to be committed.
+    (config.applied, config.membership_index) = (index.max(stored.commit), Some(index));
+    Node::new(&config, storage.clone()).map_err(failed)
+}

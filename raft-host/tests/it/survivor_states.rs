@@ -1,0 +1,356 @@
+//! Recoveries from survivors in every state, with damaged files, and with interruptions, in virtual
+//! time.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use raftcore_host::engine::{Ask, CommandKind, Engine, OperationKind, add_member};
+use raftcore_host::{
+    Error, RecoveryAction, RecoveryPlan, inspect_survivor_on, recover_lost_quorum_on,
+    recover_survivor_on,
+};
+use raftcore_log::{Disk, Folder, PowerLoss, SimDisk, subfolder};
+
+use crate::engines::Engines;
+use crate::pair::ELECTION_TIMEOUT;
+use crate::probe::{Controls, Probe};
+use RecoveryAction::{Continue, Keep, Leave, LeaveOut};
+
+fn random_and_time() -> (u64, u64) {
+    (77, 1 << 40)
+}
+
+fn actions(plan: &RecoveryPlan) -> Vec<RecoveryAction> {
+    plan.steps.iter().map(|step| step.action).collect()
+}
+
+impl Engines {
+    fn open_on(&self, disk: Arc<dyn Disk>) -> Result<Folder, Error> {
+        let mut options = self.options.log.clone();
+        options.allows_lost_snapshots = true;
+        Ok(Folder::open_on(disk, &options)?)
+    }
+
+    fn survivor(&self, host: u64) -> Result<Folder, Error> {
+        self.open_on(Arc::new(self.disks[&host].clone()))
+    }
+
+    fn report(&self, host: u64) -> String {
+        inspect_survivor_on(&self.survivor(host).unwrap()).unwrap()
+    }
+
+    fn recover(&self, host: u64, reports: &str) -> Result<RecoveryPlan, Error> {
+        recover_survivor_on(&self.survivor(host)?, &[reports], Some(&mut random_and_time))
+    }
+
+    /// Stops all hosts at once. All but the survivors lose their disks, and all their databases.
+    fn lose_all_but(&mut self, survivors: &[u64]) {
+        self.sides.retain(|host, _| survivors.contains(host));
+        self.stop_all();
+        self.controls.clear();
+        for (host, disk) in self.disks.iter_mut().filter(|(host, _)| !survivors.contains(host)) {
+            *disk = SimDisk::new(100 + host);
+        }
+    }
+
+    /// Stores a snapshot of group 1, and returns the name of its file.
+    fn save(&mut self, host: u64) -> String {
+        self.commands(host);
+        let call = self.operate(host, OperationKind::Snapshot);
+        self.wait(call).unwrap();
+        let names = self.disks[&host].list().unwrap().into_iter();
+        names.filter(|name| name.ends_with(".snapshot")).max().unwrap()
+    }
+
+    fn voters_at(&self, host: u64) -> Vec<u64> {
+        let voters = self.status(host).members.iter().filter(|member| member.is_voter);
+        voters.map(|member| member.host).collect()
+    }
+
+    /// Checks that the host is the only member, also after a restart, and that it can add another.
+    #[track_caller]
+    fn assert_works_alone(&mut self, host: u64, commands: &str) {
+        for _ in 0..2 {
+            self.start(host);
+            self.run(5 * ELECTION_TIMEOUT);
+            assert_eq!(self.commands(host), commands);
+            assert_eq!((self.voters_at(host), self.status(host).members.len()), (vec![host], 1));
+            self.stop(host);
+        }
+        [host, 9].into_iter().for_each(|host| self.start(host));
+        self.add_member(host, 9);
+        self.run_until(|engines| engines.voters_at(9) == [host, 9]);
+        assert_eq!(self.commands(9), commands);
+    }
+}
+
+/// Hosts 1 and 2 of four, with two groups. Host 2 has the newer log of group 1, and this snapshot.
+fn two_of_four() -> (Engines, String) {
+    let mut engines = Engines::founded_with(4, 2, |_| {});
+    engines.write(1, "a");
+    engines.stop(1);
+    engines.run(5 * ELECTION_TIMEOUT);
+    engines.write(2, "b");
+    let snapshot = engines.save(2);
+    engines.lose_all_but(&[1, 2]);
+    (engines, snapshot)
+}
+
+#[test]
+fn an_intact_survivor_is_preferred_to_a_newer_one_whose_snapshot_is_damaged_or_lost() {
+    let damages: [fn(&SimDisk, &str); 2] =
+        [|disk, name| disk.flip_bit(name, 9, 1), |disk, name| disk.remove(name).unwrap()];
+    for damage in damages {
+        let (mut engines, snapshot) = two_of_four();
+        damage(&engines.disks[&2], &snapshot);
+        let reports = engines.report(1) + &engines.report(2);
+        let [one, two] = [1, 2].map(|host| engines.recover(host, &reports).unwrap());
+        assert_eq!((actions(&one), actions(&two)), (vec![Continue, Leave], vec![Leave, Continue]));
+        assert!(one.remarks[0].contains("what only that log has is lost"), "{one:?}");
+        engines.start(2);
+        engines.assert_works_alone(1, "a");
+    }
+}
+
+#[test]
+fn a_damaged_member_does_not_count_towards_a_quorum() {
+    let mut engines = Engines::founded(3);
+    engines.write(1, "a");
+    let snapshot = engines.save(2);
+    engines.lose_all_but(&[1, 2, 3]);
+    engines.disks[&2].flip_bit(&snapshot, 9, 1);
+    let [one, two, three] = [1, 2, 3].map(|host| engines.report(host));
+    let plan = |host, reports: &[&str]| {
+        actions(&RecoveryPlan::of(&engines.survivor(host).unwrap(), reports).unwrap())
+    };
+    assert_eq!(plan(1, &[&two]), [Continue]);
+    assert_eq!(
+        (plan(1, &[&two, &three]), plan(2, &[&one, &two, &three])),
+        (vec![Keep], vec![Leave])
+    );
+}
+
+#[test]
+fn a_group_without_an_intact_copy_is_left_as_it_is_and_the_others_continue() {
+    let (engines, snapshot) = two_of_four();
+    engines.disks[&2].flip_bit(&snapshot, 9, 1);
+    let plan = engines.recover(2, &engines.report(2)).unwrap();
+    assert_eq!((actions(&plan), plan.damaged), (vec![LeaveOut, Continue], vec![1]));
+
+    let mut engines = engines;
+    engines.disks[&2].flip_bit(&snapshot, 9, 1);
+    assert_eq!(actions(&engines.recover(2, &engines.report(2)).unwrap()), [Continue, Keep]);
+    engines.assert_works_alone(2, "a b");
+}
+
+#[test]
+fn a_database_that_is_newer_than_the_only_and_damaged_snapshot_continues() {
+    let mut engines =
+        Engines::founded_with(2, 1, |it| it.persist_interval = Some(ELECTION_TIMEOUT));
+    engines.write(1, "a");
+    let snapshot = engines.save(1);
+    engines.write(1, "b");
+    engines.run(2 * ELECTION_TIMEOUT);
+    engines.write(1, "c");
+    let database = Arc::clone(&engines.controls[&1]);
+    engines.lose_all_but(&[1]);
+    engines.controls.insert(1, database);
+    engines.disks[&1].flip_bit(&snapshot, 9, 1);
+    assert_eq!(actions(&engines.recover(1, &engines.report(1)).unwrap()), [Continue]);
+    engines.assert_works_alone(1, "a b c");
+}
+
+#[test]
+fn a_founder_without_a_seat_is_left_out_by_name_and_the_other_group_continues() {
+    let mut engines = Engines::founded(2);
+    engines.write(1, "a");
+    engines.ask_in(2, 1, Ask::Open(Probe::boxed(&Controls::durable())));
+    engines.write(1, "b");
+    engines.lose_all_but(&[1]);
+    let plan = engines.recover(1, &engines.report(1)).unwrap();
+    assert_eq!(actions(&plan), [Continue, LeaveOut]);
+    assert!(plan.remarks[0].starts_with("Group 2 is left out"), "{plan:?}");
+    engines.assert_works_alone(1, "a b");
+}
+
+#[test]
+fn damage_after_the_reports_is_refused_and_the_copy_that_was_set_aside_continues() {
+    let (mut engines, snapshot) = two_of_four();
+    let (one, two) = (engines.report(1), engines.report(2));
+    engines.disks[&2].flip_bit(&snapshot, 9, 1);
+    let copy = engines.recover(1, &(one.clone() + &two)).unwrap().set_aside.unwrap();
+    for reports in [one.clone() + &two, one.clone()] {
+        let error = engines.recover(2, &reports).unwrap_err();
+        assert!(error.reason.contains("group 1 is damaged here"), "{error}");
+    }
+
+    let reports = one + &engines.report(2);
+    assert!(
+        engines.recover(1, &reports).unwrap_err().reason.contains("put its subfolder set-aside-1")
+    );
+    let (from, to) =
+        (subfolder(Arc::new(engines.disks[&1].clone()), &copy).unwrap(), SimDisk::new(5));
+    for name in from.list().unwrap() {
+        let file = from.open(&name).unwrap();
+        let mut bytes = vec![0; file.bytes().unwrap() as usize];
+        file.read(0, &mut bytes).unwrap();
+        let file = to.create(&name).unwrap();
+        file.write(0, &bytes).and_then(|()| file.sync()).unwrap();
+    }
+    engines.disks.insert(1, to);
+    assert!(!starts(&engines, 1));
+    assert_eq!(actions(&engines.recover(1, &reports).unwrap()), [Continue, Leave]);
+    engines.assert_works_alone(1, "a");
+}
+
+#[test]
+fn a_disk_without_room_for_the_copy_keeps_its_groups() {
+    let (mut engines, _) = two_of_four();
+    let (one, two) = (engines.report(1), engines.report(2));
+    engines.fill_disk(1, true);
+    assert!(engines.recover(1, &two).unwrap_err().reason.contains("Make room"));
+    assert!(engines.report(1) == one && starts(&engines, 1));
+}
+
+/// Recovers the host from a copy of its disk after each step of a change, and checks the result.
+fn recover_after_each_step(host: u64, begin: fn() -> Engines) -> Vec<RecoveryAction> {
+    let (mut seen, mut reports) = (Vec::new(), Vec::new());
+    for steps in 0..24 {
+        let mut engines = begin();
+        for _ in 0..steps {
+            engines.pass_one_round();
+        }
+        engines.lose_all_but(&[host]);
+        let report = engines.report(host);
+        if reports.contains(&report) {
+            continue;
+        }
+        println!("after {steps} steps: {report}");
+        let plan = engines.recover(host, &report).unwrap();
+        match actions(&plan)[..] {
+            [Continue] => engines.assert_works_alone(host, "a"),
+            [Keep] => {
+                engines.start(host);
+                engines.run(5 * ELECTION_TIMEOUT);
+                engines.write(host, "b");
+            }
+            // Its removal is complete.
+            [] => break,
+            _ => assert!(plan.remarks[0].starts_with("Group 1 is left out"), "{plan:?}"),
+        }
+        seen.extend(actions(&plan));
+        reports.push(report);
+    }
+    seen
+}
+
+#[test]
+fn a_joiner_works_alone_or_is_left_out_after_every_step_of_its_addition() {
+    let seen = recover_after_each_step(7, || {
+        let mut engines = Engines::founded(1);
+        engines.write(1, "a");
+        // The entries that name the joiner come in a later message than the first.
+        (0..3).for_each(|_| engines.write(1, &format!("forget:{}", "x".repeat(600_000))));
+        engines.start(7);
+        engines.hold_all();
+        engines.ask(1, Ask::Propose(CommandKind::AddMember, add_member(7, "host-7:1")));
+        engines
+    });
+    assert!(seen[0] == LeaveOut && seen.last() == Some(&Continue), "{seen:?}");
+}
+
+#[test]
+fn a_leader_works_alone_after_every_step_of_an_addition() {
+    let seen = recover_after_each_step(1, || {
+        let mut engines = Engines::founded(1);
+        engines.write(1, "a");
+        engines.start(7);
+        engines.hold_all();
+        engines.ask(1, Ask::Propose(CommandKind::AddMember, add_member(7, "host-7:1")));
+        engines
+    });
+    assert!(seen[0] == Keep && seen.last() == Some(&Continue), "{seen:?}");
+}
+
+#[test]
+fn a_member_works_alone_after_every_step_of_its_removal() {
+    let seen = recover_after_each_step(7, || {
+        let mut engines = Engines::founded(2);
+        engines.write(1, "a");
+        engines.start(7);
+        engines.add_member(1, 7);
+        engines.run_until(|engines| engines.voters_at(7).len() == 3);
+        engines.hold_all();
+        engines.ask(1, Ask::Propose(CommandKind::RemoveMember, 7u64.to_le_bytes().into()));
+        engines
+    });
+    assert!(seen.len() > 2, "{seen:?}");
+}
+
+#[test]
+fn a_learner_becomes_a_voter() {
+    let mut engines = Engines::founded(1);
+    engines.write(1, "a");
+    engines.start(7);
+    let call =
+        engines.operate(1, OperationKind::AddLearner { host: 7, address: "host-7:1".into() });
+    engines.wait(call).unwrap();
+    assert_eq!(engines.commands(7), "a");
+    engines.lose_all_but(&[7]);
+    assert_eq!(actions(&engines.recover(7, &engines.report(7)).unwrap()), [Continue]);
+    engines.assert_works_alone(7, "a");
+}
+
+/// Whether a host would start on a copy of its disk.
+fn starts(engines: &Engines, host: u64) -> bool {
+    let mut options = engines.options.clone();
+    options.id = host;
+    let folder = engines.open_on(Arc::new(engines.disks[&host].copy())).unwrap();
+    Engine::new(&options, folder, "", 1).is_ok()
+}
+
+#[test]
+fn an_interrupted_recovery_starts_no_host_on_half_of_it_and_its_repetition_completes_it() {
+    let (mut engines, snapshot) = two_of_four();
+    engines.disks[&2].flip_bit(&snapshot, 9, 1);
+    let (disks, before) = (engines.disks.clone(), [1, 2].map(|host| engines.report(host)));
+    let on_one_machine = |engines: &Engines| {
+        let (folders, paths) = ([engines.survivor(1)?, engines.survivor(2)?], [Path::new(""); 2]);
+        recover_lost_quorum_on(&folders, &paths, &mut random_and_time).map(drop)
+    };
+    let on_two = |engines: &Engines| {
+        [1, 2].iter().try_for_each(|it| engines.recover(*it, &before.concat()).map(drop))
+    };
+    for recover in [&on_one_machine as &dyn Fn(&Engines) -> Result<(), Error>, &on_two] {
+        let reset = |engines: &mut Engines| {
+            engines.disks = disks.iter().map(|(host, disk)| (*host, disk.copy())).collect();
+        };
+        reset(&mut engines);
+        recover(&engines).unwrap();
+        let operations = engines.disks[&2].operations();
+        let after = [1, 2].map(|host| engines.report(host));
+        for operation in 0..=operations {
+            reset(&mut engines);
+            engines.disks[&2].fail_power_at(operation);
+            let _ = recover(&engines);
+            engines.disks.values_mut().for_each(|it| *it = it.restart(PowerLoss::WholeSectors));
+            for (place, host) in [1, 2].into_iter().enumerate() {
+                let is_whole = [&before[place], &after[place]].contains(&&engines.report(host));
+                assert!(is_whole || !starts(&engines, host), "host {host} at {operation}");
+            }
+            recover(&engines).unwrap();
+            for (place, host) in [1, 2].into_iter().enumerate() {
+                assert!(
+                    engines.report(host) == after[place] && starts(&engines, host),
+                    "{operation}"
+                );
+                let copy =
+                    subfolder(Arc::new(engines.disks[&host].clone()), "set-aside-1").unwrap();
+                assert_eq!(
+                    inspect_survivor_on(&engines.open_on(copy).unwrap()).unwrap(),
+                    before[place]
+                );
+            }
+        }
+    }
+}

@@ -1,0 +1,129 @@
+//! A copy of a folder in a subfolder of it, for a program that is about to delete groups.
+//!
+//! The copy is a log with the same identity. Its identity file comes last, so a copy that was
+//! interrupted does not open. The log itself never reads or removes a subfolder.
+
+use std::io;
+use std::sync::Arc;
+
+use crate::disk::{Disk, DiskFile};
+use crate::error::Error;
+use crate::folder::{Folder, lock};
+use crate::identity::{IDENTITY, NEW_IDENTITY};
+use crate::snapshot;
+use crate::writer::segment_name;
+
+/// The size of one read and write.
+const PART_BYTES: u64 = 1 << 20;
+
+/// Opens a subfolder, and creates it if it does not exist.
+///
+/// # Errors
+/// Those of the system.
+pub fn subfolder(disk: Arc<dyn Disk>, name: &str) -> io::Result<Arc<dyn Disk>> {
+    let prefix = format!("{name}/");
+    disk.subfolder(name).unwrap_or_else(|| Ok(Arc::new(Prefixed { disk, prefix })))
+}
+
+impl Folder {
+    /// Whether a file or a subfolder has this name.
+    #[doc(hidden)]
+    pub fn has_name(&self, name: &str) -> Result<bool, Error> {
+        let names = self.shared.disk.list().map_err(|it| self.shared.locate(Error::io("", it)))?;
+        Ok(names.iter().any(|path| path.split('/').next() == Some(name)))
+    }
+
+    /// Makes a durable copy of what is synced, in place of all files of the subfolder. Nothing may
+    /// be written meanwhile. A damaged snapshot stays as damaged as it is.
+    #[doc(hidden)]
+    pub fn copy_to_subfolder(&self, name: &str) -> Result<(), Error> {
+        let failed = |error| self.shared.locate(Error::io(name, error));
+        let to = subfolder(self.shared.disk.clone(), name).map_err(failed)?;
+        // The first error matters more than files that stay.
+        self.copy_files(&*to, name).inspect_err(|_| _ = clear(&*to)).map_err(failed)
+    }
+
+    fn copy_files(&self, to: &dyn Disk, subfolder: &str) -> io::Result<()> {
+        let (from, state) = (&*self.shared.disk, lock(&self.shared.state));
+        let segments: Vec<u64> = state.segments.iter().map(|segment| segment.number).collect();
+        drop(state);
+        clear(to)?;
+        for name in from.list()?.iter().filter(|name| snapshot::number(name).is_some()) {
+            // A snapshot never changes, so a link is as good as a copy. It needs no space, and no
+            // read of a bad sector.
+            if from.link(name, subfolder).is_err() {
+                copy(&*from.open(name)?, &*to.create(name)?)?;
+            }
+        }
+        for name in segments.into_iter().map(segment_name) {
+            copy(&*from.open(&name)?, &*to.create(&name)?)?;
+        }
+        copy(&*from.open(IDENTITY)?, &*to.create(NEW_IDENTITY)?)?;
+        to.sync()?;
+        to.rename(NEW_IDENTITY, IDENTITY)?;
+        to.sync()
+    }
+}
+
+fn clear(disk: &dyn Disk) -> io::Result<()> {
+    let names = disk.list()?;
+    if names.iter().any(|name| name == IDENTITY) {
+        disk.remove(IDENTITY)?;
+        disk.sync()?;
+    }
+    names.iter().filter(|name| *name != IDENTITY).try_for_each(|name| disk.remove(name))
+}
+
+fn copy(from: &dyn DiskFile, to: &dyn DiskFile) -> io::Result<()> {
+    let bytes = from.bytes()?;
+    let mut buffer = vec![0; PART_BYTES.min(bytes) as usize];
+    for offset in (0..bytes).step_by(PART_BYTES as usize) {
+        let part = &mut buffer[..PART_BYTES.min(bytes - offset) as usize];
+        from.read(offset, part)?;
+        to.write(offset, part)?;
+    }
+    to.sync()
+}
+
+/// The subfolder of a disk that has none: the files whose names have a prefix.
+struct Prefixed {
+    disk: Arc<dyn Disk>,
+    prefix: String,
+}
+
+impl Prefixed {
+    fn name(&self, name: &str) -> String {
+        format!("{}{name}", self.prefix)
+    }
+}
+
+impl Disk for Prefixed {
+    fn list(&self) -> io::Result<Vec<String>> {
+        let names = self.disk.list()?;
+        Ok(names.iter().filter_map(|it| Some(it.strip_prefix(&self.prefix)?.to_owned())).collect())
+    }
+
+    fn open(&self, name: &str) -> io::Result<Arc<dyn DiskFile>> {
+        self.disk.open(&self.name(name))
+    }
+
+    fn create(&self, name: &str) -> io::Result<Arc<dyn DiskFile>> {
+        self.disk.create(&self.name(name))
+    }
+
+    fn rename(&self, from: &str, to: &str) -> io::Result<()> {
+        self.disk.rename(&self.name(from), &self.name(to))
+    }
+
+    fn remove(&self, name: &str) -> io::Result<()> {
+        self.disk.remove(&self.name(name))
+    }
+
+    fn sync(&self) -> io::Result<()> {
+        self.disk.sync()
+    }
+
+    fn random(&self) -> u64 {
+        self.disk.random()
+    }
+}
