@@ -289,3 +289,14 @@ fn after_an_outage_no_member_is_ready_before_the_first_entry_of_its_leader() {
     let status = engines.status(3);
     assert!(status.applied == status.commit && status.commit < status.last, "{status:?}");
 }
+
+#[test]
+fn a_stuck_leader_hands_over_to_a_voter_that_is_to_leave_if_it_reaches_no_other() {
+    let mut engines = Engines::founded(3);
+    engines.part([1, 2]);
+    engines.ask(3, Ask::Propose(CommandKind::RemoveMember, 3u64.to_le_bytes().into()));
+    engines.run(TICK);
+    engines.hang(1, true);
+    engines.propose(1, "a");
+    engines.write(2, "b");
+}

@@ -121,9 +121,9 @@ impl Running {
             return Vec::new();
         }
         let (own, timeout) = (self.observe_self(context), context.election_timeout());
-        let is_better = |voter: &&Member| {
-            voter.leaving.is_none() && self.observe(voter, context).is_better_than(&own, timeout)
-        };
+        // One that is to leave counts too: a stuck leader can neither remove it nor refuse that.
+        let is_better =
+            |voter: &&Member| self.observe(voter, context).is_better_than(&own, timeout);
         self.having_applied(self.voters().filter(is_better).collect(), Index::ZERO, context)
     }
 
