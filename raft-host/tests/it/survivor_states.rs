@@ -174,6 +174,34 @@ fn a_founder_without_a_seat_is_left_out_by_name_and_the_other_group_continues() 
 }
 
 #[test]
+fn a_refused_copy_continues_its_group_and_forgets_a_founding_without_a_seat() {
+    const FOUNDERS: u64 = 2;
+    let mut engines = Engines::founded(2);
+    let open = engines.ask_in(2, 2, Ask::Open(Probe::boxed(&Controls::durable())));
+    engines.wait(open).unwrap();
+    engines.write(2, "a");
+    engines.stop(2);
+    let old = engines.disks[&2].copy();
+    engines.start(2);
+    engines.run(5 * ELECTION_TIMEOUT);
+    engines.write(2, "b");
+    engines.stop(2);
+    engines.disks.insert(2, old);
+    engines.controls.remove(&2);
+    engines.start(2);
+    engines.run(5 * ELECTION_TIMEOUT);
+    engines.lose_all_but(&[2]);
+    let has_founding = |engines: &Engines| {
+        let storage = engines.survivor(2).unwrap().group(2);
+        storage.is_ok_and(|it| it.records().unwrap().iter().any(|(key, _)| *key == FOUNDERS))
+    };
+    assert!(!starts(&engines, 2) && has_founding(&engines));
+    assert_eq!(actions(&engines.recover(2, &engines.report(2)).unwrap()), [Continue, LeaveOut]);
+    assert!(!has_founding(&engines));
+    engines.assert_works_alone(2, "a");
+}
+
+#[test]
 fn damage_after_the_reports_is_refused_and_the_copy_that_was_set_aside_continues() {
     let (mut engines, snapshot) = two_of_four();
     let (one, two) = (engines.report(1), engines.report(2));
