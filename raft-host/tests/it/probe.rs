@@ -95,7 +95,7 @@ struct State {
 
 /// Keeps every command, and answers with its index. "timer:MILLISECONDS" sets a deadline, at which
 /// it adds "fired@INDEX". "set:ROW:…" replaces the earlier one for its row, and "forget:…" is not
-/// kept.
+/// kept. It fails at "fail".
 pub(crate) struct Probe {
     state: State,
     controls: Arc<Controls>,
@@ -113,6 +113,9 @@ impl StateMachine for Probe {
         let command = String::from_utf8_lossy(command).into_owned();
         if command.starts_with("reject") {
             return Err(ApplyError::rejected(at.index));
+        }
+        if command == "fail" {
+            return Err(ApplyError::Failed("on purpose".to_owned()));
         }
         if let Some(delay) = command.strip_prefix("timer:") {
             self.state.deadline = Some(at.time + Duration::from_millis(delay.parse().unwrap()));

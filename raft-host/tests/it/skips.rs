@@ -2,9 +2,11 @@
 
 use std::io::{self, Read, Write};
 
+use raftcore_host::engine::OperationKind;
 use raftcore_host::{ApplyError, At, ErrorKind, StateMachine, recover_lost_quorum, repair};
 use raftcore_log::Folder;
 
+use crate::engines::{CALL_TIMEOUT, Engines, TICK};
 use crate::operator::{IN_VAIN, for_each_case};
 use crate::support::{Cluster, wait_for};
 use crate::versions::open;
@@ -216,4 +218,29 @@ fn a_host_that_has_deleted_a_group_with_a_skip_is_added_again() {
     cluster.add(1, 3);
     cluster.write(3, "b");
     assert_eq!(cluster.list(3), "a1 b3");
+}
+
+#[test]
+fn a_skip_does_not_wait_for_a_joiner_that_never_got_its_seat() {
+    let mut engines = Engines::founded(1);
+    engines.start(2);
+    engines.add_member(1, 2);
+    // The leader binds the folder when it gets the answer to its invitation.
+    engines.run_until(|engines| engines.connections() > 0);
+    let last = engines.status(1).applied;
+    while engines.status(1).applied == last {
+        engines.hold(2, 1, true);
+        engines.hold(1, 2, false);
+        engines.run(TICK);
+        engines.hold(1, 2, true);
+        engines.hold(2, 1, false);
+        engines.run(TICK);
+    }
+    engines.propose(1, "fail");
+    engines.run_until(|engines| engines.status(1).failed_command == Some(1));
+    engines.cut([1, 2]);
+    let skip = engines.operate(1, OperationKind::SkipCommand(1));
+    let took = engines.run_until(|engines| engines.answer(skip).is_some());
+    assert_eq!((engines.wait(skip), engines.status(2).member), (Ok(Vec::new()), 0));
+    assert!(took < CALL_TIMEOUT / 4, "{took:?}");
 }

@@ -4,6 +4,9 @@ use super::repairs::{put_skipped, take_skipped};
 use crate::codec::{Put, Take};
 use crate::engine::ids::MemberId;
 
+/// The member number in the report of a host that has no seat. No member has it.
+const NO_SEAT: MemberId = MemberId(0);
+
 /// A member's answer to an inquiry.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Report {
@@ -40,6 +43,10 @@ pub(crate) struct History {
 }
 
 impl History {
+    pub(crate) fn has_seat(&self) -> bool {
+        self.member != NO_SEAT
+    }
+
     pub(crate) fn has_applied(&self, command: u64) -> bool {
         command <= self.commands && !self.skipped.contains(&command)
     }
@@ -58,6 +65,12 @@ impl History {
 }
 
 impl Report {
+    /// The report of a host that waits to become a member.
+    pub(crate) const fn without_seat(nonce: u64, machine_version: u32) -> Self {
+        let history = History { member: NO_SEAT, commands: 0, is_idle: true, skipped: Vec::new() };
+        Self { nonce, machine_version, applied: 0, is_stopped: false, digest: None, history }
+    }
+
     pub(super) fn put(&self, out: &mut impl Put) {
         out.put_u64(self.nonce);
         out.put_u32(self.machine_version);

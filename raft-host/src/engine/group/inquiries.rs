@@ -95,9 +95,13 @@ impl Group {
         context: &mut Context,
     ) {
         let version = self.machine_version;
-        let report = match self.running() {
-            Some(running) => Some((running.tag(), running.report(nonce, version))),
-            None => self.stopped().map(|stopped| (stopped.tag, stopped.report(nonce, version))),
+        let report = match &self.phase {
+            Phase::Running(running) => Some((running.tag(), running.report(nonce, version))),
+            // A leader may have bound this folder, and stopped before it gave it its seat.
+            Phase::Founding(..) | Phase::Joining(_) => {
+                Some((tag, Report::without_seat(nonce, version)))
+            }
+            _ => self.stopped().map(|stopped| (stopped.tag, stopped.report(nonce, version))),
         };
         if let Some((_, report)) = report.filter(|(own, _)| *own == tag) {
             context.peers.send_to_group(sender, tag, GroupFrame::Report(Box::new(report)));
@@ -275,8 +279,9 @@ impl Inquiry {
             let reason = format!("host {host} has applied command {command}: {cure}");
             return Next::Answer(Err(Error::rejected(reason.into_bytes())));
         }
-        // A member that has no folder yet has applied nothing.
+        // A member that has no folder or no seat yet has applied nothing, and stores no skip.
         routes.retain(|route| match history(*route) {
+            Some(history) if !history.has_seat() => false,
             Some(history) if !is_stored => !history.is_idle,
             Some(history) => {
                 !history.skipped.contains(&command) && !self.is_unreachable(*route, context)
