@@ -1,26 +1,58 @@
 //! The connection to a running host.
+//!
+//! Anybody can listen on the name of a dead host's socket. So every wait here ends at a deadline,
+//! whether the other side accepts, answers, trickles or floods.
 
-use std::io;
+use std::io::{self, Read, Write};
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 #[cfg(unix)]
-pub(crate) type Stream = std::os::unix::net::UnixStream;
+type Socket = std::os::unix::net::UnixStream;
 /// No value of it is made: Windows has no control channel.
 #[cfg(not(unix))]
-pub(crate) type Stream = std::net::TcpStream;
+type Socket = std::net::TcpStream;
+
+pub(crate) struct Stream {
+    socket: Socket,
+    /// It is for all reads and writes together. Without one they wait as long as it takes.
+    pub(crate) deadline: Option<Instant>,
+}
+
+/// The time until a deadline, or an error after it.
+fn time_left(deadline: Instant) -> io::Result<Duration> {
+    let left = deadline.saturating_duration_since(Instant::now());
+    if left.is_zero() { Err(io::ErrorKind::TimedOut.into()) } else { Ok(left) }
+}
+
+impl Read for Stream {
+    fn read(&mut self, out: &mut [u8]) -> io::Result<usize> {
+        let left = self.deadline.map(time_left).transpose()?;
+        // macOS refuses this once the host has closed, although its answer can still be read.
+        let _ = self.socket.set_read_timeout(left);
+        self.socket.read(out)
+    }
+}
+
+impl Write for Stream {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.socket.set_write_timeout(self.deadline.map(time_left).transpose()?)?;
+        self.socket.write(bytes)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
 
 /// Connects to the host that runs on this very folder, and exchanges the secrets.
 #[cfg(unix)]
-pub(crate) fn connect(folder: &Path, timeout: Duration) -> io::Result<Stream> {
-    use std::io::{Read, Write};
-
+pub(crate) fn connect(folder: &Path, deadline: Instant) -> io::Result<Stream> {
     use raftcore_host::control::{Contact, SECRET_BYTES};
 
     let contact = Contact::read(folder)?.ok_or(io::ErrorKind::NotFound)?;
-    let mut stream = Stream::connect_addr(&contact.address()?)?;
-    stream.set_read_timeout(Some(timeout))?;
-    stream.set_write_timeout(Some(timeout))?;
+    let socket = crate::system::connect(&contact.address()?, time_left(deadline)?)?;
+    let mut stream = Stream { socket, deadline: Some(deadline) };
     stream.write_all(contact.tool_secret.as_bytes())?;
     let mut secret = [0; SECRET_BYTES];
     stream.read_exact(&mut secret)?;
@@ -31,7 +63,7 @@ pub(crate) fn connect(folder: &Path, timeout: Duration) -> io::Result<Stream> {
 }
 
 #[cfg(not(unix))]
-pub(crate) fn connect(_: &Path, _: Duration) -> io::Result<Stream> {
+pub(crate) fn connect(_: &Path, _: Instant) -> io::Result<Stream> {
     Err(io::ErrorKind::Unsupported.into())
 }
 

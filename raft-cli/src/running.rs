@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 use std::path::PathBuf;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use raftcore_host::control::{Call, MAX_GROUPS, Reply, Request};
 use serde_json::{Value, json};
@@ -99,14 +99,17 @@ impl Running {
     }
 
     fn begin(&self, call: &Call, groups: &[u64], patience: Option<Duration>) -> Result<Answers> {
-        let lost = |error| unreachable(&self.folder, &format!("the host is gone: {error}"));
-        let mut stream = channel::connect(&self.folder, self.timeout + GRACE).map_err(lost)?;
-        stream.set_read_timeout(patience).map_err(lost)?;
+        let lost = |error| match channel::is_timeout(&error) {
+            true => unreachable(&self.folder, &channel::explain(&error)),
+            false => unreachable(&self.folder, &format!("the host is gone: {error}")),
+        };
+        let deadline = Instant::now() + self.timeout;
+        let mut stream = channel::connect(&self.folder, deadline).map_err(lost)?;
         let request =
             Request { call: call.clone(), groups: groups.to_vec(), timeout: self.timeout };
         // A host that is busy has answered and closed already. Reading tells.
         let _ = request.write(&mut stream);
-        Ok(Answers { stream, broken: None })
+        Ok(Answers { stream, patience, broken: None })
     }
 }
 
@@ -127,6 +130,8 @@ pub(crate) fn id_of(group: &Value) -> u64 {
 /// The answers to one request.
 struct Answers {
     stream: Stream,
+    /// How long each may take. The other side has proved that it is the host.
+    patience: Option<Duration>,
     /// It also stands for the later answers.
     broken: Option<Failure>,
 }
@@ -134,6 +139,7 @@ struct Answers {
 impl Answers {
     /// The next result. The data before it goes to `out`.
     fn next(&mut self, out: &mut dyn Write) -> Result<Vec<u8>> {
+        self.stream.deadline = self.patience.map(|patience| Instant::now() + patience);
         loop {
             if let Some(failure) = &self.broken {
                 return Err(failure.clone());

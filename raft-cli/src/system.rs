@@ -1,7 +1,9 @@
-//! The user, the locks and the limits of this process.
+//! The user, the locks and the limits of this process, and connecting with a timeout.
 #![cfg_attr(unix, allow(unsafe_code, reason = "the standard library lacks these calls of libc"))]
 
 use std::fs::File;
+#[cfg(unix)]
+use std::os::unix::net::{SocketAddr, UnixStream};
 use std::path::Path;
 
 use crate::failure::Result;
@@ -74,4 +76,44 @@ pub(crate) fn lock(path: &Path) -> Option<File> {
 #[cfg(not(unix))]
 pub(crate) const fn lock(_: &Path) -> Option<File> {
     None
+}
+
+/// Connects to a local socket. Linux waits while the listener's queue is full, for as long as the
+/// timeout for sending, which the standard library can set only afterwards.
+#[cfg(target_os = "linux")]
+pub(crate) fn connect(
+    address: &SocketAddr,
+    timeout: std::time::Duration,
+) -> std::io::Result<UnixStream> {
+    use std::io::{Error, ErrorKind};
+    use std::os::fd::FromRawFd;
+    use std::os::linux::net::SocketAddrExt;
+    use std::os::unix::ffi::OsStrExt;
+
+    let name = match (address.as_abstract_name(), address.as_pathname()) {
+        (Some(name), _) => [&[0], name].concat(),
+        (_, Some(path)) => path.as_os_str().as_bytes().to_vec(),
+        _ => return Err(ErrorKind::InvalidInput.into()),
+    };
+    let sun_family = libc::AF_UNIX as libc::sa_family_t;
+    let mut target = libc::sockaddr_un { sun_family, sun_path: [0; 108] };
+    target.sun_path.iter_mut().zip(&name).for_each(|(to, byte)| *to = *byte as libc::c_char);
+    let len = (size_of_val(&sun_family) + name.len()).min(size_of_val(&target)) as libc::socklen_t;
+    // SAFETY: it takes numbers.
+    let socket = unsafe { libc::socket(libc::AF_UNIX, libc::SOCK_STREAM | libc::SOCK_CLOEXEC, 0) };
+    if socket < 0 {
+        return Err(Error::last_os_error());
+    }
+    // SAFETY: the descriptor is new, and has no other owner.
+    let stream = unsafe { UnixStream::from_raw_fd(socket) };
+    stream.set_write_timeout(Some(timeout))?;
+    // SAFETY: `target` has at least `len` bytes.
+    let result = unsafe { libc::connect(socket, (&raw const target).cast(), len) };
+    if result == 0 { Ok(stream) } else { Err(Error::last_os_error()) }
+}
+
+/// Other systems refuse the connection when the listener's queue is full.
+#[cfg(all(unix, not(target_os = "linux")))]
+pub(crate) fn connect(address: &SocketAddr, _: std::time::Duration) -> std::io::Result<UnixStream> {
+    UnixStream::connect_addr(address)
 }

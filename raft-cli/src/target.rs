@@ -16,6 +16,9 @@ pub(crate) const IDENTITY_FILE: &str = "raftcore-log";
 const SETTLE_TIME: Duration = Duration::from_secs(2);
 /// Limit for the wait for a status, which takes a host no time.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(60);
+/// The same if nobody has locked the folder. A host runs there only if its lock file was removed.
+const UNLOCKED_TIMEOUT: Duration = Duration::from_millis(500);
+const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
 pub(crate) enum Target {
     Running(Running),
@@ -25,11 +28,18 @@ pub(crate) enum Target {
 impl Target {
     /// The host of a command that has `--group` and `--timeout`.
     pub(crate) fn find(arguments: &Arguments<'_>) -> Result<Self> {
-        let (folder, timeout) = (arguments.folder(), arguments.timeout());
-        let began = Instant::now();
+        Self::find_within(arguments, arguments.timeout())
+    }
+
+    fn find_within(arguments: &Arguments<'_>, timeout: Duration) -> Result<Self> {
+        let (folder, began) = (arguments.folder(), Instant::now());
         check_folder(&folder)?;
         loop {
-            let stream = channel::connect(&folder, timeout.min(STATUS_TIMEOUT));
+            let mut deadline = began + timeout.min(STATUS_TIMEOUT);
+            if raftcore_log::is_in_use(&folder).is_ok_and(|is_in_use| !is_in_use) {
+                deadline = deadline.min(Instant::now() + UNLOCKED_TIMEOUT.min(timeout / 2));
+            }
+            let stream = channel::connect(&folder, deadline);
             let error = match stream.and_then(|stream| Running::new(stream, arguments)) {
                 Ok(running) => return running.map(Self::Running),
                 Err(error) => error,
@@ -38,15 +48,20 @@ impl Target {
                 return Ok(Self::Stopped(Stopped::new(folder, arguments.groups())));
             }
             let is_final = error.kind() == io::ErrorKind::PermissionDenied;
-            if is_final || began.elapsed() >= SETTLE_TIME.min(timeout) {
+            // An attempt without time left would hide the cause behind a timeout.
+            if is_final || began.elapsed() + 2 * RETRY_PAUSE >= SETTLE_TIME.min(timeout) {
                 return Err(unreachable(&folder, &channel::explain(&error)));
             }
-            std::thread::sleep(Duration::from_millis(50));
+            std::thread::sleep(RETRY_PAUSE);
         }
     }
 
     pub(crate) fn running(arguments: &Arguments<'_>) -> Result<Running> {
-        match Self::find(arguments)? {
+        Self::running_within(arguments, arguments.timeout())
+    }
+
+    pub(crate) fn running_within(arguments: &Arguments<'_>, timeout: Duration) -> Result<Running> {
+        match Self::find_within(arguments, timeout)? {
             Self::Running(running) => Ok(running),
             Self::Stopped(stopped) => Err(unreachable(
                 &stopped.path,

@@ -17,9 +17,11 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 pub(crate) fn ready(arguments: &Arguments<'_>) -> Result<Output> {
     let (began, progress) = (Instant::now(), Progress::start("waiting for the host", 0));
-    let check = || check_ready(&Target::running(arguments)?);
+    let left = || arguments.timeout().saturating_sub(began.elapsed());
+    let check = || check_ready(&Target::running_within(arguments, left())?);
     let mut checked = check();
-    while checked.is_err() && arguments.flag("wait") && began.elapsed() < arguments.timeout() {
+    // An attempt without time left would hide the cause behind a timeout.
+    while checked.is_err() && arguments.flag("wait") && left() > 2 * POLL_INTERVAL {
         std::thread::sleep(POLL_INTERVAL);
         checked = check();
     }

@@ -3,7 +3,7 @@
 use std::fs::{self, Permissions};
 use std::io::{Read, Write};
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
-use std::os::unix::net::UnixStream;
+use std::os::unix::net::{UnixListener, UnixStream};
 use std::sync::Arc;
 use std::sync::mpsc::channel;
 use std::time::Duration;
@@ -132,4 +132,60 @@ fn a_host_starts_while_its_folder_is_looked_at() {
 
 fn is_timeout(error: std::sync::mpsc::RecvTimeoutError) -> bool {
     error == std::sync::mpsc::RecvTimeoutError::Timeout
+}
+
+/// Listens where host 1 did, and puts its contact back, as after a kill.
+fn listen_for_dead_host(site: &mut Site) -> (UnixListener, Contact) {
+    let folder = site.folder.join("1");
+    let (contact, file) = (Contact::read(&folder).unwrap().unwrap(), site.files("1"));
+    site.stop(1);
+    fs::write(folder.join(FILE), &file[FILE]).unwrap();
+    // A child of another test has the host's socket until it runs its program.
+    let listen = || UnixListener::bind_addr(&contact.address().unwrap()).ok();
+    (wait_for("the name", listen), contact)
+}
+
+/// The owner can use the tool, and is told when another process has the folder.
+fn assert_tool_ends(site: &Site) {
+    site.expect(0, "status 1 --timeout 0.2").says("does not run");
+    let _lock = raftcore_log::Folder::open(site.folder.join("1"), &site.options(1).log).unwrap();
+    for line in ["status 1 --timeout 0.2", "ready 1 --wait --timeout 0.3"] {
+        assert_eq!(site.run(line).code, 3);
+    }
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn the_tool_ends_if_the_name_of_a_dead_host_accepts_nobody() {
+    let mut site = Site::started(1);
+    let (_listener, contact) = listen_for_dead_host(&mut site);
+    // The queue keeps connections that are closed. This thread blocks when it is full.
+    let (sender, connected) = channel();
+    std::thread::spawn(move || {
+        while UnixStream::connect_addr(&contact.address().unwrap()).is_ok() {
+            let _ = sender.send(());
+        }
+    });
+    while connected.recv_timeout(Duration::from_millis(200)).is_ok() {}
+    assert_tool_ends(&site);
+}
+
+#[test]
+fn the_tool_ends_if_the_name_of_a_dead_host_is_silent_trickles_or_floods() {
+    for (pause, bytes) in [(TIMEOUT, 0), (Duration::from_millis(20), 1), (Duration::ZERO, 1 << 12)]
+    {
+        let mut site = Site::started(1);
+        let (listener, contact) = listen_for_dead_host(&mut site);
+        // Not even the secret lets it hold the tool: it begins an answer of 1 GiB.
+        let start = [contact.host_secret.as_bytes(), &[0, 0, 0, 0x40, 1]].concat();
+        let answer = move |mut stream: UnixStream| -> std::io::Result<()> {
+            stream.write_all(&start)?;
+            loop {
+                std::thread::sleep(pause);
+                stream.write_all(&vec![b' '; bytes])?;
+            }
+        };
+        std::thread::spawn(move || listener.incoming().flatten().for_each(|it| drop(answer(it))));
+        assert_tool_ends(&site);
+    }
 }
