@@ -43,7 +43,7 @@ impl Group {
     pub fn backup(&self, out: &mut dyn Write) -> Result<u64, Error> {
         check_may_wait()?;
         let source = Pending::of(|callback| self.open_source(callback)).wait()?;
-        source.write(&mut UntilClosed { out, link: &self.link })
+        copy(source, out, &self.link)
     }
 
     /// As [`backup`](Self::backup), without waiting. A thread of its own makes the copy, also if
@@ -92,6 +92,14 @@ impl Group {
     }
 }
 
+/// Writes the backup. If the snapshot cannot be read, the host is told to replace it.
+fn copy(source: Source, out: &mut dyn Write, link: &Arc<Link>) -> Result<u64, Error> {
+    source.write_or_report(&mut UntilClosed { out, link }, &|group| {
+        let group = Group::new(group.0, Arc::clone(link), SAVE_TIMEOUT);
+        group.start(OperationKind::CheckSnapshot, Box::new(drop));
+    })
+}
+
 /// A backup whose caller does not wait.
 struct Backup {
     out: Box<dyn Write + Send>,
@@ -105,8 +113,8 @@ impl Backup {
         let for_thread = Arc::clone(&shared);
         let started = link.spawn_for_backup(move |link| {
             let Some(mut backup) = lock(&for_thread).take() else { return };
-            let copy = || source.write(&mut UntilClosed { out: &mut backup.out, link });
-            let answer = catch_unwind(AssertUnwindSafe(copy)).unwrap_or_else(|panic| {
+            let write = || copy(source, &mut backup.out, link);
+            let answer = catch_unwind(AssertUnwindSafe(write)).unwrap_or_else(|panic| {
                 Err(Error::misuse(format!("the writer panicked: {}", panic_text(&*panic))))
             });
             backup.end(answer);

@@ -95,7 +95,8 @@ impl Group {
     }
 
     /// Stores a snapshot of everything that this member has applied. Returns the
-    /// [`index`](Self::index) that the snapshot contains.
+    /// [`index`](Self::index) that the snapshot contains. If the stored one has it all, that is
+    /// read, and made again if it is damaged.
     ///
     /// # Errors
     /// [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) when `save` or the disk fails;

@@ -183,7 +183,8 @@ impl GroupStorage {
     fn write_work(&self, work: Work<'_>) -> Result<(), Error> {
         match work.snapshot {
             Some(snapshot) => {
-                self.adopt(snapshot, |state, stored| self.write_checked(state, work, Some(stored)))
+                let write = |state: &mut State, it| self.write_checked(state, work, Some(it));
+                self.adopt(snapshot, false, write)
             }
             None => self.with_state(|state| self.write_checked(state, work, None)),
         }
@@ -457,7 +458,17 @@ impl GroupStorage {
     /// As [`create_snapshot`](Self::create_snapshot). [`ErrorKind::UnknownSnapshot`] when its data
     /// refers to a file that is gone, or that was written for another group.
     pub fn store_snapshot(&self, snapshot: &Snapshot) -> Result<(), Error> {
-        self.adopt(snapshot, |state, stored| {
+        self.store_own_snapshot(snapshot, false)
+    }
+
+    /// The same, but it may have the index of the stored one, whose file is damaged. For the host.
+    #[doc(hidden)]
+    pub fn replace_snapshot(&self, snapshot: &Snapshot) -> Result<(), Error> {
+        self.store_own_snapshot(snapshot, true)
+    }
+
+    fn store_own_snapshot(&self, snapshot: &Snapshot, may_be_as_old: bool) -> Result<(), Error> {
+        self.adopt(snapshot, may_be_as_old, |state, stored| {
             let replacing = record::membership_bytes(&stored.conf_state);
             state.make_room(self.id, WriteSize { replacing, ..WriteSize::default() })?;
             state.write_snapshot(self.id, stored, false);
@@ -494,6 +505,7 @@ impl GroupStorage {
     fn adopt(
         &self,
         snapshot: &Snapshot,
+        may_be_as_old: bool,
         write: impl FnOnce(&mut State, StoredSnapshot) -> Result<(), Error>,
     ) -> Result<(), Error> {
         check_index(self.id, snapshot.position.index)?;
@@ -506,7 +518,8 @@ impl GroupStorage {
                 .is_err_and(|it| it.os_error().is_none());
         let result = self.with_state(|state| {
             let group = state.group(self.id)?;
-            if group.snapshot_index() >= stored.position.index {
+            let (old, new) = (group.snapshot_index(), stored.position.index);
+            if old > new || old == new && !may_be_as_old {
                 return Err(Error::refused(self.id, StorageError::SnapshotOutOfDate));
             }
             let is_same = |old: &StoredSnapshot| (old.file, old.bytes) == (file, stored.bytes);

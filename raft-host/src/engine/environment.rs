@@ -166,6 +166,8 @@ pub enum OperationKind {
     Cancel(u64),
     /// The last step of a backup.
     OpenSnapshot(BackupSlot),
+    /// A backup could not read the snapshot.
+    CheckSnapshot,
 }
 
 impl std::fmt::Debug for Operation {

@@ -1,10 +1,10 @@
 //! Jobs: calling a state machine, reading old entries, reading and writing snapshots. They run
 //! outside of the engine, and their results come back as inputs.
 
-use std::io::{Read, Write};
+use std::io::{self, Read, Write};
 
 use bytes::Bytes;
-use raftcore::Snapshot;
+use raftcore::{Index, Snapshot};
 use raftcore_log::{GroupStorage, SnapshotReader, SnapshotWriter};
 
 use super::failure::{Failure, guarded};
@@ -50,6 +50,12 @@ pub(super) enum Work {
         reader: SnapshotReader,
         offset: u64,
     },
+    /// Reads the next chunk of the stored snapshot with this last entry, to find damage.
+    CheckChunk {
+        group: GroupId,
+        index: Index,
+        reader: SnapshotReader,
+    },
     /// Writes what was received, and finishes the file after the last chunk.
     WriteChunk {
         group: GroupId,
@@ -82,6 +88,12 @@ pub(super) enum Finished {
         reader: SnapshotReader,
         offset: u64,
         chunk: Result<Bytes, Failure>,
+    },
+    ChunkChecked {
+        group: GroupId,
+        index: Index,
+        /// `None` after the last chunk.
+        rest: Result<Option<SnapshotReader>, Failure>,
     },
     ChunkWritten {
         group: GroupId,
@@ -154,6 +166,12 @@ impl Job {
                 let chunk = read.map(|_| chunk.into()).map_err(Failure::Io);
                 Finished::ChunkRead { connection, reader, offset, chunk }
             }
+            Work::CheckChunk { group, index, mut reader } => {
+                let mut chunk = (&mut reader).take(CHUNK_BYTES as u64);
+                let read = io::copy(&mut chunk, &mut io::sink()).map_err(Failure::Io);
+                let rest = read.map(|bytes| (bytes == CHUNK_BYTES as u64).then_some(reader));
+                Finished::ChunkChecked { group, index, rest }
+            }
             Work::WriteChunk { group, stream, writer, bytes, is_last } => Finished::ChunkWritten {
                 group,
                 stream,
@@ -168,6 +186,7 @@ impl Work {
     pub(super) fn group(&self) -> Option<GroupId> {
         match self {
             Self::Call { group, .. } | Self::Drop { group, .. } => Some(*group),
+            Self::CheckChunk { group, .. } => Some(*group),
             Self::SaveCopy { save, .. } => Some(GroupId(save.storage.id())),
             Self::Fetch { storage } => Some(GroupId(storage.id())),
             Self::ReadChunk { .. } | Self::WriteChunk { .. } => None,
@@ -202,6 +221,7 @@ impl std::fmt::Debug for Work {
             Self::Drop { .. } => "Drop",
             Self::Fetch { .. } => "Fetch",
             Self::ReadChunk { .. } => "ReadChunk",
+            Self::CheckChunk { .. } => "CheckChunk",
             Self::WriteChunk { .. } => "WriteChunk",
         })
     }
@@ -215,6 +235,7 @@ impl std::fmt::Debug for Finished {
             Self::Dropped { .. } => "Dropped",
             Self::Fetched { .. } => "Fetched",
             Self::ChunkRead { .. } => "ChunkRead",
+            Self::ChunkChecked { .. } => "ChunkChecked",
             Self::ChunkWritten { .. } => "ChunkWritten",
         })
     }

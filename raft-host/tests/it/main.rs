@@ -13,6 +13,7 @@ mod clusters;
 mod connections;
 mod copies;
 mod corrections;
+mod damaged_snapshots;
 mod disks;
 mod durable;
 mod engines;

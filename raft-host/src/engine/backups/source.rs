@@ -51,7 +51,20 @@ impl Source {
     }
 
     /// Writes the backup. Returns the number of commands that it contains.
-    pub(crate) fn write(mut self, out: &mut dyn Write) -> Result<u64, Error> {
+    pub(crate) fn write(self, out: &mut dyn Write) -> Result<u64, Error> {
+        self.write_or_report(out, &|_| {})
+    }
+
+    /// The same. `report` gets the group if its snapshot cannot be read.
+    pub(crate) fn write_or_report(
+        mut self,
+        out: &mut dyn Write,
+        report: &dyn Fn(GroupId),
+    ) -> Result<u64, Error> {
+        let unreadable = |error: io::Error| {
+            report(self.header.group);
+            unreadable(error)
+        };
         let commands = read_state(&mut self.snapshot).map_err(unreadable)?.commands;
         self.snapshot.seek_to(0);
         match backup::write(&self.header, &mut self.snapshot, out) {
@@ -63,7 +76,10 @@ impl Source {
 }
 
 fn unreadable(cause: impl std::fmt::Display) -> Error {
-    let reason = format!("the snapshot cannot be read: {cause}. Take the backup on another member");
+    let reason = format!(
+        "the snapshot cannot be read: {cause}. A host that runs makes it again, so repeat the \
+         backup. Otherwise take it on another member"
+    );
     Error::new(ErrorKind::NotAccepted, reason)
 }
 

@@ -287,6 +287,13 @@ impl Engine {
             Finished::ChunkRead { connection, reader, offset, chunk } => {
                 self.on_chunk_read(connection, reader, offset, chunk, env);
             }
+            Finished::ChunkChecked { group, index, rest } => {
+                self.context.out.on_job_done(group);
+                self.with_running(group, |group, context| {
+                    group.on_checked(index, rest, context);
+                    Ok(())
+                });
+            }
             Finished::ChunkWritten { group, stream, result } => {
                 let written = match &result {
                     Ok(Written::All(snapshot)) => Some(snapshot.clone()),

@@ -136,6 +136,7 @@ impl Engine {
                 self.calls(call.group).map(|calls| calls.cancel(CallId(number)))
             }
             OperationKind::OpenSnapshot(slot) => self.open_snapshot(call, &slot),
+            OperationKind::CheckSnapshot => self.check_snapshot(call),
         }
     }
 
@@ -157,7 +158,22 @@ impl Engine {
     fn open_snapshot(&mut self, call: Call, slot: &BackupSlot) -> Result<(), Error> {
         self.calls(call.group)?;
         let storage = self.context.disk.folder.group(call.group.0)?;
-        slot.put(Source::open(&storage, self.context.clocks.time)?);
+        match Source::open(&storage, self.context.clocks.time) {
+            Ok(source) => slot.put(source),
+            Err(error) => {
+                return self.check_snapshot(Call { caller: None, ..call }).and(Err(error));
+            }
+        }
+        self.context.out.answer(call.caller, Ok(Vec::new()));
+        Ok(())
+    }
+
+    fn check_snapshot(&mut self, call: Call) -> Result<(), Error> {
+        self.calls(call.group)?;
+        self.with_running(call.group, |group, context| {
+            group.check_snapshot(context);
+            Ok(())
+        });
         self.context.out.answer(call.caller, Ok(Vec::new()));
         Ok(())
     }

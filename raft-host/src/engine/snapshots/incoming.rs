@@ -146,10 +146,12 @@ impl Incoming {
         let arrival = Arrival { sender, tag, message };
         let old = self.streams.get_mut(&tag.group);
         let replaced = old.as_ref().map(|old| old.arrival.sender.connection);
-        // Another host may write the same state in other bytes.
+        // Another host may write the same state in other bytes, and so may the same host between
+        // two of its terms, when it replaces a damaged file.
         let is_same = |old: &&mut Stream| {
             (old.arrival.sender.endpoint, old.arrival.tag, old.position, old.bytes)
                 == (sender.endpoint, tag, position, bytes)
+                && old.arrival.message.term == arrival.message.term
         };
         if let Some(old) = old.filter(is_same) {
             (old.arrival, old.abandoned) = (arrival, None);

@@ -12,6 +12,16 @@ use crate::options::Options;
 /// What an entry takes in the log besides its data.
 pub(crate) const ENTRY_BYTES: u64 = 32;
 
+/// What is known of the file of the stored snapshot.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+enum Condition {
+    #[default]
+    Trusted,
+    /// A job reads it.
+    InCheck,
+    Unreadable,
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct Schedule {
     /// The last entry of the stored snapshot, and its size.
@@ -27,6 +37,7 @@ pub(crate) struct Schedule {
     /// Whether one is needed that is newer than the last.
     is_wanted: bool,
     retry_after: Duration,
+    condition: Condition,
     /// An unreadable snapshot is not replaced before this moment: the last one just was.
     replace_after: Duration,
     held: Vec<Hold>,
@@ -61,6 +72,7 @@ impl Schedule {
         bytes: u64,
     ) {
         (self.last, self.last_bytes, self.entries, self.bytes) = (last, last_bytes, entries, bytes);
+        self.condition = Condition::Trusted;
     }
 
     pub(crate) const fn on_applied(&mut self, bytes: usize) {
@@ -77,14 +89,44 @@ impl Schedule {
         self.is_wanted
     }
 
-    /// Asks for a new snapshot in place of an unreadable one. Returns `false` if one is under way.
-    pub(crate) fn request_replacement(&mut self, now: Duration, pause: Duration) -> bool {
-        if self.is_saving || now < self.replace_after {
-            return false;
+    /// Whether the stored snapshot has this entry, and is neither in doubt nor unreadable.
+    pub(crate) fn has_intact(&self, index: Index) -> bool {
+        index <= self.last && self.condition == Condition::Trusted
+    }
+
+    pub(crate) fn is_unreadable(&self) -> bool {
+        self.condition == Condition::Unreadable
+    }
+
+    /// Whether the snapshot with this last entry is the stored one, and is being checked.
+    pub(crate) fn is_in_check(&self, index: Index) -> bool {
+        index == self.last && self.condition == Condition::InCheck
+    }
+
+    /// Returns whether a check begins: there is a snapshot, and no reason yet to doubt it.
+    pub(crate) fn begin_check(&mut self) -> bool {
+        let begins = self.last.0 > 0 && self.condition == Condition::Trusted;
+        if begins {
+            self.condition = Condition::InCheck;
         }
-        self.replace_after = now.saturating_add(pause);
-        self.request();
-        true
+        begins
+    }
+
+    pub(crate) const fn on_intact(&mut self) {
+        self.condition = Condition::Trusted;
+    }
+
+    /// Asks for a new snapshot in place of an unreadable one.
+    pub(crate) fn request_replacement(&mut self, now: Duration, pause: Duration) {
+        self.condition = Condition::Unreadable;
+        self.is_wanted |= !self.is_saving;
+        self.retry_after = self.retry_after.max(self.replace_after);
+        self.replace_after = now.max(self.replace_after).saturating_add(pause);
+    }
+
+    /// Whether the stored snapshot is to be replaced, and no entry was applied since.
+    pub(crate) fn lacks_entry_for_replacement(&self) -> bool {
+        self.is_unreadable() && self.entries == 0 && !self.is_saving
     }
 
     /// Whether a snapshot exists or is being written.
@@ -102,12 +144,17 @@ impl Schedule {
             || self.entries >= options.snapshot_entries
             || self.is_wanted
             || is_space_short;
-        is_due && self.entries > 0 && !self.is_saving && now >= self.retry_after
+        is_due && self.has_news() && !self.is_saving && now >= self.retry_after
     }
 
     /// Whether a snapshot is wanted, and waits for something other than an entry.
-    pub(crate) const fn is_pending(&self) -> bool {
-        self.is_wanted && self.entries > 0
+    pub(crate) fn is_pending(&self) -> bool {
+        self.is_wanted && self.has_news()
+    }
+
+    /// Whether another snapshot would be better than the stored one.
+    fn has_news(&self) -> bool {
+        self.entries > 0 || self.is_unreadable()
     }
 
     /// A snapshot with this last command is being written.
@@ -136,7 +183,7 @@ impl Schedule {
     /// needs after its snapshot while it catches up.
     pub(crate) fn on_stored(&mut self, index: Index, bytes: u64, peers: &[PeerStatus]) -> Index {
         let before = std::mem::replace(&mut self.last, index);
-        (self.is_saving, self.last_bytes) = (false, bytes);
+        (self.is_saving, self.last_bytes, self.condition) = (false, bytes, Condition::Trusted);
         self.last_command = Some(self.saving_command);
         self.held.retain_mut(|hold| {
             let Some(peer) = hold.peer(peers) else { return false };
@@ -149,6 +196,8 @@ impl Schedule {
             let gains = hold.lag.replace(lag).is_none_or(|earlier| lag < earlier);
             lag > 0 && gains && peer.progress.is_recent_active()
         });
+        // A replacement with the same last entry frees nothing.
+        let before = if before == index { Index::ZERO } else { before };
         self.held.iter().map(|hold| hold.from).fold(before, Index::min)
     }
 

@@ -16,6 +16,7 @@
 //! | `invitations` | the leader's search for the folders of new and lost members |
 //! | `rejoin` | taking a new number after a removal that this member has missed |
 //! | `snapshots` | saving, restoring and sending the state |
+//! | `damage` | checking the stored snapshot, and replacing an unreadable one |
 //! | `rest` | resting and waking |
 //! | `health` | what a member knows of itself, and a leader of all |
 //! | `backlog` | the bound for entries that wait for the state machine |
@@ -27,6 +28,7 @@
 mod apply;
 mod backlog;
 mod confirmations;
+mod damage;
 mod hand_over;
 mod health;
 mod invitations;
@@ -266,6 +268,7 @@ impl Running {
         self.tick_health(context);
         self.tick_hand_over(context);
         self.register(context);
+        self.propose_later_entry(context);
         if self.calls.needs_leader() || self.is_leader() && self.is_handing_over(context) {
             self.wake(context);
         }

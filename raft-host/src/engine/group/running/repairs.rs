@@ -68,6 +68,8 @@ impl Running {
             self.digests.truncate(KEPT_DIGESTS - 1);
             self.digests.insert(0, (nonce, digest));
         }
+        // A restart would take the state from there.
+        self.check_snapshot(context);
     }
 
     /// Records the command that has failed in a job, or forgets the one that it has got past.

@@ -1,6 +1,7 @@
 //! Saving, restoring and sending the state of a member.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use raftcore::{Body, Index, Message, NodeId, Snapshot, SnapshotStatus, Storage, Term};
 use raftcore_log::SnapshotReader;
@@ -25,6 +26,10 @@ use crate::state_machine::Frozen;
 const NEW_GROUP_ENTRIES: u64 = 100;
 /// Limit for the pause after a snapshot has failed. A member may be waiting for it.
 const RETRY_ELECTION_TIMEOUTS: u32 = 5;
+
+pub(super) fn retry_pause(context: &Context) -> Duration {
+    (context.election_timeout() * RETRY_ELECTION_TIMEOUTS).min(context.settings.options.timeout)
+}
 
 impl Running {
     pub(super) fn mark(&self, context: &Context) -> Vec<u8> {
@@ -96,7 +101,7 @@ impl Running {
 
     /// Returns whether a snapshot begins: it is due, the disk has room, and it is its turn.
     pub(super) fn begin_save(&mut self, context: &mut Context) -> bool {
-        if !self.is_save_due(context) || self.is_within_batch() {
+        if !self.is_save_due(context) || self.is_within_batch() || self.awaits_later_entry() {
             return false;
         }
         let bytes = self.snapshots.expected_bytes();
@@ -148,12 +153,14 @@ impl Running {
     pub(crate) fn on_saved(&mut self, saved: Saved, context: &mut Context) -> Result<(), Failure> {
         context.saves.end(self.tag.group);
         let (group, stored) = (self.tag.group, self.storage.snapshot()?.index());
-        if saved.as_ref().is_ok_and(|(snapshot, _)| snapshot.index() <= stored) {
+        let replaces = self.snapshots.is_unreadable() && stored == self.snapshots.last();
+        let is_needless = |index| index < stored || index == stored && !replaces;
+        if saved.as_ref().is_ok_and(|(snapshot, _)| is_needless(snapshot.index())) {
             self.snapshots.on_overtaken();
             return Ok(());
         }
         let stored = saved.and_then(|(snapshot, bytes)| {
-            self.storage.store_snapshot(&snapshot)?;
+            self.storage.replace_snapshot(&snapshot)?;
             Ok((snapshot.index(), bytes))
         });
         match stored {
@@ -170,9 +177,7 @@ impl Running {
             }
             Err(failure) => {
                 context.disk.space.has_snapshot_failed |= failure.is_disk_full();
-                let pause = context.election_timeout() * RETRY_ELECTION_TIMEOUTS;
-                let pause = pause.min(context.settings.options.timeout);
-                self.snapshots.on_failed(context.now() + pause);
+                self.snapshots.on_failed(context.now() + retry_pause(context));
                 let reason = format!("no snapshot was made: {failure}");
                 let error = Error::new(ErrorKind::NotAccepted, &*reason);
                 self.calls.finish_waits(&mut context.out, |until| {
@@ -182,18 +187,6 @@ impl Running {
             }
         }
         Ok(())
-    }
-
-    /// The stored snapshot cannot be sent. The state is still here, so a new one replaces it.
-    pub(crate) fn on_unreadable_snapshot(&mut self, failure: &Failure, context: &mut Context) {
-        if self.snapshots.request_replacement(context.now(), context.settings.options.timeout) {
-            context.warn(
-                self.tag.group,
-                format!("the snapshot cannot be read, and is made again: {failure}"),
-            );
-            // A snapshot must have a later entry than the one that it replaces.
-            self.propose_registration(context);
-        }
     }
 
     /// The node wants a snapshot sent. It waits for its turn.
@@ -228,7 +221,7 @@ impl Running {
         if !configuration_of(&snapshot.conf_state)?.contains(message.to) {
             // A new member takes a snapshot only if it is in it.
             self.snapshots.request();
-        } else if let Some(route) = route {
+        } else if let Some(route) = route.filter(|_| !self.snapshots.is_unreadable()) {
             match self.storage.open_snapshot(snapshot) {
                 Ok(reader) => {
                     self.snapshots.hold(message.to.into(), snapshot.index());

@@ -48,8 +48,11 @@ impl Running {
         }
         match wait.until {
             Until::Saved(index) if index > self.snapshots.last() => self.snapshots.request(),
-            // The record of a snapshot that nobody has asked for may not be durable yet.
-            Until::Saved(_) => context.disk.request_sync(),
+            Until::Saved(_) => {
+                self.check_snapshot(context);
+                // The record of a snapshot that nobody has asked for may not be durable yet.
+                context.disk.request_sync();
+            }
             _ => {}
         }
         self.calls.waits.push(wait);
@@ -116,7 +119,7 @@ impl Running {
                 (known != leading_term).then(|| number(leading_term))
             }
             Until::OthersHave(index, since) => have_others((index, since)).then(|| Ok(Vec::new())),
-            Until::Saved(index) => (index <= self.snapshots.last() && !context.disk.needs_sync())
+            Until::Saved(index) => (self.snapshots.has_intact(index) && !context.disk.needs_sync())
                 .then(|| number(self.snapshots.last_command.unwrap_or(applied.state.commands))),
             Until::Leads(host) => (leader == Some(host)).then(|| Ok(Vec::new())),
             Until::Votes(host) => members.staying(host).is_some_and(votes).then(|| Ok(Vec::new())),

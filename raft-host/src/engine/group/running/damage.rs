@@ -1,0 +1,79 @@
+//! Finding out that the stored snapshot cannot be read, and replacing it from the intact state.
+
+use raftcore::{Index, Storage};
+use raftcore_log::SnapshotReader;
+
+use super::Running;
+use super::snapshots::retry_pause;
+use crate::engine::context::Context;
+use crate::engine::failure::Failure;
+use crate::engine::formats::command::Kind;
+use crate::engine::jobs::Work;
+
+/// A snapshot up to this size is read at once, which costs less than a job.
+const SMALL_BYTES: u64 = 64 << 10;
+
+/// Returns the reader if the snapshot is still to be read.
+fn read_if_small(mut reader: SnapshotReader) -> Result<Option<SnapshotReader>, Failure> {
+    if SnapshotReader::bytes(&reader) > SMALL_BYTES {
+        return Ok(Some(reader));
+    }
+    std::io::copy(&mut reader, &mut std::io::sink())?;
+    Ok(None)
+}
+
+impl Running {
+    /// Begins to read the stored snapshot. Calls that wait for a snapshot wait for that, too.
+    pub(crate) fn check_snapshot(&mut self, context: &mut Context) {
+        let Ok(snapshot) = self.storage.snapshot() else { return };
+        if snapshot.index() == self.snapshots.last() && self.snapshots.begin_check() {
+            let opened = self.storage.open_snapshot(&snapshot).map_err(Failure::Log);
+            self.on_checked(snapshot.index(), opened.and_then(read_if_small), context);
+        }
+    }
+
+    /// A job has read a part of the snapshot with this last entry. `rest` is `None` at the end.
+    pub(crate) fn on_checked(
+        &mut self,
+        index: Index,
+        rest: Result<Option<SnapshotReader>, Failure>,
+        context: &mut Context,
+    ) {
+        if !self.snapshots.is_in_check(index) {
+            return;
+        }
+        match rest {
+            Ok(Some(reader)) => {
+                context.out.run(Work::CheckChunk { group: self.tag.group, index, reader });
+            }
+            Ok(None) => {
+                self.snapshots.on_intact();
+                self.finish_waits(context);
+            }
+            Err(failure) => self.on_unreadable_snapshot(&failure, context),
+        }
+    }
+
+    /// The stored snapshot cannot be read. The state is still here, so a new one replaces it.
+    pub(crate) fn on_unreadable_snapshot(&mut self, failure: &Failure, context: &mut Context) {
+        if !self.snapshots.is_unreadable() {
+            self.snapshots.request_replacement(context.now(), retry_pause(context));
+            let reason = format!("the snapshot cannot be read, and is made again: {failure}");
+            context.warn(self.tag.group, reason);
+            self.propose_later_entry(context);
+        }
+    }
+
+    /// Whether a replacement waits for an entry. A leader may have sent a part of the old file, and
+    /// a transfer continues if the term, the last entry and the size are the same. Other members
+    /// need no entry, and so no quorum.
+    pub(super) fn awaits_later_entry(&self) -> bool {
+        self.snapshots.lacks_entry_for_replacement() && self.is_leader()
+    }
+
+    pub(super) fn propose_later_entry(&mut self, context: &Context) {
+        if self.awaits_later_entry() && !self.calls.proposals.has(Kind::Register) {
+            self.propose_registration(context);
+        }
+    }
+}

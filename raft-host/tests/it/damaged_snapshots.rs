@@ -1,0 +1,97 @@
+//! A stored snapshot that is damaged while its member runs. `snapshots.rs` has the transfer.
+
+use std::io::{self, Write};
+
+use raftcore_host::engine::OperationKind;
+use raftcore_host::{Event, check_backup};
+use raftcore_log::Disk;
+
+use crate::engines::Engines;
+use crate::pair::ELECTION_TIMEOUT;
+use crate::support::Cluster;
+
+const WARNING: &str = "the snapshot cannot be read, and is made again";
+
+fn snapshot(engines: &mut Engines, host: u64) {
+    let call = engines.operate(host, OperationKind::Snapshot);
+    assert_eq!(engines.wait(call), Ok(1u64.to_le_bytes().to_vec()));
+}
+
+/// Three hosts at rest. The snapshot of this one has all entries, and is damaged at its end.
+fn with_damage_on(host: u64) -> Engines {
+    let mut engines = Engines::founded(3);
+    engines.write(1, &"a".repeat(1_200_000));
+    engines.run_until(Engines::rests);
+    snapshot(&mut engines, host);
+    let disk = &engines.disks[&host];
+    let name = disk.list().unwrap().into_iter().find(|name| name.ends_with(".snapshot")).unwrap();
+    disk.flip_bit(&name, 1_200_000, 0);
+    assert!(!is_intact(&engines, host));
+    engines
+}
+
+fn is_intact(engines: &Engines, host: u64) -> bool {
+    raftcore_log::inspect_disk(&engines.disks[&host].copy(), true).is_ok()
+}
+
+#[test]
+fn a_call_for_a_snapshot_returns_only_when_a_damaged_one_is_replaced() {
+    for (host, others_to_stop) in [(1, &[][..]), (2, &[]), (1, &[2, 3]), (2, &[1, 3])] {
+        let mut engines = with_damage_on(host);
+        others_to_stop.iter().for_each(|other| engines.stop(*other));
+        snapshot(&mut engines, host);
+        assert!(engines.warnings(host).contains(WARNING), "{host} {others_to_stop:?}");
+        engines.stop(host);
+        assert!(is_intact(&engines, host), "{host} {others_to_stop:?}");
+    }
+}
+
+#[test]
+fn an_intact_snapshot_is_not_made_again() {
+    let mut engines = with_damage_on(2);
+    (0..3).for_each(|_| snapshot(&mut engines, 2));
+    let events = engines.sides[&2].outside.events.iter();
+    assert_eq!(events.filter(|event| matches!(event, Event::Snapshot { .. })).count(), 2);
+}
+
+#[test]
+fn verifying_replaces_the_damaged_snapshot_of_another_member() {
+    let mut engines = with_damage_on(2);
+    let call = engines.operate(1, OperationKind::Verify);
+    engines.wait(call).unwrap();
+    engines.run(ELECTION_TIMEOUT);
+    assert!(engines.warnings(2).contains(WARNING) && is_intact(&engines, 2));
+}
+
+/// Damages the end of the snapshots in a folder when the backup begins.
+struct Vandal(Option<std::path::PathBuf>);
+
+impl Write for Vandal {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        for file in self.0.take().into_iter().flat_map(|folder| folder.read_dir().unwrap()) {
+            let path = file?.path();
+            if path.extension().is_some_and(|extension| extension == "snapshot") {
+                let mut contents = std::fs::read(&path)?;
+                *contents.last_mut().unwrap() ^= 1;
+                std::fs::write(path, contents)?;
+            }
+        }
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+#[test]
+fn damage_that_the_copy_of_a_backup_finds_is_reported_and_repaired() {
+    let cluster = Cluster::started(&[1]);
+    cluster.write(1, &"a".repeat(3_000_000));
+    let error = cluster.group(1).backup(&mut Vandal(Some(cluster.path(1)))).unwrap_err();
+    assert!(error.reason.contains("repeat the backup"), "{error}");
+    cluster.wait_for_event(WARNING);
+    let mut backup = Vec::new();
+    cluster.group(1).backup(&mut backup).unwrap();
+    assert_eq!(check_backup(&mut &backup[..]).unwrap().index, 1);
+}
