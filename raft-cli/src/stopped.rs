@@ -2,11 +2,13 @@
 //!
 //! Reading it takes no lock, so that its host can start meanwhile, and writes nothing.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use raftcore_host::repair::{self, Crash, FailedCommand};
 use raftcore_log::{Disk, DiskFile, ErrorKind, Folder, Options, Report};
 
 use crate::failure::{Failure, Result};
@@ -67,6 +69,26 @@ impl Stopped {
         folder.groups().into_iter().filter(|group| *group != 0 && self.is_wanted(*group)).collect()
     }
 
+    /// The commands of the chosen groups in which the host's last runs have ended.
+    pub(crate) fn crashes(&self, folder: &Folder) -> Result<Vec<Crash>> {
+        let mut crashes = Crash::find_all(folder, &self.path)?;
+        crashes.retain(|crash| self.is_wanted(crash.group));
+        Ok(crashes)
+    }
+
+    /// The command at which each chosen group fails, by crashing the host or with an error.
+    pub(crate) fn failed_commands(&self, folder: &Folder) -> Result<BTreeMap<u64, FailedCommand>> {
+        let mut all = BTreeMap::new();
+        for group in self.groups(folder) {
+            all.extend(repair::failed_command(folder, group)?.map(|failed| (group, failed)));
+        }
+        // A crash is the later news: a returned error makes the host forget it.
+        for crash in self.crashes(folder)?.iter().filter(|crash| crash.is_blamed) {
+            all.insert(crash.group, crash.read(folder)?);
+        }
+        Ok(all)
+    }
+
     /// Prepares the process for changing the folder, and returns its path.
     pub(crate) fn for_writing(&self) -> Result<&Path> {
         check_unused(&self.path)?;
@@ -79,7 +101,8 @@ impl Stopped {
         if matches!(error.kind, ErrorKind::Damaged | ErrorKind::MissingFile) {
             failure.message += ". Check the hardware, and keep a copy of the folder. If the other \
                 members have a leader, start this host on an empty folder, and run `raftcore \
-                members add` on one of them. If they are lost, too, use `raftcore restore`";
+                members add` on one of them. If they are too few for a leader, use `raftcore \
+                recover` on them. If they are lost, too, use `raftcore restore`";
         }
         // A host that has started meanwhile makes the files look damaged.
         check_unused(&self.path).err().unwrap_or(failure)
@@ -107,7 +130,8 @@ impl Disk for ReadOnly {
         for entry in fs::read_dir(&self.0)? {
             names.push(entry?.file_name().to_string_lossy().into_owned());
         }
-        names.retain(|name| name != "lock" && name != raftcore_log::CONTROL_FILE);
+        let others = ["lock", raftcore_log::CONTROL_FILE, raftcore_log::REPLAY_FILE];
+        names.retain(|name| !others.contains(&name.as_str()));
         Ok(names)
     }
 

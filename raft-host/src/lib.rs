@@ -120,6 +120,7 @@ mod reads;
 mod recover;
 #[doc(hidden)]
 pub mod repair;
+mod replay;
 mod restore;
 mod runtime;
 mod session;

@@ -1,10 +1,14 @@
 //! The folder of a host that does not run: whose it is, and its failed and skipped commands. The
 //! tool `raftcore` uses it; programs use the calls of [`Group`](crate::Group).
 
+use std::path::Path;
+
+use raftcore::Storage;
 use raftcore_log::Folder;
 
-use crate::engine::{GroupRecords, HOST_GROUP, HostRecords, Repairs};
+use crate::engine::{Failed, GroupRecords, HOST_GROUP, HostRecords, Repairs};
 use crate::error::{Error, ErrorKind};
+use crate::replay::{CRASHES_TO_BLAME, Span, Suspect, read_suspects};
 
 /// Returns the host that the folder belongs to, and why it was refused as an old copy, if it was.
 ///
@@ -72,4 +76,68 @@ pub fn skip_command(folder: &Folder, group: u64, index: u64) -> Result<(), Error
         None => "this member has not stopped at a command: skip it on one that has".to_owned(),
     };
     Err(Error::new(ErrorKind::NotAccepted, reason))
+}
+
+/// A command in which the last runs of the host have ended: it has crashed them, or never returned.
+#[derive(Clone, Debug)]
+pub struct Crash {
+    /// The group.
+    pub group: u64,
+    /// Whether it has happened often enough to rule out a crash with another cause.
+    pub is_blamed: bool,
+    failed: Failed,
+}
+
+impl Crash {
+    /// Returns at most one for each group of the folder, which has this path.
+    ///
+    /// # Errors
+    /// Those of the log.
+    pub fn find_all(folder: &Folder, path: &Path) -> Result<Vec<Self>, Error> {
+        let Ok(host) = folder.group(HOST_GROUP.0) else { return Ok(Vec::new()) };
+        let suspects = HostRecords::read(&host)?.own.and_then(|own| read_suspects(path, own.start));
+        let mut all = Vec::new();
+        for (group, Suspect { span, crashes }) in suspects.unwrap_or_default() {
+            let Span::Command { command, entry, place } = span else { continue };
+            let Ok(storage) = folder.group(group) else { continue };
+            // A snapshot, a recovery or a skip may have dealt with it since.
+            let is_pending = storage.term(entry.index) == Ok(entry.term)
+                && storage.snapshot().is_ok_and(|snapshot| snapshot.index() < entry.index)
+                && !Repairs::read(&storage)?.skipped.contains(&command);
+            let reason = format!(
+                "the process has ended {crashes} times in this command: it crashes, or it was \
+                 killed before the command returned"
+            );
+            let failed = Failed { command, entry: entry.index, place, reason };
+            all.extend(is_pending.then_some(Self {
+                group,
+                is_blamed: crashes >= CRASHES_TO_BLAME,
+                failed,
+            }));
+        }
+        Ok(all)
+    }
+
+    /// The [`At::index`](crate::At::index) of the command.
+    #[must_use]
+    pub const fn index(&self) -> u64 {
+        self.failed.command
+    }
+
+    /// Reads the command from the log.
+    ///
+    /// # Errors
+    /// Those of the log.
+    pub fn read(&self, folder: &Folder) -> Result<FailedCommand, Error> {
+        let command = self.failed.read_command(&folder.group(self.group)?)?;
+        Ok(FailedCommand { index: self.index(), reason: self.failed.reason.clone(), command })
+    }
+
+    /// Records it as the command at which the member has stopped, for [`skip_command`].
+    ///
+    /// # Errors
+    /// Those of the log.
+    pub fn record(&self, folder: &Folder) -> Result<(), Error> {
+        Ok(self.failed.write(&folder.group(self.group)?)?)
+    }
 }

@@ -93,7 +93,7 @@ pub use crate::fork::CloseOnFork;
 pub use crate::inspect::inspect_disk;
 pub use crate::inspect::{GroupReport, Report, inspect};
 #[doc(hidden)]
-pub use crate::platform::{CONTROL_FILE, is_in_use, sync_path};
+pub use crate::platform::{CONTROL_FILE, REPLAY_FILE, is_in_use, sync_path};
 #[doc(hidden)]
 pub use crate::process::this_process;
 pub use crate::sim::{PowerLoss, SimDisk};

@@ -30,6 +30,10 @@ const LOCK: &str = "lock";
 /// The file by which the tool `raftcore` finds a running host. It is no part of the log.
 pub const CONTROL_FILE: &str = "raftcore-control";
 
+/// The file in which a host notes the commands that it replays. It is no part of the log.
+#[doc(hidden)]
+pub const REPLAY_FILE: &str = "raftcore-replay";
+
 /// How often, and with which pause, a log tries to get the lock from processes that only read.
 const LOCK_ATTEMPTS: u32 = 500;
 const LOCK_PAUSE: Duration = Duration::from_millis(10);
@@ -233,9 +237,8 @@ impl Disk for RealDisk {
                 let name = entry?.file_name();
                 Ok(name.to_string_lossy().into_owned())
             });
-            names
-                .filter(|name| !matches!(name, Ok(name) if name == LOCK || name == CONTROL_FILE))
-                .collect()
+            let is_other = |name: &str| [LOCK, CONTROL_FILE, REPLAY_FILE].contains(&name);
+            names.filter(|name| !matches!(name, Ok(name) if is_other(name))).collect()
         })
     }
 

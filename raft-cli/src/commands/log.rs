@@ -1,7 +1,7 @@
 //! `log`: what the log holds, and the command at which a member has stopped.
 
 use raftcore_host::control::Call;
-use raftcore_host::repair;
+use raftcore_host::repair::{self, Crash};
 use raftcore_log::{Folder, Options, Report};
 use serde_json::{Value, json};
 
@@ -81,9 +81,7 @@ impl Failed {
                 }
             }
             Target::Stopped(stopped) => {
-                let folder = stopped.read()?;
-                for group in stopped.groups(&folder) {
-                    let Some(found) = repair::failed_command(&folder, group)? else { continue };
+                for (group, found) in stopped.failed_commands(&stopped.read()?)? {
                     let repair::FailedCommand { index, reason, command, .. } = found;
                     all.push(Self { group, index, reason, command });
                 }
@@ -116,10 +114,29 @@ impl Failed {
     }
 }
 
+/// The next step when no failed command is known, or not the one that was named.
+fn how_to_find(target: &Target) -> Result<String> {
+    if let Target::Stopped(stopped) = target
+        && let Some(crash) = stopped.crashes(&stopped.read()?)?.iter().find(|it| !it.is_blamed)
+    {
+        return Ok(format!(
+            "the process has ended once in command {} of group {}, as after any crash. Start the \
+             host: if it ends there again, that command can be shown and skipped",
+            crash.index(),
+            crash.group
+        ));
+    }
+    Ok("`raftcore log show` names the command, on a member that has stopped. One that crashes the \
+        host or never returns is shown on the stopped host, after two more starts have ended in it"
+        .to_owned())
+}
+
 pub(crate) fn show(arguments: &Arguments<'_>) -> Result<Output> {
-    let failed = Failed::find(&Target::find(arguments)?, None)?.ok_or_else(|| {
-        Failure::failed("this member has not stopped at a command: look on one that has")
-    })?;
+    let target = Target::find(arguments)?;
+    let Some(failed) = Failed::find(&target, None)? else {
+        let cure = how_to_find(&target)?;
+        return Err(Failure::failed(format!("this member has not stopped at a command: {cure}")));
+    };
     if arguments.flag("raw") {
         return Ok(Output::raw(failed.command));
     }
@@ -153,11 +170,13 @@ pub(crate) fn skip(arguments: &Arguments<'_>) -> Result<Output> {
             lines.push(risk.to_owned());
             confirm(arguments, &lines)?;
             let folder = Folder::open(stopped.for_writing()?, &Options::default())?;
+            let is_it = |it: &&Crash| it.is_blamed && (it.group, it.index()) == (group, index);
+            stopped.crashes(&folder)?.iter().filter(is_it).try_for_each(|it| it.record(&folder))?;
             repair::skip_command(&folder, group, index)?;
             folder.sync()?;
         }
     }
-    Ok(skipped(group, index))
+    Ok(skipped(&target, group, index))
 }
 
 /// A skip can be repeated.
@@ -175,15 +194,20 @@ fn skipped_before(target: &Target, index: u64) -> Result<Output> {
             }
         }
     }
-    groups.first().map(|group| skipped(*group, index)).ok_or_else(|| {
-        let cure = "`raftcore log show` names the command, on a member that has stopped";
-        Failure::failed(format!("this member has not stopped at command {index}: {cure}"))
-    })
+    if let Some(group) = groups.first() {
+        return Ok(skipped(target, *group, index));
+    }
+    let cure = how_to_find(target)?;
+    Err(Failure::failed(format!("this member has not stopped at command {index}: {cure}")))
 }
 
-fn skipped(group: u64, index: u64) -> Output {
+fn skipped(target: &Target, group: u64, index: u64) -> Output {
+    let next = match target {
+        Target::Running(_) => "Restart the hosts that have stopped.",
+        Target::Stopped(_) => "Repeat this on each host that fails at it, and then start them.",
+    };
     Output::new(json!({ "group": group, "index": index }))
-        .line(format!("Group {group} skips command {index}. Restart the hosts that have stopped."))
+        .line(format!("Group {group} skips command {index}. {next}"))
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@
 mod backups;
 mod certificates;
 mod channel;
+mod crashes;
 mod interruptions;
 mod members;
 mod repairs;

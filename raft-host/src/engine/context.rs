@@ -2,6 +2,7 @@
 //! they need.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use raftcore::Ready;
@@ -15,6 +16,7 @@ use super::peers::{Clocks, Peers};
 use super::snapshots::outgoing::Outgoing;
 use super::turns::Turns;
 use crate::options::Options;
+use crate::replay::ReplayFile;
 use crate::status::Status;
 
 /// Ticks in an election timeout.
@@ -34,6 +36,8 @@ pub(crate) struct Settings {
 pub(crate) struct Context {
     pub(crate) settings: Settings,
     pub(crate) clocks: Clocks,
+    /// `None` in a simulation. It is dropped before the disk, while the folder is locked.
+    pub(crate) replay: Option<Arc<ReplayFile>>,
     pub(crate) disk: Disk,
     pub(crate) peers: Peers,
     pub(crate) snapshots: Outgoing,

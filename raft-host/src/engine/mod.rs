@@ -65,7 +65,7 @@ pub use self::formats::command::{CommandKind, MAX_COMMAND_BYTES, add_member, ses
 pub(crate) use self::formats::decision::Decision as LoggedDecision;
 pub(crate) use self::formats::records::{GroupRecords, HOST_GROUP, HostRecords, Seat};
 pub(crate) use self::formats::recovery::{Continued, LastRecovery, Unfinished};
-pub(crate) use self::formats::repairs::Repairs;
+pub(crate) use self::formats::repairs::{Failed, Repairs};
 pub use self::host::Engine;
 pub(crate) use self::host::check_host_id;
 pub(crate) use self::ids::{Endpoint, FolderId, GroupId, GroupIdentity, HostId, MemberId};

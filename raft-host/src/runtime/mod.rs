@@ -65,7 +65,8 @@ impl Runtime {
         let (address, poll) = (listener.address, Poll::new().map_err(text)?);
         let waker = Waker::new(poll.registry(), sockets::WAKER).map_err(text)?;
         let own_address = options.address_for_others(address);
-        let engine = Engine::new(&options, folder, &own_address, random())?;
+        let mut engine = Engine::new(&options, folder, &own_address, random())?;
+        engine.keep_replay_file(path);
         let addresses = (address.to_string(), &*own_address);
         let link = Arc::new(Link::new(&options, addresses, engine.board(), Some(waker)));
         let names = Names::new(options.election_timeout);

@@ -9,6 +9,8 @@ mod space;
 mod turn;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
 use raftcore_log::Folder;
@@ -32,6 +34,7 @@ use super::snapshots::incoming::Incoming;
 use crate::error::Error;
 use crate::event::Event;
 use crate::options::{FirstStart, Options};
+use crate::replay::ReplayFile;
 use balance::Balance;
 use closing::Closing;
 use groups::Groups;
@@ -168,6 +171,7 @@ impl Engine {
         let context = Context {
             settings: Settings { options: options.clone(), address, founding_wait_ends: None },
             clocks: Clocks::default(),
+            replay: None,
             disk,
             peers: Peers::new(
                 local,
@@ -204,6 +208,12 @@ impl Engine {
             closing: None,
             stopped: None,
         })
+    }
+
+    /// Keeps the replay file in the folder, which has this path. No group is open yet.
+    pub(crate) fn keep_replay_file(&mut self, folder: &Path) {
+        let start = self.context.disk.incarnation().start;
+        self.context.replay = ReplayFile::open(folder, start).map(Arc::new);
     }
 
     /// A connection came in. Returns its number.

@@ -6,6 +6,7 @@ use std::time::Duration;
 use raftcore::{Entry, EntryKind, Index, StorageApply};
 
 use super::Machine;
+use super::notes::Notes;
 use crate::calls::Answer;
 use crate::engine::failure::{Failure, guarded};
 use crate::engine::formats::command::{self, Command, Kind, Part, RequestHeader, SessionHeader};
@@ -25,6 +26,8 @@ pub(crate) struct Application {
     pub(crate) last_old: Index,
     /// The commands that are not given to the state machine.
     pub(crate) skipped: Vec<u64>,
+    /// Set while the member replays its log after a crash.
+    pub(crate) notes: Option<Notes>,
     machine_version: u32,
     commands: u64,
     time: u64,
@@ -47,6 +50,7 @@ impl Application {
             after,
             last_old: Index::ZERO,
             skipped: Vec::new(),
+            notes: None,
             machine_version: state.machine_version,
             commands: state.commands,
             time: state.time,
@@ -75,6 +79,7 @@ impl Application {
         let entries = batches.iter().flat_map(|batch| batch.entries.iter());
         for entry in entries.filter(|entry| entry.index > after) {
             let first = self.results.len();
+            self.notes.iter_mut().for_each(|notes| notes.on_entry(entry.position(), first));
             let applied = guarded(|| self.apply_entry(entry, machine)).and_then(|it| it);
             if let Err(mut failure) = applied {
                 if let Failure::InCommand { command, place, .. } = &mut failure {
@@ -87,6 +92,15 @@ impl Application {
             }
         }
         self.batches = batches;
+        self.notes.take().into_iter().for_each(|notes| notes.end(self.has_failed()));
+    }
+
+    /// Lets `apply` give the latest command to the state machine, with a note if it needs one.
+    fn noted<T>(&mut self, apply: impl FnOnce(&mut Vec<Answer>) -> T) -> T {
+        self.notes.iter().for_each(|notes| notes.enter(self.commands, self.results.len()));
+        let result = apply(&mut self.results);
+        self.notes.iter().for_each(Notes::leave);
+        result
     }
 
     fn apply_entry(&mut self, entry: &Entry, machine: &mut Machine) -> Result<(), Failure> {
@@ -121,9 +135,13 @@ impl Application {
         let count = part.count as usize;
         let (mut plain, end) = (Vec::with_capacity(count), self.results.len() + count);
         self.results.reserve(count);
+        let is_stepping = self.notes.as_ref().is_some_and(Notes::is_stepping);
         for (kind, body) in part {
             if kind == Kind::Plain && !self.is_next_skipped() {
                 plain.push((body, self.next_at()));
+                if is_stepping {
+                    self.noted(|results| apply_plain(&mut *machine.program, &mut plain, results))?;
+                }
                 continue;
             }
             apply_plain(&mut *machine.program, &mut plain, &mut self.results)?;
@@ -153,7 +171,8 @@ impl Application {
             return Ok(self.skip());
         }
         let at = self.next_at();
-        guarded(|| apply(at)).and_then(checked).map_err(|cause| in_command(at, cause))
+        let outcome = self.noted(|_| guarded(|| apply(at)));
+        outcome.and_then(checked).map_err(|cause| in_command(at, cause))
     }
 
     fn skip(&mut self) -> Outcome {

@@ -3,6 +3,7 @@
 
 pub(crate) mod apply;
 mod digest;
+pub(crate) mod notes;
 pub(crate) mod read;
 
 use std::io::Write;

@@ -3,8 +3,10 @@
 use std::time::Duration;
 
 use raftcore::Index;
+use raftcore_log::GroupStorage;
 
 use super::Running;
+use super::replay::Replaying;
 use crate::engine::commands::Until;
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
@@ -29,11 +31,17 @@ pub(super) struct MachineWork {
     last_old: Index,
     /// The inquiries that wait for a digest of the present state. Nothing is applied until then.
     pub(super) to_digest: Vec<u64>,
+    pub(super) replaying: Option<Box<Replaying>>,
 }
 
 impl MachineWork {
-    pub(super) fn after_start(commit: Index) -> Self {
-        Self { last_old: commit, ..Self::default() }
+    pub(super) fn after_start(
+        storage: &GroupStorage,
+        commit: Index,
+        context: &mut Context,
+    ) -> Result<Self, Failure> {
+        let replaying = Replaying::after_start(storage, commit, context)?;
+        Ok(Self { last_old: commit, replaying, ..Self::default() })
     }
 }
 
@@ -42,6 +50,7 @@ impl Running {
     pub(crate) fn use_machine(&mut self, context: &mut Context) -> Result<(), Failure> {
         self.restore_new_snapshot(context)?;
         self.report_members(context);
+        self.end_replay_if_caught_up();
         if !self.work.is_restoring {
             let (applied, commands) = (self.applied.position.index, self.applied.state.commands);
             self.calls.reads.on_applied(applied, commands, &mut context.out);
@@ -88,9 +97,10 @@ impl Running {
             self.work.has_read_last = true;
             return Some(Task::Read(batch));
         }
-        if !self.may_apply() {
+        if !self.may_apply() || self.stores_commit_first(context) {
             return None;
         }
+        let notes = self.notes();
         let (batches, after) = (std::mem::take(&mut self.to_apply), self.applied.position.index);
         (self.work.apply_began, self.work.has_read_last) = (context.out.stopwatch, false);
         self.calls.proposals.is_applying = true;
@@ -99,6 +109,7 @@ impl Running {
         let done = skipped.partition_point(|command| *command <= self.applied.state.commands);
         (application.skipped, application.last_old) =
             (skipped[done..].to_vec(), self.work.last_old);
+        application.notes = notes;
         Some(Task::Apply(application))
     }
 

@@ -22,6 +22,7 @@
 //! | `backlog` | the bound for entries that wait for the state machine |
 //! | `confirmations` | asking the other voters whether they are ready |
 //! | `repairs` | upgrading, verifying and skipping |
+//! | `replay` | noting what is applied after a crash |
 //! | `report` | status and events |
 //! | `waits` | calls that wait for a state of the group |
 
@@ -41,6 +42,7 @@ mod ready;
 mod receive;
 mod rejoin;
 mod repairs;
+mod replay;
 mod report;
 mod resign;
 mod rest;

@@ -104,7 +104,7 @@ impl Running {
         let muted_until = is_restart
             .then(|| context.now() + context.election_timeout() * MUTED_ELECTION_TIMEOUTS);
         let Repairs { skipped, failed } = Repairs::read(&storage)?;
-        let work = MachineWork::after_start(node.hard_state().commit);
+        let work = MachineWork::after_start(&storage, node.hard_state().commit, context)?;
         let mut running = Box::new(Self {
             tag: GroupTag { group: GroupId(storage.id()), identity: seat.identity },
             own: seat.member,

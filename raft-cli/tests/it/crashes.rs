@@ -1,0 +1,109 @@
+//! A command that ends the process. The host is a child process here.
+
+use std::env;
+use std::io::{self, Read, Write};
+use std::process::{Command, Stdio};
+
+use raftcore_host::{ApplyError, At, Host, Options, StateMachine};
+
+use crate::support::Site;
+
+const CRASHED: i32 = 9;
+
+/// It has no state, and ends the process at one command.
+struct Fatal(String);
+
+impl StateMachine for Fatal {
+    fn apply(&mut self, command: &[u8], _: At) -> Result<Vec<u8>, ApplyError> {
+        if command == self.0.as_bytes() {
+            std::process::exit(CRASHED);
+        }
+        Ok(Vec::new())
+    }
+
+    fn save(&self, _: &mut dyn Write) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn restore(&mut self, _: &mut dyn Read) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// The child process of [`run`]. It ends without closing the host.
+#[test]
+fn host_process() {
+    let Ok(fatal) = env::var("RAFTCORE_TEST_FATAL") else { return };
+    let mut options = Options::new(1, [(1, "127.0.0.1:0")]);
+    (options.log.segment_bytes, options.log.reserve_bytes) = (1 << 20, 1 << 20);
+    options.election_timeout = std::time::Duration::from_millis(100);
+    options.timeout = crate::support::TIMEOUT;
+    let host = Host::open("1", &options).unwrap();
+    let groups = [1, 2].map(|id| host.group(id, Box::new(Fatal(fatal.clone()))).unwrap());
+    groups.iter().for_each(|group| _ = group.barrier().unwrap());
+    for batch in env::var("RAFTCORE_TEST_COMMANDS").unwrap().split_terminator(';') {
+        // A callback runs between two stages of the engine, so its commands share an entry.
+        let (group, batch, (sender, pending)) =
+            (groups[1].clone(), batch.to_owned(), std::sync::mpsc::channel());
+        groups[1].barrier_with(Box::new(move |_| {
+            batch.split(' ').for_each(|it| sender.send(group.propose_async(it)).unwrap());
+        }));
+        pending.into_iter().for_each(|pending| drop(pending.wait()));
+    }
+    std::process::exit(0);
+}
+
+/// Runs host 1 with a program that crashes at `fatal`, and returns whether it did. `commands` go to
+/// group 2, with ";" between the entries.
+fn run(site: &Site, fatal: &str, commands: &str) -> bool {
+    let mut child = Command::new(env::current_exe().unwrap());
+    child.args(["--exact", "crashes::host_process", "--nocapture"]).current_dir(&site.folder);
+    child.env("RAFTCORE_TEST_FATAL", fatal).env("RAFTCORE_TEST_COMMANDS", commands);
+    let code = child.stdout(Stdio::null()).status().unwrap().code();
+    assert!([Some(0), Some(CRASHED)].contains(&code), "{code:?}");
+    code == Some(CRASHED)
+}
+
+#[test]
+fn a_command_of_a_batch_that_ends_the_process_is_shown_and_skipped() {
+    let mut site = Site::new(2);
+    assert!(run(&site, "poison", "a;b poison c"));
+    site.expect(1, "log show 1").says("after two more starts");
+    assert!(run(&site, "poison", "") && run(&site, "poison", ""));
+    site.expect(0, "status 1").says("Group 2 fails at command 3");
+    assert_eq!(site.expect(0, "log show 1 --raw").bytes, b"poison");
+    site.expect(1, "log skip 1 2 --yes");
+    site.expect(5, "log skip 1 3").says("the process has ended 2 times");
+    (0..2).for_each(|_| site.expect(0, "log skip 1 3 --yes").says("Group 2 skips command 3"));
+    assert!(!run(&site, "poison", "d"));
+    site.start(1);
+    assert_eq!(site.read(1, 2), "abcd");
+    site.stop(1);
+    assert!(!site.files("1").contains_key(raftcore_log::REPLAY_FILE));
+}
+
+#[test]
+fn crashes_with_another_cause_blame_no_command_and_lose_none() {
+    let mut site = Site::new(2);
+    assert!(!run(&site, "none", "a b c"));
+    for innocent in ["b", "a", "b"] {
+        assert!(run(&site, innocent, ""));
+        site.expect(1, "log show 1").says("has ended once");
+        site.expect(1, "log skip 1 2 --yes");
+    }
+    assert!(run(&site, "b", "") && !run(&site, "none", ""));
+    site.expect(1, "log skip 1 2 --yes");
+    site.start(1);
+    assert_eq!(site.read(1, 2), "abc");
+}
+
+#[test]
+fn a_command_in_the_middle_of_a_long_log_takes_one_more_start() {
+    let site = Site::new(2);
+    let commands = format!("{}a;poison;{}", "a ".repeat(10_000), "b;".repeat(20));
+    assert!(!run(&site, "none", &commands));
+    assert!(run(&site, "poison", "") && run(&site, "poison", ""));
+    site.expect(1, "log show 1").says("has ended once in command 10002");
+    assert!(run(&site, "poison", ""));
+    assert_eq!(site.expect(0, "log show 1 --raw").bytes, b"poison");
+}

@@ -1,0 +1,85 @@
+//! After a crash of the host, a member notes what it applies until it has caught up. See
+//! [`crate::replay`].
+
+use std::sync::Arc;
+
+use raftcore::{Index, Storage};
+use raftcore_log::GroupStorage;
+
+use super::Running;
+use crate::engine::context::Context;
+use crate::engine::failure::Failure;
+use crate::engine::formats::repairs::Repairs;
+use crate::engine::ids::GroupId;
+use crate::engine::machine::notes::Notes;
+use crate::replay::{CRASHES_TO_BLAME, ReplayFile, Span, Suspect};
+
+pub(super) struct Replaying {
+    file: Arc<ReplayFile>,
+    /// The last entry of the log at the start.
+    last: Index,
+    /// The latest commit index that was stored before its entries were applied.
+    commit: Index,
+    awaits_sync: bool,
+}
+
+impl Replaying {
+    /// `None` unless the last run has died, and may have been applying entries of this log.
+    pub(super) fn after_start(
+        storage: &GroupStorage,
+        commit: Index,
+        context: &mut Context,
+    ) -> Result<Option<Box<Self>>, Failure> {
+        let last = storage.last_index()?;
+        let file = context.replay.clone().filter(|it| it.follows_crash && last > Index::ZERO);
+        let Some(file) = file else { return Ok(None) };
+        if let Some(Suspect { span: Span::Command { command, .. }, crashes }) =
+            file.suspect(storage.id())
+            && crashes >= CRASHES_TO_BLAME
+            && !Repairs::read(storage)?.skipped.contains(&command)
+        {
+            let reason = format!(
+                "the process has ended {crashes} times in command {command}. If that command ends \
+                 it again or never returns, stop the host, and run `raftcore log show`"
+            );
+            context.warn(GroupId(storage.id()), reason);
+        }
+        Ok(Some(Box::new(Self { file, last, commit, awaits_sync: false })))
+    }
+}
+
+impl Running {
+    fn last_to_apply(&self) -> Index {
+        let last = self.to_apply.iter().rev().find_map(|batch| batch.entries.last());
+        last.map_or(Index::ZERO, |entry| entry.index)
+    }
+
+    /// Whether the entries wait until their commit is sent and stored. Then every member meets a
+    /// fatal command at each start, also without a quorum, and each can show it.
+    pub(super) fn stores_commit_first(&mut self, context: &mut Context) -> bool {
+        let last = self.last_to_apply();
+        let Some(replaying) = &mut self.work.replaying else { return false };
+        if last > replaying.commit {
+            (replaying.commit, replaying.awaits_sync) = (last, true);
+            context.disk.request_sync();
+        }
+        // A full disk gets room only from a snapshot of what was applied.
+        replaying.awaits_sync &= context.disk.needs_sync() && !context.disk.is_space_short;
+        replaying.awaits_sync
+    }
+
+    /// The notes for a job that applies all waiting entries.
+    pub(super) fn notes(&self) -> Option<Notes> {
+        let file = Arc::clone(&self.work.replaying.as_ref()?.file);
+        Some(Notes::new(file, self.tag.group, self.node.hard_state().commit, self.last_to_apply()))
+    }
+
+    /// The fatal command of another member may reach this one only after the start.
+    pub(super) fn end_replay_if_caught_up(&mut self) {
+        let is_over = self.machine.is_some() && self.health.keeps_up();
+        let applied = self.applied.position.index;
+        if let Some(replaying) = self.work.replaying.take_if(|it| is_over && applied >= it.last) {
+            replaying.file.acquit(self.tag.group.0);
+        }
+    }
+}

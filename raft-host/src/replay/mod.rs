@@ -1,0 +1,211 @@
+//! Finding the command that ends the process or never returns.
+//!
+//! The replay file is in the folder while a host runs, so a host that finds it follows a run that
+//! has died. It then notes there what it gives to each state machine, until that group has caught
+//! up. The notes need no sync: the system keeps them when a process dies, and no command causes a
+//! power cut. They never change what a member applies. Only the tool acts on them.
+//!
+//! Errors of the file are ignored. Without it a command is not found, and nothing else is lost.
+
+mod slot;
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::{Seek, SeekFrom, Write};
+use std::path::{Path, PathBuf};
+use std::sync::{Condvar, Mutex, PoisonError};
+use std::time::Duration;
+
+use raftcore::Index;
+use raftcore_log::REPLAY_FILE;
+
+use crate::calls::lock;
+use slot::{SLOT_BYTES, Slot, encode_start};
+pub(crate) use slot::{Span, Suspect, read_suspects};
+
+/// A command is blamed after so many runs have ended in it. One may be any crash.
+pub(crate) const CRASHES_TO_BLAME: u32 = 2;
+/// So many commands of a start are applied one by one in any case. Each costs two writes.
+const FREE_STEPS: u32 = 10_000;
+/// Up to this count, so are the commands of recent entries.
+const RECENT_STEPS: u32 = 100_000;
+/// How long the suspect of one group waits for that of another, which may never return.
+const TRIAL_TIMEOUT: Duration = Duration::from_secs(if cfg!(test) { 0 } else { 5 });
+
+/// The replay file of a running host. Jobs share it, so it stays if one of them never ends.
+#[derive(Debug)]
+pub(crate) struct ReplayFile {
+    path: PathBuf,
+    pub(crate) follows_crash: bool,
+    state: Mutex<State>,
+    trial_ended: Condvar,
+}
+
+#[derive(Debug)]
+struct State {
+    file: File,
+    /// By group, each with its place in the file.
+    slots: BTreeMap<u64, (usize, Slot)>,
+    /// The groups that are applying their suspects. A crash counts against the last one only.
+    on_trial: Vec<u64>,
+    steps: u32,
+}
+
+impl ReplayFile {
+    /// Takes over the suspects of the last run. `start` is the number of this one.
+    pub(crate) fn open(folder: &Path, start: u64) -> Option<Self> {
+        let path = folder.canonicalize().ok()?.join(REPLAY_FILE);
+        let suspects = read_suspects(folder, start.wrapping_sub(1));
+        let _ = fs::remove_file(&path);
+        let mut file = File::create_new(&path).ok()?;
+        let _ = file.write_all(&encode_start(start));
+        let mut state = State { file, slots: BTreeMap::new(), on_trial: Vec::new(), steps: 0 };
+        for &(group, suspect) in suspects.iter().flatten() {
+            state.slot(group).suspect = Some(suspect);
+            state.write(group);
+        }
+        let (state, trial_ended) = (Mutex::new(state), Condvar::new());
+        Some(Self { path, follows_crash: suspects.is_some(), state, trial_ended })
+    }
+
+    pub(crate) fn suspect(&self, group: u64) -> Option<Suspect> {
+        lock(&self.state).slot(group).suspect
+    }
+
+    /// Whether the commands of this entry should be applied one by one.
+    pub(crate) fn wants_steps(&self, group: u64, entry: Index, is_recent: bool) -> bool {
+        let mut state = lock(&self.state);
+        let entries = state.slot(group).suspect.map(|it| it.span.entries());
+        let limit = if is_recent { RECENT_STEPS } else { FREE_STEPS };
+        state.steps < limit || entries.is_some_and(|it| (it.0..=it.1).contains(&entry))
+    }
+
+    /// Notes that a state machine is about to get these commands. Suspects run one at a time, or a
+    /// slow command would be blamed for each crash of another group.
+    pub(crate) fn enter(&self, group: u64, span: Span) {
+        let mut state = lock(&self.state);
+        state.steps = state.steps.saturating_add(1);
+        if state.slot(group).suspect.is_some_and(|it| is_part_of(span, it.span)) {
+            let is_taken = |state: &mut State| !state.on_trial.is_empty();
+            let waited = self.trial_ended.wait_timeout_while(state, TRIAL_TIMEOUT, is_taken);
+            state = waited.unwrap_or_else(PoisonError::into_inner).0;
+            let before = state.on_trial.last().copied();
+            state.on_trial.push(group);
+            before.into_iter().for_each(|other| state.write(other));
+        }
+        state.slot(group).running = Some(span);
+        state.write(group);
+    }
+
+    /// Notes that the state machine has returned.
+    pub(crate) fn leave(&self, group: u64) {
+        let mut state = lock(&self.state);
+        let Slot { running, suspect } = *state.slot(group);
+        state.slot(group).running = None;
+        let has_passed = running.zip(suspect).is_some_and(|(span, suspect)| {
+            span == suspect.span || span.entries().0 > suspect.span.entries().1
+        });
+        if has_passed {
+            state.acquit(group);
+        } else {
+            state.write(group);
+        }
+        if state.on_trial.contains(&group) {
+            state.on_trial.retain(|other| *other != group);
+            state.on_trial.last().copied().into_iter().for_each(|other| state.write(other));
+            self.trial_ended.notify_all();
+        }
+    }
+
+    /// Forgets the suspect of a group that has got past it, or has stopped before it.
+    pub(crate) fn acquit(&self, group: u64) {
+        lock(&self.state).acquit(group);
+    }
+}
+
+fn is_part_of(span: Span, suspect: Span) -> bool {
+    match suspect {
+        Span::Entries(first, last) => {
+            matches!(span, Span::Command { entry, .. } if (first..=last).contains(&entry.index))
+        }
+        Span::Command { .. } => span == suspect,
+    }
+}
+
+impl State {
+    fn slot(&mut self, group: u64) -> &mut Slot {
+        let next = self.slots.len() + 1;
+        &mut self.slots.entry(group).or_insert((next, Slot::default())).1
+    }
+
+    fn write(&mut self, group: u64) {
+        let Some(&(place, mut slot)) = self.slots.get(&group) else { return };
+        if self.on_trial.contains(&group) && self.on_trial.last() != Some(&group) {
+            slot.running = None;
+        }
+        let sought = self.file.seek(SeekFrom::Start((place * SLOT_BYTES) as u64));
+        let _ = sought.and_then(|_| self.file.write_all(&slot.encode(group)));
+    }
+
+    fn acquit(&mut self, group: u64) {
+        if self.slot(group).suspect.take().is_none() {
+            return;
+        }
+        self.write(group);
+        // A power cut must not bring back the blame for a command that has returned.
+        let _ = self.file.sync_data();
+    }
+}
+
+impl Drop for ReplayFile {
+    fn drop(&mut self) {
+        let _ = fs::remove_file(&self.path);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use raftcore::{Position, Term};
+
+    use super::*;
+
+    const COMMAND: Span =
+        Span::Command { command: 1, entry: Position { term: Term(1), index: Index(5) }, place: 0 };
+
+    /// Lets a run die after each of these. Returns how many crashes count against each group.
+    fn crashes_after(name: &str, runs: &[fn(&ReplayFile)]) -> Vec<(u64, u32)> {
+        let folder = std::env::temp_dir().join(format!("raftcore-{name}-{}", std::process::id()));
+        fs::create_dir_all(&folder).unwrap();
+        for (start, run) in (1..).zip(runs) {
+            let replay = std::mem::ManuallyDrop::new(ReplayFile::open(&folder, start).unwrap());
+            run(&replay);
+        }
+        let (last, path) = (runs.len() as u64, folder.join(REPLAY_FILE));
+        let suspects = read_suspects(&folder, last).unwrap();
+        assert_eq!(read_suspects(&folder, last + 1), Some(Vec::new()), "another start");
+        let mut bytes = fs::read(&path).unwrap();
+        bytes.iter_mut().skip(SLOT_BYTES + 20).step_by(SLOT_BYTES).for_each(|byte| *byte ^= 1);
+        fs::write(&path, bytes).unwrap();
+        assert_eq!(read_suspects(&folder, last), Some(Vec::new()), "a damaged file");
+        fs::remove_dir_all(&folder).unwrap();
+        suspects.into_iter().map(|(group, suspect)| (group, suspect.crashes)).collect()
+    }
+
+    #[test]
+    fn a_crash_counts_against_one_suspect_only() {
+        let both =
+            |replay: &ReplayFile| [1, 2].into_iter().for_each(|it| replay.enter(it, COMMAND));
+        assert_eq!(crashes_after("trial", &[both, both, both]), [(1, 1), (2, 3)]);
+    }
+
+    #[test]
+    fn a_suspect_stays_until_it_has_returned() {
+        let dies = |replay: &ReplayFile| replay.enter(1, COMMAND);
+        let returns = |replay: &ReplayFile| {
+            replay.enter(1, COMMAND);
+            replay.leave(1);
+        };
+        assert_eq!(crashes_after("stays", &[dies, |_| {}, dies]), [(1, 2)]);
+        assert_eq!(crashes_after("returns", &[dies, dies, returns, dies]), [(1, 1)]);
+    }
+}
