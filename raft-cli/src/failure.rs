@@ -73,6 +73,8 @@ impl Failure {
 pub(crate) fn for_tool(text: &str) -> String {
     text.replace("call add_member", "run add_member")
         .replace("add_member", "`raftcore members add`")
+        .replace("call recover_lost_quorum", "run recover_lost_quorum")
+        .replace("recover_lost_quorum", "`raftcore recover`")
 }
 
 /// The error of a call that the tool itself has made, on a folder or a backup.

@@ -1,5 +1,6 @@
 //! The commands that take a host's folder.
 
+mod advice;
 pub(crate) mod backup;
 pub(crate) mod log;
 pub(crate) mod maintenance;

@@ -6,6 +6,7 @@ use std::time::Duration;
 use raftcore_host::repair;
 use serde_json::{Value, json};
 
+use super::advice;
 use super::members::member_table;
 use crate::arguments::Arguments;
 use crate::failure::{Failure, Result, for_tool};
@@ -89,7 +90,9 @@ fn of_running(running: &Running) -> Output {
         output = output.line("").lines(member_table(groups));
     }
     let troubles = troubles(status);
-    with_remarks(output, groups).lines((!troubles.is_empty()).then(String::new)).lines(troubles)
+    with_remarks(output, groups, status)
+        .lines((!troubles.is_empty()).then(String::new))
+        .lines(troubles)
 }
 
 /// Faults of the whole host, which the states of its groups do not explain.
@@ -118,7 +121,14 @@ fn troubles(status: &Value) -> Vec<String> {
     };
     let connections = items(&status["connection_errors"]).iter();
     let connections = connections.map(|it| line(format!("Host {}", it["host"]), it));
-    let warnings = items(&status["warnings"]).iter().map(|it| match id_of(it) {
+    // A warning from the time when the group had a quorum may advise what now cannot work.
+    let is_outdated = |warning: &Value| {
+        let mut groups = items(&status["groups"]).iter();
+        cell(&warning["text"]).contains("add_member")
+            && groups.any(|group| id_of(group) == id_of(warning) && advice::lacks_quorum(group))
+    };
+    let warnings = items(&status["warnings"]).iter().filter(|it| !is_outdated(it));
+    let warnings = warnings.map(|it| match id_of(it) {
         0 => line("Warning".to_owned(), it),
         group => line(format!("Warning about group {group}"), it),
     });
@@ -147,54 +157,56 @@ pub(super) fn state(group: &Value, host: &Value) -> String {
     }
 }
 
-fn with_remarks(output: Output, groups: &[Value]) -> Output {
-    let remarks: Vec<String> = groups.iter().flat_map(remarks).collect();
+fn with_remarks(output: Output, groups: &[Value], host: &Value) -> Output {
+    let remarks: Vec<String> = groups.iter().flat_map(|group| remarks(group, host)).collect();
     if remarks.is_empty() { output } else { output.line("").lines(remarks) }
 }
 
-fn remarks(group: &Value) -> Vec<String> {
+fn remarks(group: &Value, host: &Value) -> Vec<String> {
     let (id, mut remarks) = (&group["group"], Vec::new());
     if let Some(reason) = group["stopped"].as_str() {
         remarks.push(format!("Group {id} has stopped: {}", for_tool(reason)));
+        remarks.extend(advice::about_being_added(reason));
     }
-    if let Some(index) = group["failed_command"].as_u64() {
+    let skipped = items(&group["skipped_commands"]);
+    if let Some(index) = group["failed_command"].as_u64()
+        && !skipped.contains(&index.into())
+    {
         remarks.push(format!("Group {id} fails at command {index}: see `raftcore log show`."));
     }
-    if let skipped @ [_, ..] = items(&group["skipped_commands"]) {
+    if !skipped.is_empty() {
         remarks.push(format!("Group {id} skips {}.", named("command", skipped)));
     }
-    for member in items(&group["members"]).iter().filter(|member| member["is_lost"] == true) {
-        let host = &member["host"];
-        remarks.push(format!("Group {id}: host {host} has lost its disk: `raftcore members add`."));
-    }
+    remarks.extend(advice::about_members(group, host));
     remarks
 }
 
 fn of_stopped(stopped: &Stopped) -> Result<Output> {
     let (report, folder) = (stopped.report(false)?, stopped.read()?);
     let (host, refusal) = repair::owner(&folder)?;
-    let mut groups = Vec::new();
+    let (failed, mut groups) = (stopped.failed_commands(&folder)?, Vec::new());
     for group in report.groups.iter().filter(|group| group.id != 0) {
-        let failed = repair::failed_command(&folder, group.id)?;
         groups.push(json!({
             "group": group.id,
             "member": repair::member(&folder, group.id)?.unwrap_or(0),
             "term": group.hard_state.term.0,
             "commit": group.hard_state.commit.0,
             "last": group.last.index.0,
-            "failed_command": failed.map(|failed| failed.index),
+            "failed_command": failed.get(&group.id).map(|failed| failed.index),
             "skipped_commands": repair::skipped_commands(&folder, group.id)?,
         }));
     }
     let header = ["group", "member", "term", "commit", "last"];
     let name = host.map_or_else(|| "The host".to_owned(), |host| format!("Host {host}"));
     let json = json!({ "host": host, "is_running": false, "refused": refusal, "groups": groups });
+    let refused = |reason| format!("The folder was refused as an old copy: {}", for_tool(reason));
     let output = Output::new(json)
         .line(format!("{name} does not run. This is what its folder has."))
-        .lines(refusal.map(|reason| format!("The folder was refused as an old copy: {reason}")))
+        .lines(refusal.as_deref().map(refused))
+        .lines(refusal.as_deref().and_then(advice::about_being_added))
         .line("")
         .table(header, groups.iter().map(|group| header.map(|field| cell(&group[field]))));
-    Ok(with_remarks(output, &groups))
+    Ok(with_remarks(output, &groups, &Value::Null))
 }
 
 #[cfg(test)]

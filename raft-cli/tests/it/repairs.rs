@@ -134,3 +134,28 @@ fn looking_at_a_stopped_host_changes_nothing_and_finds_damage() {
     damaged.says("damaged");
     damaged.says("raftcore members add");
 }
+
+#[test]
+fn a_backup_replaces_a_damaged_snapshot_and_the_status_says_so() {
+    let mut site = Site::started(1);
+    site.write(1, 1, "a");
+    site.until("snapshot 1");
+    for (name, mut bytes) in site.files("1").into_iter().filter(|it| it.0.ends_with(".snapshot")) {
+        *bytes.last_mut().unwrap() ^= 1;
+        fs::write(site.folder.join("1").join(name), bytes).unwrap();
+    }
+    site.until("backup 1 --to backup");
+    site.until("status 1").says("the snapshot cannot be read, and is made again");
+    site.stop(1);
+    site.expect(0, "log check 1");
+}
+
+#[test]
+fn the_status_of_a_group_without_a_quorum_advises_a_recovery() {
+    let mut site = Site::started(1);
+    site.join(2);
+    site.stop(2);
+    let status = site.until_it("status 1", |ran| ran.text().contains("has no quorum"));
+    status.says("start host 2");
+    status.says("raftcore recover inspect");
+}
