@@ -112,6 +112,8 @@ MISTAKES = [
     ("a leader's message gives a folder its seat", "admission::a_copy_that_is_older",
      "group/applicant.rs", "may_take(seat) || is_invitation",
      "may_take(seat) || !self.records.has_left(seat) || is_invitation"),
+    ("an old copy votes again after a recovery", "recover", "membership/admission.rs",
+     "self.claims.contains(&seat)", "!self.has_left(seat)"),
     ("an invitation is not stored", "admission::an_invitation_outlasts", "group/applicant.rs",
      "self.records.write(&self.storage)?;\n                    context.disk.request_sync();", ""),
     ("a founder with a shorter list starts", "admission::a_founder_with_a_shorter",

@@ -135,9 +135,9 @@ impl Clients {
     }
 
     /// A recovery may lose sessions, and give their numbers to new ones.
-    pub(crate) fn forget_sessions(&mut self) {
-        self.sessions.clear();
-        self.expired.clear();
+    pub(crate) fn forget_sessions(&mut self, group: usize) {
+        self.sessions.retain(|it| it.0 != group);
+        self.expired.retain(|it| it.0 != group);
     }
 }
 
@@ -251,7 +251,7 @@ impl Simulator {
                 let command = self.new_command(host, group);
                 self.write_once(group, command, 1);
             }
-            12 if self.plan.has(Feature::Service) && !self.plan.has(Feature::Recover) => {
+            12 if self.plan.has(Feature::Service) && !self.histories.of(host, group).is_cut() => {
                 self.read_locally(host, group);
             }
             _ => {

@@ -122,7 +122,7 @@ impl Simulator {
     }
 
     /// Changes one bit in the log of a stopped host.
-    fn flip_bit(&mut self, host: usize) {
+    pub(crate) fn flip_bit(&mut self, host: usize) {
         let disk = &self.world.hosts[host].disk;
         let mut names = disk.list().expect("it has power");
         names.retain(|name| name.starts_with('0') && name.ends_with(".log"));

@@ -7,7 +7,6 @@ use raftcore_host::Status;
 use raftcore_host::testing::parts::MILLIS;
 
 use crate::failure::check;
-use crate::plan::Feature;
 use crate::roster::place;
 use crate::simulator::{HOSTS, Simulator, seconds};
 
@@ -45,8 +44,7 @@ impl Simulator {
 
     /// A member that says "ready" runs, and is not far behind its leader.
     pub(crate) fn check_readiness(&self, host: usize) {
-        // A recovery takes back entries that were committed.
-        if host >= HOSTS || self.plan.has(Feature::Recover) {
+        if host >= HOSTS {
             return;
         }
         let state = &self.hosts[host];

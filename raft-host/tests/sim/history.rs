@@ -183,7 +183,7 @@ impl History {
     pub(crate) fn on_recovery(&mut self, commands: u64) {
         lock(&self.referee).forget_after(commands);
         self.may_lose_from = Some(commands + 1);
-        self.floor = 0;
+        (self.floor, self.timer_indexes) = (0, (0, 0));
         self.begun.values_mut().for_each(|(floor, _)| *floor = 0);
     }
 
@@ -199,6 +199,11 @@ impl History {
             start;
         self.applied = self.writes.iter().map(|applied| applied.command).collect();
         self.floor = 2 * self.len();
+    }
+
+    /// Whether the end of the history may be lost, and no other write has taken its place yet.
+    pub(crate) const fn is_cut(&self) -> bool {
+        self.may_lose_from.is_some()
     }
 
     pub(crate) const fn is_timer_open(&self) -> bool {

@@ -57,8 +57,8 @@ features! {
     Close = ("close", 25),
     /// Keeps a host down for long.
     SwitchOff = ("switch-off", 30),
-    /// Destroys all folders but one, and recovers the lost quorum.
-    Recover = ("recover", 4),
+    /// Destroys some folders, damages others, and recovers the rest in whatever state they are.
+    Recover = ("recover", 30),
     /// Bytes pass in one direction only.
     OneWay = ("one-way", 30),
     /// A host can dial but cannot be dialed.

@@ -36,7 +36,8 @@ impl Progress {
     }
 }
 
-fn hosts_in(set: usize) -> impl Iterator<Item = usize> + Clone {
+/// The hosts in a set, which has one bit for each.
+pub(crate) fn hosts_in(set: usize) -> impl Iterator<Item = usize> + Clone {
     (0..HOSTS).filter(move |host| set >> host & 1 == 1)
 }
 

@@ -52,6 +52,15 @@ impl Simulator {
             && host < HOSTS;
         let planned = self.hosts[host].late_group.take().filter(|_| self.has_faults);
         for group in 0..GROUPS {
+            if self.is_withheld(group) {
+                self.hosts[host].is_closed[group] = true;
+                continue;
+            }
+            if self.hosts[host].folder.must_delete[group] {
+                self.hosts[host].is_closed[group] = true;
+                self.begin(host, group, Call::CloseGroup, OperationKind::Close { deletes: true });
+                continue;
+            }
             let mut delay = planned.filter(|(late, _)| *late == group).map(|(_, delay)| delay);
             if may_be_late && self.random.percent(25) {
                 let longest = self.random.pick(&[4, 40, 4000]) * self.plan.timeout;
@@ -69,6 +78,7 @@ impl Simulator {
 
     pub(crate) fn plan_reopening(&mut self, host: usize) {
         while let Some(group) = self.clients.closed.pop() {
+            self.hosts[host].folder.must_delete[group] = false;
             let longest = self.random.pick(&[1, self.plan.timeout, 2 * self.plan.progress_bound()]);
             let after = self.random.between(0, longest);
             self.world.add(after, Event::Reopen { host, life: self.world.hosts[host].life, group });
@@ -122,7 +132,7 @@ impl Simulator {
             }
         }
         check!(operations(self) == before, "rest", "a host at rest uses its disk");
-        for group in (0..GROUPS).filter(|_| !self.plan.has(Feature::Recover)) {
+        for group in 0..GROUPS {
             let is_missed = self.histories.of(0, group).is_timer_open();
             check!(!is_missed, "timer", "the last deadline of group {} has not come", group + 1);
         }

@@ -82,6 +82,16 @@ impl Roster {
         format!("members [{}], lost {lost:?}, removed {:?}", list(&self.members), self.removed)
     }
 
+    /// The group continues from logs that end at this entry, without the members on these hosts,
+    /// one bit for each. Changes that were known may be lost.
+    pub(crate) fn go_back(&mut self, last: u64, lost_hosts: usize, now: u64) {
+        let rows = std::mem::take(&mut self.tables).into_values().flat_map(|(_, table)| table.1);
+        let lost = rows.filter(|(host, ..)| lost_hosts >> (host - 1) & 1 == 1);
+        self.lost.extend(lost.map(|(_, number, _)| (number, now)));
+        (self.members, self.removed, self.leader) = Default::default();
+        (self.applied, self.has_left) = (last + 1, [true; HOSTS]);
+    }
+
     /// Compares a status with those of other hosts, and keeps it if it is the newest.
     pub(crate) fn on_status(&mut self, status: &Status) {
         self.compare(status);

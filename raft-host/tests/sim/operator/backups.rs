@@ -1,20 +1,18 @@
-//! The operator takes backups at any moment. At the end of the run it restores them into a new
-//! cluster, which continues the history of the backups and goes through a run of its own.
+//! The operator takes backups at any moment. `restores` has what becomes of them.
 
 use std::io::Read;
 use std::sync::Arc;
 
 use raftcore::Storage;
 use raftcore_host::engine::{BackupSlot, OperationKind, Reader};
-use raftcore_host::testing::parts::{FIRST_DATE, Harness, address_text};
-use raftcore_host::{BackupInfo, StateMachine, check_backup, restore_backup_on};
+use raftcore_host::testing::parts::Harness;
+use raftcore_host::{BackupInfo, StateMachine, backup_stored_snapshot, check_backup};
 use raftcore_log::{Folder, SimDisk};
 
 use crate::clients::Call;
 use crate::failure::check;
 use crate::history::Start;
 use crate::machine::{Machine, read_state};
-use crate::plan::Feature;
 use crate::simulator::{GROUPS, HOSTS, Simulator, trace};
 
 /// A backup that is under way. It takes the steps of `Group::backup`.
@@ -36,10 +34,10 @@ enum Stage {
 
 /// A backup, and what a group that is restored from it must have.
 pub(super) struct GroupBackup {
-    bytes: Vec<u8>,
-    info: BackupInfo,
-    history: Start,
-    sessions: Vec<u64>,
+    pub(super) bytes: Vec<u8>,
+    pub(super) info: BackupInfo,
+    pub(super) history: Start,
+    pub(super) sessions: Vec<u64>,
 }
 
 impl Simulator {
@@ -97,7 +95,10 @@ impl Simulator {
 
     /// The number of writes in a backup, and their hash.
     fn state_in(&self, backup: &[u8], info: &BackupInfo) -> (u64, u64) {
-        let folder = self.restore_on(&SimDisk::new(1), backup, 1);
+        let disk = SimDisk::new(1);
+        let restored = self.restore_on(&disk, &[backup], 0..1, 1);
+        check!(restored.is_ok(), "restore", "{restored:?}");
+        let folder = Folder::open_on(Arc::new(disk), &self.options(0).log).expect("it is whole");
         let storage = folder.group(info.group).expect("it was restored");
         let snapshot = storage.snapshot().expect("it was restored");
         let mut reader = storage.open_snapshot(&snapshot).expect("it was restored");
@@ -111,42 +112,23 @@ impl Simulator {
         read_state(&machine.read(&[]))
     }
 
-    /// Restores a backup for the first founder.
-    fn restore_on(&self, disk: &SimDisk, mut backup: &[u8], random: u64) -> Folder {
-        let folder = Folder::open_on(Arc::new(disk.clone()), &self.options(0).log);
-        let folder = folder.expect("the disk has no fault");
-        let founders = self.list_of(0..self.plan.founders).into_iter();
-        let members: Vec<_> = founders.map(|(id, address)| (id, address_text(address))).collect();
-        let time = FIRST_DATE + self.world.now;
-        let restored = restore_backup_on(&mut backup, &folder, (1, &members), (random, time));
-        check!(restored.is_ok(), "restore", "{restored:?}");
-        folder
-    }
-
-    /// Replaces this world by a new cluster from one backup of each group.
-    pub(super) fn restore_new_cluster(&mut self) {
-        let backups: [GroupBackup; GROUPS] = std::array::from_fn(|group| self.pick_backup(group));
-        let statuses = self.hosts[..HOSTS].iter().flat_map(|host| &host.statuses);
-        let old_term = statuses.map(|status| status.term).max().unwrap_or(0);
-        let mut new =
-            Self::new(self.world.now, self.random.next(), self.plan.clone(), self.trace_level);
-        (new.events, new.sizes) = (self.events, self.sizes);
-        new.plan.features.retain(|feature| *feature != Feature::FounderList);
-        new.operator.restored_from_term = Some(old_term);
-        new.clients.follow(&self.clients);
-        let program = backups.iter().map(|backup| backup.info.machine_version).max();
-        new.hosts.iter_mut().for_each(|host| host.program = program.unwrap_or(1));
-        for (group, GroupBackup { bytes, info, history, sessions }) in (0..).zip(backups) {
-            trace!(self, "operator: restores group {} at command {}", info.group, info.index);
-            new.restore_on(&new.world.hosts[0].disk, &bytes, self.random.next());
-            new.histories.of(0, group).restore(history);
-            new.clients.resume_sessions(group, &sessions);
+    /// Takes the last snapshots of a stopped host as backups, whatever state its members are in.
+    /// `damaged` is a group whose snapshot must not become one.
+    pub(super) fn back_up_last_snapshots(&mut self, host: usize, damaged: Option<usize>) {
+        let folder = self.open_folder(host);
+        for group in 0..GROUPS {
+            let mut bytes = Vec::new();
+            if let Ok((index, _)) = backup_stored_snapshot(&folder, group as u64 + 1, &mut bytes) {
+                check!(damaged != Some(group), "backup", "it is made of a damaged snapshot");
+                let call =
+                    BackupCall { group, floor: 0, sessions: Vec::new(), stage: Stage::Snapshot };
+                self.keep_backup(call, bytes, index);
+            }
         }
-        *self = new;
     }
 
     /// Returns any backup of a group. Without faults, a missing one can be made.
-    fn pick_backup(&mut self, group: usize) -> GroupBackup {
+    pub(super) fn pick_backup(&mut self, group: usize) -> GroupBackup {
         if self.operator.group_backups[group].is_empty() {
             let host = self.random.index(HOSTS);
             self.begin_backup(group, host);
@@ -155,21 +137,5 @@ impl Simulator {
         let backups = &mut self.operator.group_backups[group];
         check!(!backups.is_empty(), "backup", "group {} makes none at rest", group + 1);
         backups.swap_remove(self.random.index(backups.len()))
-    }
-
-    /// The listed hosts of a restored cluster come to vote by themselves, in a term above the old.
-    pub(super) fn check_restored(&mut self) {
-        let Some(old_term) = self.operator.restored_from_term else { return };
-        let listed = (1 << self.plan.founders) - 1;
-        let all_vote =
-            |this: &Self| this.rosters.iter().all(|it| it.voting_hosts() & listed == listed);
-        let deadline = self.world.now + 2 * self.plan.progress_bound();
-        while !all_vote(self) && self.world.now < deadline {
-            self.run_for(self.plan.timeout);
-        }
-        check!(all_vote(self), "restore", "{:?}", self.rosters.each_ref().map(|it| it.describe()));
-        for status in &self.hosts[0].statuses {
-            check!(status.term > old_term, "restore", "term {} after {old_term}", status.term);
-        }
     }
 }

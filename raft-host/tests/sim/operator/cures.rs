@@ -64,7 +64,7 @@ impl Simulator {
         }
     }
 
-    /// A refused folder stays refused, and a removed member never takes its number again.
+    /// A refused folder stays refused. No folder retakes a number that it has left or forgotten.
     fn check_own_history(&mut self, host: usize, group: usize) {
         let is_refused = self.engine_stop(host).is_some_and(|reason| reason.contains("older copy"));
         let state = &mut self.hosts[host];
@@ -78,6 +78,14 @@ impl Simulator {
             None if member == 0 => state.folder.left[group].1 = left != 0,
             None => {
                 check!(member != left || !is_outside, "membership", "{state} is {left} again");
+                // An old copy cannot know what it has forgotten until it is refused.
+                let has_forgotten = state.folder.forgotten[group].contains(&member);
+                check!(
+                    !has_forgotten || state.folder.copy.is_some(),
+                    "forgotten",
+                    "{state} is member {member} of group {} again, without its votes and entries",
+                    group + 1
+                );
             }
             Some(_) => {}
         }

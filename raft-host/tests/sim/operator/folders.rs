@@ -1,5 +1,6 @@
 //! What the operator does to folders and databases: wiping, copying, cloning and swapping.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use raftcore_host::testing::parts::SECONDS;
@@ -29,6 +30,10 @@ pub(crate) struct FolderState {
     /// By group: the last number under which the host has learned of its removal, and whether it
     /// has been no member since.
     pub(crate) left: [(u64, bool); GROUPS],
+    /// By group: the members whose votes and entries this folder has had and has no more.
+    pub(crate) forgotten: [BTreeSet<u64>; GROUPS],
+    /// By group: whether the program is to delete it before it opens it.
+    pub(crate) must_delete: [bool; GROUPS],
     /// Whether the host was refused as an old copy while its disk worked.
     pub(crate) was_refused: bool,
     pub(crate) copy: Option<OldCopy>,
@@ -57,20 +62,24 @@ pub(super) struct Backup {
     /// By host: for how long it has heard from the original without a break.
     heard_for: [u64; HOSTS],
     witnesses: Vec<(usize, u64)>,
+    /// By group: the members that the original has been since.
+    later_numbers: [BTreeSet<u64>; GROUPS],
 }
 
 impl Simulator {
     /// Notes that the members on this host may have lost their state.
     fn mark_lost(&mut self, host: usize) {
-        for (group, roster) in self.rosters.iter_mut().enumerate() {
-            let own = self.hosts[host].folder.numbers[group];
-            for number in roster.numbers_of(host).into_iter().chain((own != 0).then_some(own)) {
-                roster.lost.insert(number, self.world.now);
-            }
-            roster.has_left[host] = true;
-        }
-        self.hosts[host].folder.may_refuse = [true; GROUPS];
+        (0..GROUPS).for_each(|group| self.mark_lost_in(host, group));
         self.note_wrong_clocks();
+    }
+
+    pub(super) fn mark_lost_in(&mut self, host: usize, group: usize) {
+        let (roster, folder) = (&mut self.rosters[group], &mut self.hosts[host].folder);
+        let own = folder.numbers[group];
+        for number in roster.numbers_of(host).into_iter().chain((own != 0).then_some(own)) {
+            roster.lost.insert(number, self.world.now);
+        }
+        (roster.has_left[host], folder.may_refuse[group]) = (true, true);
     }
 
     /// Gives a stopped process another disk.
@@ -116,10 +125,13 @@ impl Simulator {
         }
     }
 
-    fn back_up(&mut self, host: usize) {
-        if !self.may_copy(host) || self.operator.backups.len() >= 12 {
-            return;
+    pub(super) fn back_up(&mut self, host: usize) {
+        if self.may_copy(host) && self.operator.backups.len() < 12 {
+            self.copy_folder(host);
         }
+    }
+
+    pub(super) fn copy_folder(&mut self, host: usize) {
         let state = &self.hosts[host];
         trace!(self, "operator: copies the folder of {state}");
         self.operator.backups.push(Backup {
@@ -131,6 +143,7 @@ impl Simulator {
             databases: state.databases.as_ref().map(copy_databases),
             heard_for: [0; HOSTS],
             witnesses: Vec::new(),
+            later_numbers: Default::default(),
         });
     }
 
@@ -162,7 +175,9 @@ impl Simulator {
         }
         let copy =
             OldCopy { witnesses, is_confined: true, since: self.world.now, unrefused_for: 0 };
+        let forgotten = backup.later_numbers.clone();
         self.mount(host, disk, Some(copy));
+        self.hosts[host].folder.forgotten = forgotten;
     }
 
     pub(super) fn back_up_or_put_back(&mut self, host: usize) {
@@ -181,11 +196,21 @@ impl Simulator {
     pub(super) fn put_back(&mut self, host: usize) {
         let (old, young) = (self.plan.has(Feature::OldCopy), self.plan.has(Feature::YoungCopy));
         let backup = self.choose_backup(host, old, young);
-        if let Some(backup) = backup.filter(|_| self.may_lose_folder(host)) {
-            self.crash(host, None);
-            self.mark_lost(host);
-            self.mount_backup(host, backup);
-        }
+        self.replace_by_backup(host, backup);
+    }
+
+    /// Puts back a copy that will be refused. Returns whether there was one.
+    pub(super) fn put_back_with_witness(&mut self, host: usize) -> bool {
+        let backup = self.choose_backup(host, true, false);
+        self.replace_by_backup(host, backup)
+    }
+
+    fn replace_by_backup(&mut self, host: usize, backup: Option<usize>) -> bool {
+        let Some(backup) = backup.filter(|_| self.may_lose_folder(host)) else { return false };
+        self.crash(host, None);
+        self.mark_lost(host);
+        self.mount_backup(host, backup);
+        true
     }
 
     pub(super) fn run_old_clone(&mut self, host: usize) {
@@ -274,6 +299,11 @@ impl Simulator {
 
     fn find_witnesses(&self, backup: &mut Backup) {
         let is_original = self.hosts[backup.host].folder.generation == backup.generation;
+        for status in self.hosts[backup.host].statuses.iter().filter(|_| is_original) {
+            let has_taken_part = status.applied > 0 && status.member != 0;
+            let numbers = &mut backup.later_numbers[status.group as usize - 1];
+            numbers.extend(has_taken_part.then_some(status.member));
+        }
         for other in (0..HOSTS).filter(|&other| other != backup.host) {
             let hears = is_original && self.hears(other, backup.host);
             let heard_for = &mut backup.heard_for[other];

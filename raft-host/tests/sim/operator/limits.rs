@@ -2,7 +2,8 @@
 //!
 //! 1. **A majority of the voters keeps its current folders.** That includes the voters after the
 //!    changes that are under way. A removal may break this rule if the leader has had time to
-//!    notice the lost folders, because the leader must then refuse it.
+//!    notice the lost folders, because the leader must then refuse it. A disaster breaks it too,
+//!    and is followed by a recovery before any host starts.
 //! 2. **An old copy, a clone or a wiped founder reaches a host that knew its later state**, before
 //!    it acts with hosts that did not. Such a host is a *witness*.
 //!    * An old copy meets only witnesses until it is refused. A copy of a group's only voter needs
@@ -28,11 +29,12 @@ use crate::simulator::{CLONE, GROUPS, HOSTS, Simulator, trace};
 pub(super) const WITNESS_TIMEOUTS: u64 = 4;
 
 /// The voters with and without their folders, if every change under way ends in the worst way.
-fn worst_case(roster: &Roster, losing: Option<usize>, leaving: Option<usize>) -> (usize, usize) {
+/// `losing` has a bit for each host that is about to lose its folder.
+fn worst_case(roster: &Roster, losing: usize, leaving: Option<usize>) -> (usize, usize) {
     let (mut intact, mut lost) = (0, 0);
     for member in roster.members() {
         let host = place(member);
-        if roster.is_lost(member) || losing == Some(host) {
+        if roster.is_lost(member) || losing >> host & 1 == 1 {
             lost += 1;
         } else if member.is_voter && roster.leaving[host] == 0 && leaving != Some(host) {
             intact += 1;
@@ -41,11 +43,17 @@ fn worst_case(roster: &Roster, losing: Option<usize>, leaving: Option<usize>) ->
     (intact, lost)
 }
 
+/// Whether limit 1 still holds if only these hosts keep their folders, one bit for each.
+pub(super) fn keeps_majority(roster: &Roster, hosts: usize) -> bool {
+    let (intact, lost) = worst_case(roster, !hosts, None);
+    intact > lost
+}
+
 impl Simulator {
     /// Limit 1.
     pub(crate) fn may_lose_folder(&self, host: usize) -> bool {
         let keeps_majority = |roster: &Roster| {
-            let (intact, lost) = worst_case(roster, Some(host), None);
+            let (intact, lost) = worst_case(roster, 1 << host, None);
             let is_news = roster.members().any(|m| place(m) == host && !roster.is_lost(m));
             roster.voters().next().is_some() && (intact > lost || !is_news)
         };
@@ -55,7 +63,7 @@ impl Simulator {
     /// Limit 1.
     pub(super) fn may_remove(&self, group: usize, host: usize) -> bool {
         let roster = &self.rosters[group];
-        let (intact, lost) = worst_case(roster, None, Some(host));
+        let (intact, lost) = worst_case(roster, 0, Some(host));
         let notice = MAX_LATENESS + 10 * self.plan.timeout;
         let mut losses = roster.members().filter_map(|m| Some((m, roster.lost.get(&m.member)?)));
         intact > lost
@@ -74,7 +82,7 @@ impl Simulator {
             let Some(status) = state.status(group) else { return false };
             let voters = status.members.iter().filter(|member| member.is_voter).count();
             let is_outside = host >= self.plan.founders && status.member == 0;
-            is_outside || voters > 1 && worst_case(&self.rosters[group], None, None).0 > 1
+            is_outside || voters > 1 && worst_case(&self.rosters[group], 0, None).0 > 1
         };
         self.world.is_up(host) && state.folder.copy.is_none() && (0..GROUPS).all(needs_others)
     }
@@ -165,7 +173,7 @@ impl Simulator {
         };
         for (group, roster) in self.rosters.iter().enumerate() {
             self.histories.of(wrong, group).may_lag |= self.hosts[wrong].clock_error < 0;
-            let (right, _) = worst_case(roster, Some(wrong), None);
+            let (right, _) = worst_case(roster, 1 << wrong, None);
             if right < 2 && (roster.has(wrong) || roster.voters().next().is_none()) {
                 self.histories.of(wrong, group).has_true_time = false;
             }

@@ -5,11 +5,13 @@
 
 mod backups;
 mod cures;
+mod disasters;
 mod folders;
 mod limits;
 mod members;
 mod programs;
 mod recovery;
+mod restores;
 mod setup;
 
 use std::collections::BTreeSet;
@@ -44,6 +46,8 @@ pub(crate) struct Operator {
     group_backups: [Vec<backups::GroupBackup>; GROUPS],
     /// In a cluster that was restored: a term of the old one.
     restored_from_term: Option<u64>,
+    /// Whether the programs do not open the late group yet.
+    withholds_group: bool,
     /// The features that happen once in a run and have happened.
     used: Vec<Feature>,
     /// The host whose address the second cluster has.
@@ -81,6 +85,9 @@ impl Simulator {
         self.operator.end = self.world.now + RUN_TIMEOUTS * self.plan.timeout;
         self.later(0, Self::act);
         self.later(4, Self::inspect);
+        if self.plan.has(Feature::Recover) {
+            self.later(RUN_TIMEOUTS / 3, Self::approach_disaster);
+        }
         let usual_gap = self.clients.gap;
         while self.world.now < self.operator.end {
             // Callers are slow during a pause of minutes, which keeps the run short.
@@ -102,8 +109,14 @@ impl Simulator {
     /// Waits until the groups are founded and have moved to the newest format.
     fn found(&mut self) {
         self.quiet_until = if self.random.percent(50) { u64::MAX } else { 0 };
+        let has_copies = self.plan.has(Feature::OldCopy) || self.plan.has(Feature::Recover);
+        self.operator.withholds_group =
+            has_copies && self.operator.restored_from_term.is_none() && self.random.percent(75);
         if self.plan.has(Feature::FounderList) {
             self.give_founder_wrong_list();
+        }
+        if self.operator.withholds_group {
+            self.found_late_group();
         }
         self.run_for(12 * self.plan.timeout);
         self.quiet_until = u64::MAX;
@@ -210,7 +223,6 @@ impl Simulator {
             Feature::Clock => self.set_clock_wrong(host),
             Feature::Close => self.close(host),
             Feature::SwitchOff => self.switch_off_for_long(host),
-            Feature::Recover => self.lose_quorum_and_recover(host),
             Feature::OneWay => self.cut_one_way(host),
             Feature::Firewall => self.toggle_firewall(host),
             Feature::LongPause => self.pause_for_minutes(host),
@@ -229,6 +241,7 @@ impl Simulator {
             Feature::Learners => self.add_learner(group),
             // These are settings of the whole run.
             Feature::FounderList
+            | Feature::Recover
             | Feature::Outage
             | Feature::ShortLog
             | Feature::SmallVolume

@@ -1,0 +1,222 @@
+//! What leads to a recovery: groups with different members, survivors in every state, damaged
+//! files, and the loss of the other hosts. `recovery` has what the operator then does.
+
+use std::sync::Arc;
+
+use raftcore_host::repair;
+use raftcore_host::testing::parts::{Harness, MILLIS};
+use raftcore_log::{Disk, ErrorKind, Folder, PowerLoss, inspect_disk};
+
+use super::limits::{WITNESS_TIMEOUTS, keeps_majority};
+use crate::failure::check;
+use crate::plan::Feature;
+use crate::progress::hosts_in;
+use crate::roster::place;
+use crate::simulator::{Event, GROUPS, HOSTS, Simulator, trace};
+
+/// The group that may be founded after the other.
+const LATE_GROUP: usize = 1;
+
+/// How far a joiner has come when the disaster strikes.
+#[derive(Clone, Copy, Debug)]
+enum Stage {
+    /// It has its member number, and may have no log.
+    Seated,
+    /// It has a part of the log, which may not name it.
+    HasEntries,
+    /// It knows that it is a member. Its promotion may be under way.
+    Learner,
+    /// Some host knows it as a voter.
+    Promoted,
+}
+
+/// The hosts whose folders are left, one bit for each.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Survivors {
+    pub(super) hosts: usize,
+    /// A host and a group whose snapshot is damaged.
+    pub(super) damaged: Option<(usize, usize)>,
+}
+
+impl Survivors {
+    /// Those whose files of this group are whole.
+    pub(super) fn intact_in(self, group: usize) -> usize {
+        let damaged = self.damaged.filter(|it| it.1 == group).map_or(0, |(host, _)| 1 << host);
+        self.hosts & !damaged
+    }
+}
+
+impl Simulator {
+    /// Whether no program opens this group yet.
+    pub(crate) const fn is_withheld(&self, group: usize) -> bool {
+        self.operator.withholds_group && group == LATE_GROUP
+    }
+
+    /// The hosts run with one group. Folders are copied before and while they found the other.
+    pub(super) fn found_late_group(&mut self) {
+        self.run_for(8 * self.plan.timeout);
+        self.operator.withholds_group = false;
+        let span = self.random.pick(&[20 * MILLIS, self.plan.timeout]);
+        for host in 0..HOSTS {
+            let (life, group) = (self.world.hosts[host].life, LATE_GROUP);
+            if self.world.is_up(host) {
+                self.world.add(self.random.between(1, span), Event::Reopen { host, life, group });
+            }
+        }
+        for host in 0..self.plan.founders {
+            // Limit 2 excludes a copy of the only voter.
+            if self.world.is_up(host) && self.plan.founders > 1 {
+                self.copy_folder(host);
+            }
+            let time = self.random.between(0, span);
+            self.run_for(time);
+        }
+    }
+
+    /// Takes a step towards a disaster, or lets it strike.
+    pub(super) fn approach_disaster(&mut self) {
+        if self.operator.used.contains(&Feature::Recover) {
+            return;
+        }
+        self.later(10, Self::approach_disaster);
+        let (group, host) = (self.random.index(GROUPS), self.random.index(HOSTS));
+        // A group that no survivor can continue is restored.
+        if let Some(group) = self.operator.group_backups.iter().position(Vec::is_empty) {
+            self.begin_backup(group, self.rosters[group].leader.unwrap_or(host));
+        }
+        match self.random.next() % 12 {
+            0 | 1 => self.add_outsider(group),
+            2 => self.add_learner(group),
+            3 => self.remove_for_good(group, host),
+            4 | 5 => self.strike_during_joining(group),
+            6 => self.strike(host),
+            _ => self.strike_after_refusal(host),
+        }
+    }
+
+    /// The copy of its folder is older than its membership.
+    fn add_outsider(&mut self, group: usize) {
+        if let Some(new) = self.outsider(group) {
+            self.back_up(new);
+            self.add_member(group, new);
+        }
+    }
+
+    fn strike_after_refusal(&mut self, host: usize) {
+        let mut hosts = (host..HOSTS).chain(0..host);
+        let Some(host) = hosts.find(|&host| self.put_back_with_witness(host)) else {
+            return self.back_up(host);
+        };
+        self.repair();
+        self.leave_alone(4 * WITNESS_TIMEOUTS * self.plan.timeout);
+        self.later(0, move |this| this.strike(host));
+    }
+
+    fn strike_during_joining(&mut self, group: usize) {
+        let Some(new) = self.outsider(group) else { return };
+        let stages = [Stage::Seated, Stage::HasEntries, Stage::Learner, Stage::Promoted];
+        let (stage, until) = (self.random.pick(&stages), self.world.now + 4 * self.plan.timeout);
+        self.add_member(group, new);
+        self.watch_joiner(group, new, stage, until);
+    }
+
+    fn watch_joiner(&mut self, group: usize, host: usize, stage: Stage, until: u64) {
+        let status = self.hosts[host].status(group).filter(|it| it.stopped.is_none());
+        let has_arrived = status.filter(|it| it.member != 0).is_some_and(|status| match stage {
+            Stage::Seated => true,
+            Stage::HasEntries => status.last > 0,
+            Stage::Learner => status.members.iter().any(|it| it.member == status.member),
+            Stage::Promoted => self.rosters[group].voters().any(|it| place(it) == host),
+        });
+        if has_arrived {
+            trace!(self, "host {} has come this far in group {}: {stage:?}", host + 1, group + 1);
+            self.strike(host);
+        } else if self.world.now < until {
+            self.after(MILLIS / 2, move |this| this.watch_joiner(group, host, stage, until));
+        }
+    }
+
+    /// All hosts lose power, and some their folders. That of `spared` is left if it can be used.
+    fn strike(&mut self, spared: usize) {
+        let has_backups = !self.operator.group_backups.iter().any(Vec::is_empty);
+        if !has_backups || !self.once(Feature::Recover) {
+            return;
+        }
+        trace!(self, "fault: a disaster strikes");
+        self.end_clone();
+        // Faults and actions go on while the groups grow again.
+        self.operator.end = self.operator.end.max(self.world.now + 40 * self.plan.timeout);
+        for host in 0..HOSTS {
+            self.crash(host, Some(PowerLoss::WholeSectors));
+            self.world.hosts[host].disk.set_capacity(None);
+            self.hosts[host].is_disk_limited = false;
+        }
+        let victim = self.random.index(HOSTS);
+        let damaged = match self.random.next() % 5 {
+            0 => {
+                self.flip_bit(victim);
+                None
+            }
+            1 | 2 if self.hosts[victim].folder.copy.is_none() => {
+                self.damage_snapshot(victim).map(|group| (victim, group))
+            }
+            _ => None,
+        };
+        let usable = (0..HOSTS).filter(|&host| self.is_usable(host));
+        let usable = usable.fold(0, |set, host| set | 1 << host);
+        let spared = (1 << spared | damaged.map_or(0, |(host, _)| 1 << host)) & usable;
+        let survivors = self.choose_survivors(usable, spared, damaged);
+        self.recover(survivors);
+    }
+
+    /// Changes one bit in a snapshot of a stopped host, and returns its group.
+    fn damage_snapshot(&mut self, host: usize) -> Option<usize> {
+        let disk = &self.world.hosts[host].disk;
+        let mut names = disk.list().expect("it has power");
+        names.retain(|name| name.ends_with(".snapshot"));
+        let name = names.get(self.random.index(names.len().max(1)))?;
+        let bytes = disk.open(name).and_then(|file| file.bytes()).expect("it is listed");
+        disk.flip_bit(name, self.random.next().checked_rem(bytes)?, self.random.next() as u32);
+        // The file may be one that the log does not refer to.
+        let group = inspect_disk(disk, true).err()?.group?;
+        trace!(self, "fault: a bit flips in the snapshot of group {group} on host {}", host + 1);
+        Some(group as usize - 1)
+    }
+
+    /// Whether the operator takes this folder for a survivor's. Limit 2 excludes an old copy that
+    /// nobody has refused.
+    fn is_usable(&self, host: usize) -> bool {
+        let state = &self.hosts[host].folder;
+        let copy = Arc::new(self.world.hosts[host].disk.copy());
+        match Folder::open_on(copy, &self.options(host).log) {
+            Ok(folder) => {
+                let (owner, refusal) = repair::owner(&folder).expect("the log is whole");
+                let is_known = state.copy.is_none() || refusal.is_some();
+                owner.is_some() && is_known && !state.has_lost_databases
+            }
+            Err(error) => {
+                check!(error.kind == ErrorKind::Damaged, "stopped", "{error}");
+                false
+            }
+        }
+    }
+
+    /// Mostly one group keeps its quorum and the other does not, if their members allow that.
+    fn choose_survivors(
+        &mut self,
+        usable: usize,
+        spared: usize,
+        damaged: Option<(usize, usize)>,
+    ) -> Survivors {
+        let sets = (0..1 << HOSTS).filter(|set| set & !usable == 0 && set & spared == spared);
+        let all: Vec<Survivors> = sets.map(|hosts| Survivors { hosts, damaged }).collect();
+        let quorums = self.random.pick(&[0, 1, 1, 1, GROUPS]);
+        let most = if quorums == 0 { self.random.pick(&[1, 2, HOSTS]) } else { HOSTS };
+        let fits = |it: &Survivors| {
+            let kept = (0..GROUPS).filter(|&g| keeps_majority(&self.rosters[g], it.intact_in(g)));
+            kept.count() == quorums && (1..=most).contains(&hosts_in(it.hosts).count())
+        };
+        let fitting: Vec<Survivors> = all.iter().copied().filter(fits).collect();
+        self.random.choose(&fitting).unwrap_or_else(|| self.random.pick(&all))
+    }
+}
