@@ -275,11 +275,23 @@ impl SimDisk {
     /// A copy of the disk as it is now, with everything on it durable.
     #[must_use]
     pub fn copy(&self) -> Self {
+        self.copy_with(false)
+    }
+
+    /// A copy of the disk without anything that is not synced.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn copy_of_synced(&self) -> Self {
+        self.copy_with(true)
+    }
+
+    fn copy_with(&self, only_synced: bool) -> Self {
         let state = self.lock();
         let copy = Self::new(state.random);
         let mut new = copy.lock();
-        for (name, &file) in &state.names {
-            let bytes = state.files[file].bytes.clone();
+        for (name, &file) in if only_synced { &state.synced_names } else { &state.names } {
+            let Contents { bytes, synced, .. } = &state.files[file];
+            let bytes = if only_synced { synced } else { bytes }.clone();
             let file = new.files.len();
             new.files.push(Contents { synced: bytes.clone(), bytes, unsynced: Vec::new() });
             new.names.insert(name.clone(), file);

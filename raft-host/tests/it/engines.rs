@@ -63,20 +63,8 @@ impl Engines {
         (options.log.segment_bytes, options.log.reserve_bytes) = (256 << 10, 256 << 10);
         options.balance_leaders = false;
         change(&mut options);
-        let mut engines = Self {
-            now: Duration::ZERO,
-            sides: BTreeMap::new(),
-            controls: BTreeMap::new(),
-            bytes_sent: 0,
-            refused_dials: 0,
-            options,
-            groups,
-            disks: (1..=hosts).map(|host| (host, SimDisk::new(host))).collect(),
-            wires: Vec::new(),
-            holds_all: false,
-            parted: Vec::new(),
-            calls: 0,
-        };
+        let disks = (1..=hosts).map(|host| (host, SimDisk::new(host))).collect();
+        let mut engines = Self::on_disks(options, groups, disks);
         (1..=hosts).for_each(|host| engines.start(host));
         engines.run(5 * ELECTION_TIMEOUT);
         for group in 1..=groups {
@@ -85,6 +73,24 @@ impl Engines {
         }
         engines.run_until(Self::rests);
         engines
+    }
+
+    /// Hosts that do not run yet.
+    pub(crate) fn on_disks(options: Options, groups: u64, disks: BTreeMap<u64, SimDisk>) -> Self {
+        Self {
+            now: Duration::ZERO,
+            sides: BTreeMap::new(),
+            controls: BTreeMap::new(),
+            bytes_sent: 0,
+            refused_dials: 0,
+            options,
+            groups,
+            disks,
+            wires: Vec::new(),
+            holds_all: false,
+            parted: Vec::new(),
+            calls: 0,
+        }
     }
 
     /// Starts a host on its disk, and opens its groups.

@@ -21,6 +21,7 @@ mod folders;
 mod futures;
 mod groups;
 mod health;
+mod interruptions;
 mod leader_tasks;
 mod log_warnings;
 mod lost_disks;

@@ -1,0 +1,115 @@
+//! Runs an operation once for each place at which it can be interrupted.
+
+use std::collections::BTreeSet;
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+use raftcore_host::Error;
+use raftcore_log::{Disk, PowerLoss, SimDisk};
+
+use super::hosts::{Disks, GROUPS, Hosts, Lone};
+
+/// How an operation ends early.
+#[derive(Clone, Copy, Debug)]
+enum Interruption {
+    /// What the process has written can be read, and is still not durable.
+    Kill,
+    /// All that was not synced is lost.
+    LosesAll,
+    /// Some of that is lost. The first repetition is interrupted as well.
+    LosesSome,
+}
+
+impl Interruption {
+    fn apply(self, disks: &mut Disks) {
+        for disk in disks.values_mut() {
+            match self {
+                Self::Kill => disk.fail_power_at(u64::MAX),
+                Self::LosesAll => *disk = disk.copy_of_synced(),
+                Self::LosesSome => *disk = disk.restart(PowerLoss::WholeSectors),
+            }
+        }
+    }
+}
+
+/// What a host that starts alone shows of each group: its member number, term, last entry and
+/// skipped commands. `None` if it refuses the group or the folder.
+type View = [Option<(u64, u64, u64, Vec<u64>)>; GROUPS.len()];
+
+fn view(host: u64, founders: u64, disk: &SimDisk) -> View {
+    let mut lone = Lone::start(host, founders, &disk.copy()).ok();
+    GROUPS.map(|group| {
+        let lone = lone.as_mut()?;
+        lone.open(group).ok()?;
+        let status = lone.status(group);
+        Some((status.member, status.term, status.last, status.skipped_commands.clone()))
+    })
+}
+
+/// A host has nothing of the operation or all of it, or refuses each group that it changes.
+fn assert_not_half(before: &View, found: &View, after: &View) {
+    let is_unchanged = |place: usize| found[place] == before[place] && found[place] == after[place];
+    let is_refused = (0..GROUPS.len()).all(|place| found[place].is_none() || is_unchanged(place));
+    assert!(
+        found == before || found == after || is_refused,
+        "a host starts on half of the operation:\n{before:?} before\n{found:?}\n{after:?} after"
+    );
+}
+
+/// Many interruptions leave the same files, which need only one check.
+fn hash<'a>(disks: impl IntoIterator<Item = &'a SimDisk>) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    for disk in disks {
+        for name in disk.list().unwrap() {
+            let file = disk.open(&name).unwrap();
+            let mut bytes = vec![0; file.bytes().unwrap() as usize];
+            file.read(0, &mut bytes).unwrap();
+            (name, bytes.len(), crc32c::crc32c(&bytes)).hash(&mut hasher);
+        }
+    }
+    hasher.finish()
+}
+
+fn copies(disks: &Disks) -> Disks {
+    disks.iter().map(|(host, disk)| (*host, disk.copy())).collect()
+}
+
+/// Interrupts `operation` at each change of each disk, and repeats it. Then the power fails, and
+/// `check` gets the running hosts, whose options name so many founders.
+pub(super) fn sweep(
+    founders: u64,
+    start: &Disks,
+    operation: impl Fn(&Disks) -> Result<(), Error>,
+    check: impl Fn(Hosts),
+) {
+    let whole = copies(start);
+    operation(&whole).unwrap();
+    let (mut seen, mut checked) = (BTreeSet::new(), BTreeSet::new());
+    for (&host, disk) in &whole {
+        let (before, after) = (view(host, founders, &start[&host]), view(host, founders, disk));
+        // The last interruption comes after the last change, before the caller has the result.
+        for (change, how) in (1..=disk.operations() + 1).flat_map(|change| {
+            [Interruption::Kill, Interruption::LosesAll, Interruption::LosesSome]
+                .map(|how| (change, how))
+        }) {
+            println!("host {host}, change {change} of {}: {how:?}", disk.operations());
+            let mut disks = copies(start);
+            for _ in 0..if matches!(how, Interruption::LosesSome) { 2 } else { 1 } {
+                disks[&host].fail_power_at(change);
+                let _ = operation(&disks);
+                // The disk's random numbers decide what is lost.
+                (0..change).for_each(|_| _ = disks[&host].random());
+                how.apply(&mut disks);
+                if seen.insert(hash([&disks[&host]])) {
+                    assert_not_half(&before, &view(host, founders, &disks[&host]), &after);
+                }
+            }
+            operation(&disks).expect("the operation can be repeated");
+            Interruption::LosesAll.apply(&mut disks);
+            if checked.insert(hash(disks.values())) {
+                assert_eq!(view(host, founders, &disks[&host]), after);
+                check(Hosts::started(founders, disks));
+            }
+        }
+    }
+    assert!(seen.len() > 1, "the operation changes nothing");
+}
