@@ -27,6 +27,10 @@ impl Simulator {
 
     /// The calls of a host's state machines do not return for a while.
     pub(crate) fn hang_machines(&mut self, host: usize) {
+        // An earlier hang may have ended since the last sample.
+        for group in 0..GROUPS {
+            self.check_promotions(group, self.rosters[group].machine_version);
+        }
         let time = self.random.between(self.plan.timeout, 2 * self.plan.progress_bound());
         let state = &mut self.hosts[host];
         trace!(self, "fault: the state machines of {state} hang for {}", seconds(time));
