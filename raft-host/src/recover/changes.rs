@@ -29,6 +29,8 @@ pub(super) struct Changes<'a> {
     others: u64,
     continuing: Vec<&'a Decision>,
     leaving: Vec<u64>,
+    /// The groups that have started, if this is an old copy. It may have forgotten their founding.
+    started: Vec<u64>,
     /// The mark of an earlier call that was interrupted.
     unfinished: Option<Unfinished>,
     /// The subfolder for its copy, if it gives up data.
@@ -71,7 +73,8 @@ impl<'a> Changes<'a> {
         };
         let others = surveys.iter().enumerate().filter(|(other, _)| *other != place);
         let others = digest(others.map(|(_, survey)| survey));
-        Ok(Self { folder, own, others, continuing, leaving, unfinished, set_aside })
+        let started = decisions.iter().filter(|_| own.is_old_copy).map(|it| it.group).collect();
+        Ok(Self { folder, own, others, continuing, leaving, started, unfinished, set_aside })
     }
 
     pub(super) const fn is_resumed(&self) -> bool {
@@ -115,6 +118,9 @@ impl<'a> Changes<'a> {
         }
         for group in &self.leaving {
             GroupRecords::leave(self.folder, GroupId(*group))?;
+        }
+        for group in &self.started {
+            GroupRecords::forbid_founding(&open_group(self.folder, GroupId(*group))?.0)?;
         }
         Unfinished::write(&self.host_group()?, Some(&Unfinished::default()))?;
         let earlier = of_host(self.folder, LastRecovery::read)?.filter(|_| self.is_resumed());

@@ -56,8 +56,10 @@ fn with_recovered_copy(founders: &[u64]) -> Engines {
     let mut engines = Engines::founded(3);
     let copy = engines.disks[&3].copy();
     (1..=3).for_each(|host| open_second(&mut engines, host, founders));
-    let add = Ask::Propose(CommandKind::AddMember, add_member(3, "host-3:1"));
-    engines.ask_in(SECOND, 1, add);
+    for host in 1..=3 {
+        let add = Ask::Propose(CommandKind::AddMember, add_member(host, &format!("host-{host}:1")));
+        engines.ask_in(SECOND, founders[0], add);
+    }
     engines.run_until(|engines| (1..=3).all(|host| votes(second(engines, host))));
     engines.run(2 * ELECTION_TIMEOUT);
     engines.stop(2);
@@ -99,6 +101,16 @@ fn a_copy_that_is_older_than_a_group_does_not_vote_in_it_after_a_recovery() {
         let read = engines.ask_in(SECOND, 3, Ask::Read(Vec::new()));
         assert_eq!(engines.wait(read).unwrap(), b"paid");
     }
+}
+
+#[test]
+fn a_copy_that_is_older_than_a_group_does_not_found_it_again_after_a_recovery() {
+    let mut engines = with_recovered_copy(&[3]);
+    engines.start(3);
+    open_second(&mut engines, 3, &[3]);
+    let call = propose_in_second(&mut engines, 3, "other");
+    let reason = engines.wait(call).unwrap_err().reason;
+    assert!(reason.contains("add_member"), "{reason}");
 }
 
 #[test]

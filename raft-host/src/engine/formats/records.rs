@@ -312,6 +312,15 @@ impl GroupRecords {
         self.claims.clear();
     }
 
+    /// Keeps a folder from founding a group that has started.
+    pub(crate) fn forbid_founding(storage: &GroupStorage) -> Result<(), Error> {
+        let mut records = Self::read(storage)?;
+        if records.may_found() {
+            records.tombstones.push(Seat::UNKNOWN);
+        }
+        records.write(storage)
+    }
+
     /// Deletes all of a group but its tombstones. The next sync stores that.
     pub(crate) fn leave(folder: &Folder, group: GroupId) -> Result<(), Error> {
         let mut records = Self::read(&folder.group(group.0)?)?;
