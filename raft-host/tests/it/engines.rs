@@ -45,6 +45,8 @@ pub(crate) struct Engines {
     pub(crate) disks: BTreeMap<u64, SimDisk>,
     wires: Vec<Wire>,
     holds_all: bool,
+    /// The host that gets no turn for now.
+    in_sync: Option<u64>,
     /// The pairs of hosts that cannot connect.
     parted: Vec<[u64; 2]>,
     calls: u64,
@@ -88,6 +90,7 @@ impl Engines {
             disks,
             wires: Vec::new(),
             holds_all: false,
+            in_sync: None,
             parted: Vec::new(),
             calls: 0,
         }
@@ -138,6 +141,21 @@ impl Engines {
             }
         }
         self.run(TICK);
+    }
+
+    /// Gives a host only one turn while this happens, as if its sync took that long.
+    pub(crate) fn during_one_turn(&mut self, host: u64, meanwhile: impl FnOnce(&mut Self)) {
+        self.in_sync = Some(host);
+        meanwhile(self);
+        for wire in self.wires.iter_mut().filter(|wire| wire.to.0 == host) {
+            if let Some(connection) = wire.to.1.filter(|_| !wire.bytes.is_empty()) {
+                let engine = &mut self.sides.get_mut(&host).unwrap().engine;
+                engine.on_received(connection, &take(&mut wire.bytes));
+            }
+        }
+        self.turn(host);
+        self.settle();
+        self.in_sync = None;
     }
 
     /// Holds back the bytes from one host to another on the connections that exist, or lets them
@@ -326,7 +344,8 @@ impl Engines {
 
     /// Moves the clock to the next turn that an engine asks for, but not beyond `end`.
     fn advance(&mut self, end: Duration) {
-        let next = self.sides.values().map(Side::next_turn).fold(end, Ord::min);
+        let free = self.sides.iter().filter(|(host, _)| self.in_sync != Some(**host));
+        let next = free.map(|(_, side)| side.next_turn()).fold(end, Ord::min);
         self.now = self.now.max(next);
         self.sides.values_mut().for_each(|side| side.outside.now = self.now);
         self.settle();
@@ -347,7 +366,8 @@ impl Engines {
     fn settle(&mut self) {
         for _ in 0..10_000 {
             let is_due = |side: &Side| side.has_jobs() || side.next_turn() <= self.now;
-            let due = self.sides.iter().find(|(_, side)| is_due(side)).map(|(host, _)| *host);
+            let mut free = self.sides.iter().filter(|(host, _)| self.in_sync != Some(**host));
+            let due = free.find(|(_, side)| is_due(side)).map(|(host, _)| *host);
             let Some(host) = due.or_else(|| self.deliver()) else { return };
             self.turn(host);
         }
@@ -358,7 +378,8 @@ impl Engines {
     fn deliver(&mut self) -> Option<u64> {
         self.wires.retain(|wire| wire.to.1.is_some());
         let has_news = |wire: &Wire| !wire.bytes.is_empty() || wire.from.1.is_none();
-        let may_pass = |wire: &Wire| !wire.is_held && !self.holds_all;
+        let may_pass =
+            |wire: &Wire| !wire.is_held && !self.holds_all && self.in_sync != Some(wire.to.0);
         let wire = self.wires.iter_mut().find(|wire| may_pass(wire) && has_news(wire))?;
         let (to, bytes) = (wire.to, take(&mut wire.bytes));
         if bytes.is_empty() {

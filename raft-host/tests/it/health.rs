@@ -300,3 +300,26 @@ fn a_stuck_leader_hands_over_to_a_voter_that_is_to_leave_if_it_reaches_no_other(
     engines.propose(1, "a");
     engines.write(2, "b");
 }
+
+#[test]
+fn a_member_that_has_crashed_catches_up_although_each_of_its_turns_brings_a_commit() {
+    let folder = std::env::temp_dir().join(format!("raftcore-busy-{}", std::process::id()));
+    std::fs::create_dir_all(&folder).unwrap();
+    std::fs::write(folder.join(raftcore_log::REPLAY_FILE), []).unwrap();
+    let mut engines = Engines::founded(3);
+    engines.write(3, "a");
+    engines.stop(3);
+    engines.start_without_groups(3);
+    engines.sides.get_mut(&3).unwrap().engine.keep_replay_file(&folder);
+    engines.open_groups(3);
+    for _ in 0..500 {
+        engines.during_one_turn(3, |engines| {
+            engines.write(1, "forget:b");
+            engines.run(TICK / 5);
+        });
+    }
+    let status = engines.status(3).clone();
+    drop(engines);
+    std::fs::remove_dir_all(&folder).unwrap();
+    assert!(status.commands > 490 && status.is_ready, "{status:?}");
+}

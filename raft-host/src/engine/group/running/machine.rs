@@ -97,11 +97,9 @@ impl Running {
             self.work.has_read_last = true;
             return Some(Task::Read(batch));
         }
-        if !self.may_apply() || self.stores_commit_first(context) {
-            return None;
-        }
-        let notes = self.notes();
-        let (batches, after) = (std::mem::take(&mut self.to_apply), self.applied.position.index);
+        let batches = self.may_apply().then(|| self.take_batches(context));
+        let batches = batches.filter(|batches| !batches.is_empty())?;
+        let (notes, after) = (self.notes(&batches), self.applied.position.index);
         (self.work.apply_began, self.work.has_read_last) = (context.out.stopwatch, false);
         self.calls.proposals.is_applying = true;
         let mut application = Box::new(Application::new(batches, after, &mut self.applied.state));

@@ -172,6 +172,7 @@ impl Running {
 
     /// Called after a sync: notifies the node, and sends the replies that waited.
     pub(crate) fn on_synced(&mut self, context: &mut Context) -> Result<(), Failure> {
+        self.work.replaying.iter_mut().for_each(|replaying| replaying.on_synced());
         for reply in std::mem::take(&mut self.replication.replies) {
             match reply {
                 Reply::Peer(message) => self.send(&message, context)?,

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use raftcore::{Index, Storage};
+use raftcore::{Index, Storage, StorageApply};
 use raftcore_log::GroupStorage;
 
 use super::Running;
@@ -18,9 +18,10 @@ pub(super) struct Replaying {
     file: Arc<ReplayFile>,
     /// The last entry of the log at the start.
     last: Index,
-    /// The latest commit index that was stored before its entries were applied.
-    commit: Index,
-    awaits_sync: bool,
+    /// The latest commit index that is known to be stored.
+    stored: Index,
+    /// The one that the next sync stores.
+    requested: Index,
 }
 
 impl Replaying {
@@ -44,34 +45,45 @@ impl Replaying {
             );
             context.warn(GroupId(storage.id()), reason);
         }
-        Ok(Some(Box::new(Self { file, last, commit, awaits_sync: false })))
+        Ok(Some(Box::new(Self { file, last, stored: commit, requested: commit })))
+    }
+
+    pub(super) const fn on_synced(&mut self) {
+        self.stored = self.requested;
     }
 }
 
-impl Running {
-    fn last_to_apply(&self) -> Index {
-        let last = self.to_apply.iter().rev().find_map(|batch| batch.entries.last());
-        last.map_or(Index::ZERO, |entry| entry.index)
-    }
+fn last_of(batches: &[StorageApply]) -> Index {
+    let last = batches.iter().rev().find_map(|batch| batch.entries.last());
+    last.map_or(Index::ZERO, |entry| entry.index)
+}
 
-    /// Whether the entries wait until their commit is sent and stored. Then every member meets a
-    /// fatal command at each start, also without a quorum, and each can show it.
-    pub(super) fn stores_commit_first(&mut self, context: &mut Context) -> bool {
-        let last = self.last_to_apply();
-        let Some(replaying) = &mut self.work.replaying else { return false };
-        if last > replaying.commit {
-            (replaying.commit, replaying.awaits_sync) = (last, true);
+impl Running {
+    /// Takes the batches to apply now. The others wait until their commit is sent and stored. Then
+    /// every member meets a fatal command at each start, also without a quorum, and can show it.
+    pub(super) fn take_batches(&mut self, context: &mut Context) -> Vec<StorageApply> {
+        // A full disk gets room only from a snapshot of what was applied.
+        let replaying = self.work.replaying.as_mut().filter(|_| !context.disk.is_space_short);
+        let Some(replaying) = replaying else { return std::mem::take(&mut self.to_apply) };
+        if !context.disk.needs_sync() {
+            replaying.on_synced();
+        }
+        let last = last_of(&self.to_apply);
+        if last > replaying.requested {
+            replaying.requested = last;
             context.disk.request_sync();
         }
-        // A full disk gets room only from a snapshot of what was applied.
-        replaying.awaits_sync &= context.disk.needs_sync() && !context.disk.is_space_short;
-        replaying.awaits_sync
+        let is_stored = |batch: &&StorageApply| {
+            batch.entries.last().is_none_or(|entry| entry.index <= replaying.stored)
+        };
+        let count = self.to_apply.iter().take_while(is_stored).count();
+        self.to_apply.drain(..count).collect()
     }
 
-    /// The notes for a job that applies all waiting entries.
-    pub(super) fn notes(&self) -> Option<Notes> {
+    /// The notes for a job that applies these batches.
+    pub(super) fn notes(&self, batches: &[StorageApply]) -> Option<Notes> {
         let file = Arc::clone(&self.work.replaying.as_ref()?.file);
-        Some(Notes::new(file, self.tag.group, self.node.hard_state().commit, self.last_to_apply()))
+        Some(Notes::new(file, self.tag.group, self.node.hard_state().commit, last_of(batches)))
     }
 
     /// The fatal command of another member may reach this one only after the start.
