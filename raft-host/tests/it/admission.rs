@@ -220,3 +220,21 @@ fn a_host_that_was_only_removed_while_it_was_down_learns_that() {
     engines.start(3);
     engines.run_until(|engines| engines.status(3).stopped.is_some());
 }
+
+#[test]
+fn a_host_keeps_its_database_through_two_new_numbers() {
+    let mut engines = Engines::founded(3);
+    engines.write(3, "a");
+    let snapshot = engines.operate(3, OperationKind::Snapshot);
+    engines.wait(snapshot).unwrap();
+    for member in [4, 5] {
+        engines.stop(3);
+        remove(&mut engines, 3);
+        engines.add_member(1, 3);
+        engines.start(3);
+        engines.run_until(|engines| engines.status(3).member == member && votes(engines.status(3)));
+    }
+    engines.stop(3);
+    engines.start(3);
+    assert_eq!(engines.commands(3), "a");
+}

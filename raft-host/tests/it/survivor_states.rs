@@ -382,3 +382,22 @@ fn an_interrupted_recovery_starts_no_host_on_half_of_it_and_its_repetition_compl
         }
     }
 }
+
+#[test]
+fn a_member_with_a_new_number_continues_from_the_database_of_its_old_one() {
+    let mut engines = Engines::founded(3);
+    engines.write(1, "a");
+    engines.save(3);
+    engines.stop(3);
+    let call = engines.ask(1, Ask::Propose(CommandKind::RemoveMember, 3u64.to_le_bytes().into()));
+    engines.wait(call).unwrap();
+    engines.add_member(1, 3);
+    engines.start(3);
+    engines.run_until(|engines| engines.status(3).member == 4 && engines.voters_at(3).len() == 3);
+    engines.write(3, "b");
+    let database = Arc::clone(&engines.controls[&3]);
+    engines.lose_all_but(&[3]);
+    engines.controls.insert(3, database);
+    assert_eq!(actions(&engines.recover(3, &engines.report(3)).unwrap()), [Continue]);
+    engines.assert_works_alone(3, "a b");
+}

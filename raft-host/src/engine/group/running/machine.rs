@@ -32,6 +32,9 @@ pub(super) struct MachineWork {
     /// The inquiries that wait for a digest of the present state. Nothing is applied until then.
     pub(super) to_digest: Vec<u64>,
     pub(super) replaying: Option<Box<Replaying>>,
+    /// Whether the stored mark has the member's former number. It is replaced after the next sync,
+    /// which stores the new seat.
+    pub(super) has_former_mark: bool,
 }
 
 impl MachineWork {

@@ -173,6 +173,9 @@ impl Running {
     /// Called after a sync: notifies the node, and sends the replies that waited.
     pub(crate) fn on_synced(&mut self, context: &mut Context) -> Result<(), Failure> {
         self.work.replaying.iter_mut().for_each(|replaying| replaying.on_synced());
+        if std::mem::take(&mut self.work.has_former_mark) {
+            self.request_persist();
+        }
         for reply in std::mem::take(&mut self.replication.replies) {
             match reply {
                 Reply::Peer(message) => self.send(&message, context)?,

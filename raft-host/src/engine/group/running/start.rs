@@ -155,7 +155,8 @@ impl Running {
         snapshot: &Snapshot,
         context: &mut Context,
     ) -> Result<(), Failure> {
-        let Mark { position, state, log_bytes, .. } = mark;
+        let Mark { owner, position, state, log_bytes, .. } = mark;
+        self.work.has_former_mark = owner != Owner::new(context.disk.id(), self.own);
         let configuration: Membership = configuration_at(&self.storage, snapshot, position.index)?;
         let entries = position.index.since(snapshot.index());
         // An unreadable snapshot does not matter until a member needs it.
