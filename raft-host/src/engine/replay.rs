@@ -6,7 +6,7 @@ use raftcore_log::GroupStorage;
 
 use super::failure::Failure;
 use super::formats::Version;
-use super::formats::command::{self, Command, MemberRequest, Part};
+use super::formats::command::{self, Command, Kind, MemberRequest, Origin, Part, PartWriter};
 use super::formats::decision::Decision;
 use super::ids::{Endpoint, MemberId};
 use super::state::members::{Member, Members};
@@ -81,6 +81,15 @@ impl Replay {
                 members.register(member, folder, address);
             }
         }
+    }
+
+    /// The data of an entry that removes all others that stay. Every release can apply it.
+    pub(crate) fn removals(&self, id: MemberId) -> Vec<u8> {
+        let mut part = PartWriter::after(command::begin_entry(0, 0), Origin(0), 1);
+        for other in self.members.iter().filter(|it| it.id != id && it.leaving.is_none()) {
+            part.push(Kind::RemoveMember, &other.host.0.to_le_bytes());
+        }
+        part.finish()
     }
 
     /// Whether the table has this member as a voter at this endpoint, and no other one that stays.

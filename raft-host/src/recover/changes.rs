@@ -193,9 +193,9 @@ fn go_on_alone(
     let mut ready = node.ready().map_err(failed)?.unwrap_or_default();
     let mut entries: Vec<Entry> = ready.entries.iter().cloned().collect();
     let term = raised_term(known, unix_micros);
-    if let Some(decision) = correct_table(storage, (survey, member), &entries) {
+    if let Some(data) = correct_table(storage, (survey, member), &entries) {
         let index = member.last.index.plus(entries.len() as u64 + 1);
-        entries.push(Entry { term, index, data: decision.encode().into(), ..Entry::default() });
+        entries.push(Entry { term, index, data: data.into(), ..Entry::default() });
     }
     let commit = member.last.index.plus(entries.len() as u64);
     ready.hard_state = Some(HardState { term, commit, ..HardState::default() });
@@ -205,20 +205,31 @@ fn go_on_alone(
     storage.last_index().map_err(failed)
 }
 
-/// The entry that the table of members needs after the core's `changes`, if they are not enough:
-/// the log may end before the survivor was added, or after it was asked to leave.
+/// The data of the entry that the table of members needs after the core's `changes`, if they are
+/// not enough: another host may wait to join, and the log may end before the survivor was added, or
+/// after it was asked to leave.
 fn correct_table(
     storage: &GroupStorage,
     (survey, member): (&Survey, &Survivor),
     changes: &[Entry],
-) -> Option<LoggedDecision> {
-    let (id, mut replay) = (member.seat.member, Replay::up_to(storage, member.last.index).ok());
+) -> Option<Vec<u8>> {
+    let (id, replay) = (member.seat.member, Replay::up_to(storage, member.last.index).ok());
     // A folder of version 1 may not name its host.
     let listed = replay.as_ref().and_then(|replay| Some(replay.members.get(id)?.host));
     let host = survey.host.map(HostId).or(listed).unwrap_or(HostId(id.0));
     let at = Endpoint { host, folder: FolderId(survey.folder) };
-    let is_right = replay.as_mut().is_some_and(|replay| {
-        changes.iter().all(|entry| replay.apply(entry).is_some()) && replay.has_only(id, at)
+    let replay = replay.and_then(|mut replay| {
+        changes.iter().all(|entry| replay.apply(entry).is_some()).then_some(replay)
     });
-    (!is_right).then_some(LoggedDecision::Recover(id, at))
+    if let Some(mut replay) = replay {
+        if replay.has_only(id, at) {
+            return None;
+        }
+        // The program may be of a release that does not know the decision.
+        let removals = Entry { data: replay.removals(id).into(), ..Entry::default() };
+        if replay.apply(&removals).is_some() && replay.has_only(id, at) {
+            return Some(removals.data.to_vec());
+        }
+    }
+    Some(LoggedDecision::Recover(id, at).encode())
 }

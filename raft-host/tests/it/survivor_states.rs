@@ -4,6 +4,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use raftcore::Storage;
 use raftcore_host::engine::{Ask, CommandKind, Engine, OperationKind, add_member};
 use raftcore_host::{
     Error, RecoveryAction, RecoveryPlan, inspect_survivor_on, recover_lost_quorum_on,
@@ -400,4 +401,20 @@ fn a_member_with_a_new_number_continues_from_the_database_of_its_old_one() {
     engines.controls.insert(3, database);
     assert_eq!(actions(&engines.recover(3, &engines.report(3)).unwrap()), [Continue]);
     engines.assert_works_alone(3, "a b");
+}
+
+#[test]
+fn a_pending_addition_is_undone_by_an_entry_that_earlier_releases_know() {
+    const COMMANDS: u8 = 1;
+    let mut engines = Engines::founded(3);
+    engines.write(1, "a");
+    engines.add_member(1, 7);
+    engines.lose_all_but(&[1]);
+    assert_eq!(actions(&engines.recover(1, &engines.report(1)).unwrap()), [Continue]);
+    let storage = engines.survivor(1).unwrap().group(1).unwrap();
+    let last = storage.last_index().unwrap();
+    let entries = storage.entries(last, last.next(), u64::MAX).unwrap();
+    assert_eq!(entries.last().unwrap().data[0], COMMANDS);
+    drop(storage);
+    engines.assert_works_alone(1, "a");
 }
