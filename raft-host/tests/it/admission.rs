@@ -238,3 +238,26 @@ fn a_host_keeps_its_database_through_two_new_numbers() {
     engines.start(3);
     assert_eq!(engines.commands(3), "a");
 }
+
+#[test]
+fn a_recovered_copy_can_be_added_again_to_a_group_that_skips_a_command() {
+    let founders = &[1, 2, 3];
+    let mut engines = with_recovered_copy(founders);
+    let start = |engines: &mut Engines, host| {
+        engines.start(host);
+        open_second(engines, host, founders);
+    };
+    [1, 2].into_iter().for_each(|host| start(&mut engines, host));
+    write_in_second(&mut engines, 1, "a");
+    propose_in_second(&mut engines, 1, "fail");
+    engines.run(3 * ELECTION_TIMEOUT);
+    let failed = |host| Some((host, second(&engines, host).failed_command?));
+    let (host, command) = [1, 2].into_iter().find_map(failed).unwrap();
+    let skip = engines.operate_in(SECOND, host, OperationKind::SkipCommand(command));
+    engines.wait(skip).unwrap();
+    [1, 2].into_iter().for_each(|host| engines.stop(host));
+    (1..=3).for_each(|host| start(&mut engines, host));
+    write_in_second(&mut engines, 1, "b");
+    engines.ask_in(SECOND, 1, Ask::Propose(CommandKind::AddMember, add_member(3, "host-3:1")));
+    engines.run_until(|engines| votes(second(engines, 3)));
+}

@@ -138,7 +138,7 @@ pub(crate) struct Seat {
 
 impl Seat {
     /// The tombstone of a group that has left no trace of its seat.
-    const UNKNOWN: Self = Self { member: MemberId(0), identity: GroupIdentity(0) };
+    pub(crate) const UNKNOWN: Self = Self { member: MemberId(0), identity: GroupIdentity(0) };
 
     /// Whether this is that seat, or a later one of the same group.
     pub(crate) fn is_at_least(self, other: Self) -> bool {

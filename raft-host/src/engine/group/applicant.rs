@@ -236,7 +236,12 @@ impl Applicant {
     /// A leader that skips commands sends no message until it has an answer. So it learns here that
     /// its member is lost.
     pub(super) fn on_skips(&self, sender: Endpoint, tag: GroupTag, context: &mut Context) {
-        for seat in self.records.tombstones.iter().filter(|seat| seat.identity == tag.identity) {
+        let of_group = |seat: &&Seat| seat.identity == tag.identity;
+        let mut left: Vec<_> = self.records.tombstones.iter().filter(of_group).collect();
+        if left.is_empty() && !self.records.claims.iter().any(|claim| of_group(&claim)) {
+            left.push(&Seat::UNKNOWN);
+        }
+        for seat in left {
             context.peers.send_to_group(sender, tag, GroupFrame::Left { member: seat.member });
         }
     }

@@ -72,8 +72,9 @@ impl Running {
         }
     }
 
-    /// A host says that its folder no longer has the data of this member.
+    /// A host says that its folder no longer has the data of this member, or with zero, of any.
     pub(super) fn on_left(&mut self, sender: Endpoint, id: MemberId, context: &mut Context) {
+        let id = if id.0 == 0 { self.member_at(sender).unwrap_or(id) } else { id };
         let member = self.applied.state.members.get(id).filter(|member| member.leaving.is_none());
         let is_sender = member.is_some_and(|member| self.route_of(member).leads_to(sender));
         let Some(leadership) = self.leadership.as_mut().filter(|_| is_sender) else { return };
