@@ -51,7 +51,12 @@ pub(crate) fn restore(arguments: &Arguments<'_>) -> Result<Output> {
     let ids: Vec<u64> = restored.iter().map(|it| it.group).collect();
     Ok(Output::new(json!({ "groups": groups.collect::<Value>() }))
         .line(format!("Restored {}.", named("group", &ids)))
-        .line(format!("Start host {host} on this folder, and the other hosts on empty ones.")))
+        .line(format!(
+            "Start host {host} on this folder, and the other hosts without these groups."
+        ))
+        .line(
+            "A folder that has other groups must not be emptied: delete only these groups there.",
+        ))
 }
 
 fn open(from: &Path) -> Result<Vec<Input>> {
@@ -79,6 +84,10 @@ fn open_folder(folder: &Path) -> Result<Vec<Input>> {
     let entries = fs::read_dir(folder).and_then(|all| all.map(|it| Ok(it?.path())).collect());
     let mut paths: Vec<PathBuf> = entries.map_err(|error| Failure::at(folder, error))?;
     paths.retain(|path| path.extension().is_some_and(|it| it == EXTENSION));
+    // macOS keeps the attributes of a copied file in such a file beside it.
+    paths.retain(|path| {
+        !path.file_name().is_some_and(|it| it.as_encoded_bytes().starts_with(b"._"))
+    });
     paths.sort();
     let name = |path: &PathBuf| path.file_name().unwrap_or_default().to_string_lossy().into_owned();
     let names: Vec<String> = paths.iter().map(name).collect();

@@ -106,7 +106,11 @@ fn host_remarks(status: &Value) -> impl Iterator<Item = String> {
         _ => None,
     };
     let authority = expiry("authority", "renew it with `raftcore certs authority`");
-    disk.into_iter().chain(expiry("certificate", "renew it")).chain(authority)
+    let unopened: Vec<u64> =
+        items(&status["unopened_groups"]).iter().filter_map(Value::as_u64).collect();
+    let unopened = (!unopened.is_empty())
+        .then(|| format!("Stored, but not open: {}.", named("group", &unopened)));
+    disk.into_iter().chain(unopened).chain(expiry("certificate", "renew it")).chain(authority)
 }
 
 /// The connections that are down, and the latest warnings. The cause of a warning may be gone.
