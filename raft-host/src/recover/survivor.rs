@@ -198,10 +198,10 @@ fn repetition(
     let Some(before) = report::read(&last.own_report).ok().and_then(|mut it| it.pop()) else {
         return Ok(None);
     };
-    // A command without any report may be that of a later loss, if the host has run since.
+    // If the host has run since, the command may be that of a later loss.
     let is_same = last.others == digest(others.iter())
         && given.is_none_or(|given| *given == before || given == now)
-        && (!others.is_empty() || given == Some(&before) || last.starts == now.starts);
+        && last.starts == now.starts;
     let is_repaired = |(group, member): (&u64, &Survivor)| {
         member.snapshot < Snapshot::Superseded
             && now

@@ -418,3 +418,17 @@ fn a_pending_addition_is_undone_by_an_entry_that_earlier_releases_know() {
     drop(storage);
     engines.assert_works_alone(1, "a");
 }
+
+#[test]
+fn the_report_of_an_earlier_recovery_is_refused_once_the_host_has_run() {
+    let mut engines = Engines::founded(3);
+    engines.write(1, "a");
+    engines.lose_all_but(&[1]);
+    let report = engines.report(1);
+    engines.recover(1, &report).unwrap();
+    engines.start(1);
+    engines.write(1, "b");
+    engines.stop(1);
+    let error = engines.recover(1, &report).unwrap_err();
+    assert!(error.reason.contains("outdated"), "{error}");
+}
