@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use raftcore_host::engine::{Ask, CommandKind, OperationKind, add_member};
 use raftcore_host::{FirstStart, Status, recover_lost_quorum_on};
-use raftcore_log::Folder;
+use raftcore_log::{Folder, SimDisk};
 
 use crate::engines::{Call, Engines};
 use crate::pair::ELECTION_TIMEOUT;
@@ -65,19 +65,42 @@ fn with_recovered_copy(founders: &[u64]) -> Engines {
     engines.stop(2);
     write_in_second(&mut engines, 1, "paid");
 
+    recover_copy(&mut engines, copy, &[1, 2, 3]);
+    engines
+}
+
+/// Lets host 3 be refused on this copy, and stops all hosts for a recovery of these.
+fn recover_copy(engines: &mut Engines, copy: SimDisk, survivors: &[u64]) {
     engines.stop(3);
     engines.disks.insert(3, copy);
     engines.controls.remove(&3);
     engines.start(3);
     engines.run_until(|engines| engines.sides[&3].engine.stopped().is_some());
-    [1, 3].into_iter().for_each(|host| engines.stop(host));
-    let open = |disk: &raftcore_log::SimDisk| {
-        Folder::open_on(Arc::new(disk.clone()), &engines.options.log).unwrap()
+    let running: Vec<u64> = engines.sides.keys().copied().collect();
+    running.into_iter().for_each(|host| engines.stop(host));
+    let open = |host: &u64| {
+        Folder::open_on(Arc::new(engines.disks[host].clone()), &engines.options.log).unwrap()
     };
-    let folders: Vec<Folder> = engines.disks.values().map(open).collect();
-    let paths = ["1", "2", "3"].map(Path::new);
+    let folders: Vec<Folder> = survivors.iter().map(open).collect();
+    let paths = vec![Path::new("folder"); folders.len()];
     assert_eq!(recover_lost_quorum_on(&folders, &paths, &mut || (7, 7)).unwrap(), []);
-    engines
+}
+
+#[test]
+fn a_copy_that_is_older_than_a_group_gets_no_seat_if_the_recovery_did_not_see_that_group() {
+    let mut engines = Engines::founded(5);
+    let copy = engines.disks[&3].copy();
+    [1, 3].into_iter().for_each(|host| open_second(&mut engines, host, &[1, 3]));
+    write_in_second(&mut engines, 1, "paid");
+    recover_copy(&mut engines, copy, &[2, 3, 4, 5]);
+    for host in [1, 3] {
+        engines.start(host);
+        open_second(&mut engines, host, &[1, 3]);
+    }
+    engines.run(5 * ELECTION_TIMEOUT);
+    let status = second(&engines, 3);
+    assert_eq!(status.member, 0);
+    assert!(status.stopped.as_ref().is_some_and(|it| it.contains("no longer has")), "{status:?}");
 }
 
 #[test]
