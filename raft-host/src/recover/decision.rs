@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use raftcore::{Index, Position, Term};
 
-use crate::engine::Seat;
+use crate::engine::{Seat, raised_term};
 
 /// What a folder has, as far as the decision needs it.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -170,7 +170,12 @@ fn one_history<'a>(group: u64, all: &[Found<'a>]) -> Result<Vec<Found<'a>>, TwoH
         return Ok(Vec::new());
     };
     let is_same = |found: &Found<'_>| found.member.seat.identity == first.member.seat.identity;
-    match all.iter().find(|it| !is_same(it) && it.is_old_copy == first.is_old_copy) {
+    // A recovery raises the term by much. Without that, the copy is of another cluster.
+    let latest = all.iter().filter(|it| is_same(it)).map(|it| it.member.term).max();
+    let is_earlier = |it: &Found<'_>| {
+        it.is_old_copy && !first.is_old_copy && latest >= Some(raised_term(it.member.term, 0))
+    };
+    match all.iter().find(|it| !is_same(it) && !is_earlier(it)) {
         Some(other) => Err(TwoHistories { group, folders: [first.place, other.place] }),
         None => Ok(all.iter().copied().filter(is_same).collect()),
     }
@@ -192,7 +197,10 @@ mod tests {
 
     #[test]
     fn a_refused_copy_from_before_an_earlier_recovery_leaves_and_blocks_nothing() {
-        let decision = &decide(&[survey(1, 8, 90, true), survey(2, 9, 50, false)]).unwrap()[0];
+        let mut surveys = [survey(1, 8, 90, true), survey(2, 9, 50, false)];
+        assert!(decide(&surveys).is_err(), "without a raised term it is of another cluster");
+        surveys[1].groups.get_mut(&1).unwrap().term = raised_term(Term(1), 0);
+        let decision = &decide(&surveys).unwrap()[0];
         assert_eq!((decision.outcome, decision.best), (Outcome::Recovered, 1));
         assert_eq!(decision.leaving, [0]);
     }
