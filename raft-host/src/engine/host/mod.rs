@@ -211,6 +211,7 @@ impl Engine {
     }
 
     /// Keeps the replay file in the folder, which has this path. No group is open yet.
+    #[doc(hidden)]
     pub fn keep_replay_file(&mut self, folder: &Path) {
         let start = self.context.disk.incarnation().start;
         self.context.replay = ReplayFile::open(folder, start).map(Arc::new);
