@@ -344,6 +344,11 @@ typedef int32_t raftcore_status;
 /// Detail of RAFTCORE_ERR_DROPPED: too many reads wait already.
 #define RAFTCORE_DROP_TOO_MANY_READS 6
 
+/// Detail of RAFTCORE_ERR_MISUSE: a reason that has no number of its own yet.
+#define RAFTCORE_MISUSE_OTHER 0
+/// Detail of RAFTCORE_ERR_MISUSE: the request id was used for another command.
+#define RAFTCORE_MISUSE_REQUEST_ID_REUSED 1
+
 /// Detail of RAFTCORE_ERR_CONFIG: a reason that has no number of its own yet.
 #define RAFTCORE_CONFIG_OTHER 0
 /// Detail of RAFTCORE_ERR_CONFIG: no member can have this id.
@@ -397,8 +402,8 @@ typedef struct raftcore_error {
     size_t struct_size;
     /// What the call returned.
     raftcore_status status;
-    /// More about it: a RAFTCORE_REFUSAL_, RAFTCORE_DROP_ or RAFTCORE_CONFIG_ number or an errno,
-    /// as the status says; otherwise zero.
+    /// More about it: a RAFTCORE_REFUSAL_, RAFTCORE_DROP_, RAFTCORE_MISUSE_ or RAFTCORE_CONFIG_
+    /// number or an errno, as the status says; otherwise zero.
     int32_t detail;
     /// A sentence for a log, in UTF-8, cut to fit and ended by NUL. Its wording may change.
     char message[RAFTCORE_ERROR_MESSAGE_SIZE];

@@ -579,6 +579,10 @@ typedef struct raftcore_answer {
     const char *message;
     /// The hosts that should have answered and did not, where that was the reason.
     raftcore_ids silent;
+    /// More about what went wrong, as in raftcore_error.
+    int32_t detail;
+    /// Zero.
+    uint32_t reserved2;
 } raftcore_answer;
 
 /// Receives an answer, exactly once: on a thread of the host, or in the call itself if that fails
@@ -644,8 +648,9 @@ raftcore_status raftcore_group_propose_async(raftcore_group *group,
 /// RAFTCORE_ERR_OUTCOME_UNKNOWN.
 /// The caller owns the buffer and frees it with raftcore_buffer_free.
 ///
-/// RAFTCORE_ERR_MISUSE when the id was used with another command. RAFTCORE_ERR_NOT_ACCEPTED for a
-/// new id while the table of ids is full (max_request_bytes).
+/// RAFTCORE_ERR_MISUSE with the detail RAFTCORE_MISUSE_REQUEST_ID_REUSED when the id was used with
+/// another command. RAFTCORE_ERR_NOT_ACCEPTED for a new id while the table of ids is full
+/// (max_request_bytes).
 raftcore_status raftcore_group_propose_once(raftcore_group *group,
                                             const void *request_id,
                                             size_t request_id_len,

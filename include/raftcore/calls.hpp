@@ -40,7 +40,7 @@ void call_answer(void *it, const raftcore_answer *got, V... value) noexcept
     using receiver = std::function<void(result<T>)>;
     const std::unique_ptr<receiver> receive(static_cast<receiver *>(it));
     if (got->status != RAFTCORE_OK)
-        deliver<T>(*receive, error(got->status, got->message));
+        deliver<T>(*receive, error(got->status, got->message, got->detail));
     else if constexpr (std::is_same_v<T, std::string>)
         deliver<T>(*receive, std::string(text(got->data)));
     else

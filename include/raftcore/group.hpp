@@ -101,7 +101,8 @@ public:
     }
 
     /// As propose, exactly once for an id of 1 to 128 bytes that the client chose. A repetition on
-    /// any member returns the first result.
+    /// any member returns the first result. An id that had another command fails with
+    /// RAFTCORE_ERR_MISUSE and the detail RAFTCORE_MISUSE_REQUEST_ID_REUSED.
     answer propose_once(bytes_view request_id, bytes_view command, timeout time = {},
                         std::string *rejection = nullptr)
     {

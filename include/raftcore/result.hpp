@@ -24,17 +24,17 @@ using status = raftcore_status;
 class error {
 public:
     /// An error of a storage's own: a status of the -4xx group and a text for the log.
-    explicit error(raftcore::status number, std::string_view text = {}) noexcept
+    explicit error(raftcore::status number, std::string_view text = {}, int32_t more = 0) noexcept
     {
         raw_.struct_size = sizeof raw_;
         raw_.status = number;
-        raw_.detail = 0;
+        raw_.detail = more;
         write(raw_, text.empty() ? std::string_view(raftcore_status_text(number)) : text);
     }
     explicit error(const raftcore_error &raw) noexcept : raw_(raw) {}
 
     raftcore::status status() const noexcept { return raw_.status; }
-    /// A RAFTCORE_REFUSAL_, RAFTCORE_DROP_ or RAFTCORE_CONFIG_ number or an errno.
+    /// A RAFTCORE_REFUSAL_, RAFTCORE_DROP_, RAFTCORE_MISUSE_ or RAFTCORE_CONFIG_ number, or errno.
     int32_t detail() const noexcept { return raw_.detail; }
     const char *message() const noexcept { return raw_.message; }
 

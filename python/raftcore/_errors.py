@@ -141,6 +141,10 @@ class ForkedError(UsageError):
     """The node was made before a fork and belongs to the parent process."""
 
 
+class RequestIdReused(UsageError):
+    """The request id of `propose_once` was used for another command. This one was not applied."""
+
+
 class FaultedError(RaftError):
     """The node has stopped permanently. Its stored state is intact: make a new node from it."""
 

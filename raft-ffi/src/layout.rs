@@ -186,7 +186,7 @@ fn host_layouts() -> Vec<Layout> {
         raftcore_recoveries { items, count, stride }
         raftcore_restored { struct_size, group, index }
         raftcore_verification { struct_size, index, differing, silent }
-        raftcore_answer { struct_size, status, reserved, data, message, silent }
+        raftcore_answer { struct_size, status, reserved, data, message, silent, detail, reserved2 }
         raftcore_member {
             host, number, address, lag, last_contact_ms, is_voter, reserved, is_lost, reserved2,
             metadata, never_votes, reserved3, health, reserved4,

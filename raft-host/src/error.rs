@@ -22,6 +22,15 @@ pub enum ErrorKind {
     Misuse = 5,
 }
 
+/// A cause that a program can react to, within its [`ErrorKind`].
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[non_exhaustive]
+pub enum ErrorDetail {
+    /// Of [`ErrorKind::Misuse`]: the request id of
+    /// [`Group::propose_once`](crate::Group::propose_once) was used for another command.
+    RequestIdReused,
+}
+
 /// Why a call failed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
@@ -34,15 +43,23 @@ pub struct Error {
     pub rejection: Vec<u8>,
     /// The hosts that should have answered and did not, where that was the reason.
     pub silent: Vec<u64>,
+    /// The cause, if it is one that a program can react to.
+    pub detail: Option<ErrorDetail>,
 }
 
 impl Error {
     pub(crate) fn new(kind: ErrorKind, reason: impl Into<String>) -> Self {
-        Self { kind, reason: reason.into(), rejection: Vec::new(), silent: Vec::new() }
+        let reason = reason.into();
+        Self { kind, reason, rejection: Vec::new(), silent: Vec::new(), detail: None }
     }
 
     pub(crate) fn misuse(reason: impl Into<String>) -> Self {
         Self::new(ErrorKind::Misuse, reason)
+    }
+
+    pub(crate) fn request_id_reused() -> Self {
+        let reason = "this request id was used for another command: give each command its own id";
+        Self { detail: Some(ErrorDetail::RequestIdReused), ..Self::misuse(reason) }
     }
 
     pub(crate) fn stopped(reason: impl Into<String>) -> Self {

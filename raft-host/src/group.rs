@@ -81,7 +81,8 @@ impl Group {
     ///
     /// # Errors
     /// As [`propose`](Self::propose), about this attempt only: an earlier one may have been
-    /// applied. [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) when the id had another command;
+    /// applied. [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) with the detail
+    /// [`RequestIdReused`](crate::ErrorDetail::RequestIdReused) when the id had another command;
     /// [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) when the table of ids is full.
     pub fn propose_once(&self, request_id: impl AsRef<[u8]>, command: impl AsRef<[u8]>) -> Answer {
         check_may_wait()?;

@@ -138,7 +138,7 @@ pub use crate::backup::{BackupInfo, check_backup};
 #[doc(hidden)]
 pub use crate::backup::{backup_stored_snapshot, has_snapshot};
 pub use crate::calls::{Answer, Callback};
-pub use crate::error::{Error, ErrorKind};
+pub use crate::error::{Error, ErrorDetail, ErrorKind};
 pub use crate::event::Event;
 pub use crate::group::Group;
 pub use crate::histogram::Histogram;

@@ -21,6 +21,10 @@ var (
 	ErrMisuse = errors.New("wrong call")
 )
 
+// ErrRequestIDReused is the cause of an [ErrMisuse] when the id of [Group.ProposeOnce] was used for
+// another command. [errors.Is] finds both.
+var ErrRequestIDReused = errors.New("the request id was used for another command")
+
 // Rejection is what [StateMachine.Apply] returns to refuse a command, before it has changed
 // anything. The caller of Propose gets the same error: find it with [errors.As]. The caller of a
 // read gets one when [Querier.Query] or its function panics, and a repeated request when its
@@ -37,7 +41,8 @@ type Error struct {
 	Text string
 	// Silent has the hosts that should have answered and did not, where that was the reason.
 	Silent []uint64
-	// Cause is the error of the context, or of the stream of a backup, if that ended the call.
+	// Cause is the error of the context, or of the stream of a backup, if that ended the call;
+	// or ErrRequestIDReused.
 	Cause error
 }
 
@@ -79,6 +84,13 @@ func kindOf(status int32) error {
 	return ErrMisuse
 }
 
+func causeOf(failed *capi.Error) error {
+	if failed.Status == capi.StatusMisuse && failed.Detail == capi.DetailRequestIDReused {
+		return ErrRequestIDReused
+	}
+	return failed.Cause
+}
+
 // translate returns the error of this package for one of the library.
 func translate(err error) error {
 	if err == nil {
@@ -91,7 +103,7 @@ func translate(err error) error {
 	case errors.As(err, &failed):
 		return &Error{
 			Kind: kindOf(failed.Status), Text: failed.Text, Silent: failed.Silent,
-			Cause: failed.Cause,
+			Cause: causeOf(failed),
 		}
 	case err == capi.ErrClosed:
 		return &Error{Kind: ErrCannotContinue, Text: err.Error()}

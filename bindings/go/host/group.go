@@ -84,8 +84,8 @@ func (g *Group) ProposeAsync(ctx context.Context, command []byte) *Pending[[]byt
 // chose. The command is applied exactly once: a repetition on any member returns the first result,
 // for [Options.RequestWindow]. So the call can be repeated after [ErrOutcomeUnknown].
 //
-// The error is [ErrMisuse] if the id was used with another command, and [ErrNotAccepted] for a new
-// id while the table of ids is full ([Options.MaxRequestBytes]).
+// The error is [ErrMisuse] and [ErrRequestIDReused] if the id was used with another command, and
+// [ErrNotAccepted] for a new id while the table of ids is full ([Options.MaxRequestBytes]).
 func (g *Group) ProposeOnce(ctx context.Context, id string, command []byte) ([]byte, error) {
 	return wait(ctx, g.host, func() *Pending[[]byte] {
 		return g.ProposeOnceAsync(ctx, id, command)

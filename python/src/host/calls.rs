@@ -6,7 +6,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use pyo3::prelude::*;
-use raftcore_host::{Callback, Error, ErrorKind, Group, binding};
+use raftcore_host::{Callback, Error, ErrorDetail, ErrorKind, Group, binding};
 
 use super::check_process;
 use super::mailbox::_Mailbox;
@@ -113,6 +113,9 @@ pub(super) fn raise(py: Python<'_>, error: &Error, shared: Option<&Shared>) -> P
             let reason = values.decode_rejection(py, &error.rejection);
             return reason
                 .map_or_else(|error| error, |reason| exception(py, "Rejected", (reason,)));
+        }
+        ErrorKind::Misuse if error.detail == Some(ErrorDetail::RequestIdReused) => {
+            return exception(py, "RequestIdReused", (text,));
         }
         ErrorKind::Misuse => return exception(py, "UsageError", (text,)),
         ErrorKind::NotAccepted => "NotAccepted",

@@ -50,8 +50,8 @@ pub struct raftcore_error {
     pub struct_size: usize,
     /// What the call returned.
     pub status: raftcore_status,
-    /// More about it: a RAFTCORE_REFUSAL_, RAFTCORE_DROP_ or RAFTCORE_CONFIG_ number or an errno,
-    /// as the status says; otherwise zero.
+    /// More about it: a RAFTCORE_REFUSAL_, RAFTCORE_DROP_, RAFTCORE_MISUSE_ or RAFTCORE_CONFIG_
+    /// number or an errno, as the status says; otherwise zero.
     pub detail: i32,
     /// A sentence for a log, in UTF-8, cut to fit and ended by NUL. Its wording may change.
     pub message: [c_char; RAFTCORE_ERROR_MESSAGE_SIZE],

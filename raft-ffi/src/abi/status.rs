@@ -222,6 +222,11 @@ pub const RAFTCORE_DROP_FORWARDING_DISABLED: i32 = 5;
 /// Detail of RAFTCORE_ERR_DROPPED: too many reads wait already.
 pub const RAFTCORE_DROP_TOO_MANY_READS: i32 = 6;
 
+/// Detail of RAFTCORE_ERR_MISUSE: a reason that has no number of its own yet.
+pub const RAFTCORE_MISUSE_OTHER: i32 = 0;
+/// Detail of RAFTCORE_ERR_MISUSE: the request id was used for another command.
+pub const RAFTCORE_MISUSE_REQUEST_ID_REUSED: i32 = 1;
+
 /// Detail of RAFTCORE_ERR_CONFIG: a reason that has no number of its own yet.
 pub const RAFTCORE_CONFIG_OTHER: i32 = 0;
 /// Detail of RAFTCORE_ERR_CONFIG: no member can have this id.

@@ -15,13 +15,14 @@
 
 use std::ffi::{CString, c_char, c_void};
 
-use ::raftcore_host::{Answer, Callback, Error, ErrorKind};
+use ::raftcore_host::{Answer, Callback, Error, ErrorDetail, ErrorKind};
 
 use crate::abi::failure::Failure;
 use crate::abi::slice::{Out, raftcore_buffer, raftcore_ids, raftcore_slice};
 use crate::abi::status::{
     RAFTCORE_ERR_CANNOT_CONTINUE, RAFTCORE_ERR_MISUSE, RAFTCORE_ERR_NOT_ACCEPTED,
-    RAFTCORE_ERR_OUTCOME_UNKNOWN, RAFTCORE_ERR_REJECTED, RAFTCORE_OK, raftcore_status,
+    RAFTCORE_ERR_OUTCOME_UNKNOWN, RAFTCORE_ERR_REJECTED, RAFTCORE_MISUSE_OTHER,
+    RAFTCORE_MISUSE_REQUEST_ID_REUSED, RAFTCORE_OK, raftcore_status,
 };
 use crate::host::failures::unpack_read;
 use crate::host::threads::call_back;
@@ -42,9 +43,13 @@ pub struct raftcore_answer {
     pub message: *const c_char,
     /// The hosts that should have answered and did not, where that was the reason.
     pub silent: raftcore_ids,
+    /// More about what went wrong, as in raftcore_error.
+    pub detail: i32,
+    /// Zero.
+    pub reserved2: u32,
 }
 
-sized!(raftcore_answer);
+sized!(raftcore_answer since detail);
 
 /// Receives an answer, exactly once: on a thread of the host, or in the call itself if that fails
 /// at once. It cannot make calls that wait, and a slow one delays the later callbacks of its group.
@@ -62,7 +67,7 @@ pub type raftcore_number_fn = Option<
 
 impl From<Error> for Failure {
     fn from(error: Error) -> Self {
-        Self::new(status_of(&error), error.to_string())
+        Self::new(status_of(&error), error.to_string()).with_detail(detail_of(&error))
     }
 }
 
@@ -76,9 +81,17 @@ const fn status_of(error: &Error) -> raftcore_status {
     }
 }
 
+const fn detail_of(error: &Error) -> i32 {
+    match error.detail {
+        Some(ErrorDetail::RequestIdReused) => RAFTCORE_MISUSE_REQUEST_ID_REUSED,
+        _ => RAFTCORE_MISUSE_OTHER,
+    }
+}
+
 /// Why a call has no result, as C is told.
 pub(super) struct Unanswered {
     status: raftcore_status,
+    detail: i32,
     message: String,
     rejection: Vec<u8>,
     silent: Vec<u64>,
@@ -86,8 +99,8 @@ pub(super) struct Unanswered {
 
 impl From<Error> for Unanswered {
     fn from(error: Error) -> Self {
-        let (status, message) = (status_of(&error), error.to_string());
-        Self { status, message, rejection: error.rejection, silent: error.silent }
+        let (status, detail, message) = (status_of(&error), detail_of(&error), error.to_string());
+        Self { status, detail, message, rejection: error.rejection, silent: error.silent }
     }
 }
 
@@ -95,7 +108,8 @@ impl From<Error> for Unanswered {
 pub(super) fn of_read(answer: Answer) -> Result<Vec<u8>, Unanswered> {
     unpack_read(answer?).map_err(|rejection| {
         let message = String::from_utf8_lossy(&rejection).into_owned();
-        Unanswered { status: RAFTCORE_ERR_REJECTED, message, rejection, silent: Vec::new() }
+        let status = RAFTCORE_ERR_REJECTED;
+        Unanswered { status, detail: 0, message, rejection, silent: Vec::new() }
     })
 }
 
@@ -110,7 +124,7 @@ pub(super) fn give(
             if error.status == RAFTCORE_ERR_REJECTED {
                 give_bytes(error.rejection, out);
             }
-            return Err(Failure::new(error.status, error.message));
+            return Err(Failure::new(error.status, error.message).with_detail(error.detail));
         }
     }
     Ok(())
@@ -147,13 +161,15 @@ impl UserData {
             data: raftcore_slice::EMPTY,
             message: c"".as_ptr(),
             silent: raftcore_ids::of(&[]),
+            detail: 0,
+            reserved2: 0,
         };
         let message;
         match answer {
             Ok(data) => view.data = raftcore_slice::of(data),
             Err(error) => {
                 message = to_c(&error.message);
-                view.status = error.status;
+                (view.status, view.detail) = (error.status, error.detail);
                 view.data = raftcore_slice::of(&error.rejection);
                 view.message = message.as_ptr();
                 view.silent = raftcore_ids::of(&error.silent);

@@ -141,8 +141,9 @@ pub unsafe extern "C" fn raftcore_group_propose_async(
 /// RAFTCORE_ERR_OUTCOME_UNKNOWN.
 /// The caller owns the buffer and frees it with raftcore_buffer_free.
 ///
-/// RAFTCORE_ERR_MISUSE when the id was used with another command. RAFTCORE_ERR_NOT_ACCEPTED for a
-/// new id while the table of ids is full (max_request_bytes).
+/// RAFTCORE_ERR_MISUSE with the detail RAFTCORE_MISUSE_REQUEST_ID_REUSED when the id was used with
+/// another command. RAFTCORE_ERR_NOT_ACCEPTED for a new id while the table of ids is full
+/// (max_request_bytes).
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_propose_once(
     group: *mut raftcore_group,

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftcore_host::{ErrorKind, Host};
+use raftcore_host::{ErrorDetail, ErrorKind, Host};
 
 use crate::probe::{Controls, commands, kind};
 use crate::support::{Cluster, wait_for};
@@ -20,6 +20,19 @@ fn a_repeated_request_returns_the_first_answer_on_any_member() {
     assert_eq!(kind(probes[&3].group.propose_once("id", "y")), ErrorKind::Misuse);
     assert_eq!(commands(&probes[&3].group), "x");
     assert_eq!(probes[&3].controls.apply.passed(), 2);
+}
+
+#[test]
+fn only_an_id_with_another_command_has_the_detail_on_any_member() {
+    let cluster = Cluster::founded(&[1, 2, 3]);
+    let probes = cluster.probes();
+    probes[&1].group.propose_once("id", "x").unwrap();
+    for probe in probes.values() {
+        let error = probe.group.propose_once("id", "y").unwrap_err();
+        assert_eq!(error.kind, ErrorKind::Misuse);
+        assert_eq!(error.detail, Some(ErrorDetail::RequestIdReused));
+    }
+    assert_eq!(probes[&1].group.propose_once("", "y").unwrap_err().detail, None);
 }
 
 #[test]

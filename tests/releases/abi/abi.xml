@@ -232,7 +232,7 @@
         <var-decl name='address' type-id='type-id-10' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_answer' size-in-bits='448' is-struct='yes' visibility='default' id='type-id-11'>
+    <class-decl name='raftcore_answer' size-in-bits='512' is-struct='yes' visibility='default' id='type-id-11'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='struct_size' type-id='type-id-12' visibility='default'/>
       </data-member>
@@ -251,8 +251,14 @@
       <data-member access='public' layout-offset-in-bits='320'>
         <var-decl name='silent' type-id='type-id-16' visibility='default'/>
       </data-member>
+      <data-member access='public' layout-offset-in-bits='448'>
+        <var-decl name='detail' type-id='type-id-17' visibility='default'/>
+      </data-member>
+      <data-member access='public' layout-offset-in-bits='480'>
+        <var-decl name='reserved2' type-id='type-id-14' visibility='default'/>
+      </data-member>
     </class-decl>
-    <class-decl name='raftcore_applied' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-17'>
+    <class-decl name='raftcore_applied' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-18'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='status' type-id='type-id-13' visibility='default'/>
       </data-member>
@@ -263,18 +269,18 @@
         <var-decl name='data' type-id='type-id-15' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_buffer' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-18'>
+    <class-decl name='raftcore_buffer' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-19'>
       <data-member access='public' layout-offset-in-bits='0'>
-        <var-decl name='data' type-id='type-id-19' visibility='default'/>
+        <var-decl name='data' type-id='type-id-20' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='64'>
         <var-decl name='len' type-id='type-id-12' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='128'>
-        <var-decl name='owner' type-id='type-id-20' visibility='default'/>
+        <var-decl name='owner' type-id='type-id-21' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_command' size-in-bits='256' is-struct='yes' visibility='default' id='type-id-21'>
+    <class-decl name='raftcore_command' size-in-bits='256' is-struct='yes' visibility='default' id='type-id-22'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='index' type-id='type-id-9' visibility='default'/>
       </data-member>
@@ -285,9 +291,9 @@
         <var-decl name='data' type-id='type-id-15' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_commands' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-22'>
+    <class-decl name='raftcore_commands' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-23'>
       <data-member access='public' layout-offset-in-bits='0'>
-        <var-decl name='items' type-id='type-id-23' visibility='default'/>
+        <var-decl name='items' type-id='type-id-24' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='64'>
         <var-decl name='count' type-id='type-id-12' visibility='default'/>
@@ -296,18 +302,18 @@
         <var-decl name='stride' type-id='type-id-12' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_conf_change' size-in-bits='448' is-struct='yes' visibility='default' id='type-id-24'>
+    <class-decl name='raftcore_conf_change' size-in-bits='448' is-struct='yes' visibility='default' id='type-id-25'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='struct_size' type-id='type-id-12' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='64'>
-        <var-decl name='form' type-id='type-id-25' visibility='default'/>
+        <var-decl name='form' type-id='type-id-26' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='96'>
-        <var-decl name='transition' type-id='type-id-26' visibility='default'/>
+        <var-decl name='transition' type-id='type-id-27' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='128'>
-        <var-decl name='steps' type-id='type-id-27' visibility='default'/>
+        <var-decl name='steps' type-id='type-id-28' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='192'>
         <var-decl name='step_count' type-id='type-id-12' visibility='default'/>
@@ -319,18 +325,18 @@
         <var-decl name='id' type-id='type-id-9' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_conf_change_step' size-in-bits='128' is-struct='yes' visibility='default' id='type-id-28'>
+    <class-decl name='raftcore_conf_change_step' size-in-bits='128' is-struct='yes' visibility='default' id='type-id-29'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='node' type-id='type-id-9' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='64'>
-        <var-decl name='kind' type-id='type-id-29' visibility='default'/>
+        <var-decl name='kind' type-id='type-id-30' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='96'>
         <var-decl name='reserved' type-id='type-id-14' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_conf_state' size-in-bits='640' is-struct='yes' visibility='default' id='type-id-30'>
+    <class-decl name='raftcore_conf_state' size-in-bits='640' is-struct='yes' visibility='default' id='type-id-31'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='struct_size' type-id='type-id-12' visibility='default'/>
       </data-member>
@@ -353,7 +359,7 @@
         <var-decl name='reserved' type-id='type-id-14' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_config' size-in-bits='1216' is-struct='yes' visibility='default' id='type-id-31'>
+    <class-decl name='raftcore_config' size-in-bits='1216' is-struct='yes' visibility='default' id='type-id-32'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='struct_size' type-id='type-id-12' visibility='default'/>
       </data-member>
@@ -391,7 +397,7 @@
         <var-decl name='heartbeat_interval_ticks' type-id='type-id-14' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='704'>
-        <var-decl name='read_only' type-id='type-id-32' visibility='default'/>
+        <var-decl name='read_only' type-id='type-id-33' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='736'>
         <var-decl name='message_forms' type-id='type-id-14' visibility='default'/>
@@ -436,23 +442,23 @@
         <var-decl name='snapshot_timeout_ticks' type-id='type-id-14' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_details' size-in-bits='384' is-struct='yes' visibility='default' id='type-id-33'>
+    <class-decl name='raftcore_details' size-in-bits='384' is-struct='yes' visibility='default' id='type-id-34'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='struct_size' type-id='type-id-12' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='64'>
-        <var-decl name='state' type-id='type-id-34' visibility='default'/>
+        <var-decl name='state' type-id='type-id-35' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='128'>
-        <var-decl name='membership' type-id='type-id-35' visibility='default'/>
+        <var-decl name='membership' type-id='type-id-36' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='192'>
-        <var-decl name='progress' type-id='type-id-36' visibility='default'/>
+        <var-decl name='progress' type-id='type-id-37' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_entries' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-37'>
+    <class-decl name='raftcore_entries' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-38'>
       <data-member access='public' layout-offset-in-bits='0'>
-        <var-decl name='items' type-id='type-id-38' visibility='default'/>
+        <var-decl name='items' type-id='type-id-39' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='64'>
         <var-decl name='count' type-id='type-id-12' visibility='default'/>
@@ -461,7 +467,7 @@
         <var-decl name='stride' type-id='type-id-12' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_entry' size-in-bits='320' is-struct='yes' visibility='default' id='type-id-39'>
+    <class-decl name='raftcore_entry' size-in-bits='320' is-struct='yes' visibility='default' id='type-id-40'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='term' type-id='type-id-9' visibility='default'/>
       </data-member>
@@ -472,13 +478,13 @@
         <var-decl name='data' type-id='type-id-15' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='256'>
-        <var-decl name='kind' type-id='type-id-40' visibility='default'/>
+        <var-decl name='kind' type-id='type-id-41' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='288'>
         <var-decl name='reserved' type-id='type-id-14' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_error' size-in-bits='2176' is-struct='yes' visibility='default' id='type-id-41'>
+    <class-decl name='raftcore_error' size-in-bits='2176' is-struct='yes' visibility='default' id='type-id-42'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='struct_size' type-id='type-id-12' visibility='default'/>
       </data-member>
@@ -486,7 +492,7 @@
         <var-decl name='status' type-id='type-id-13' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='96'>
-        <var-decl name='detail' type-id='type-id-42' visibility='default'/>
+        <var-decl name='detail' type-id='type-id-17' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='128'>
         <var-decl name='message' type-id='type-id-2' visibility='default'/>
@@ -538,7 +544,7 @@
         <var-decl name='log' type-id='type-id-46' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='320'>
-        <var-decl name='log_user_data' type-id='type-id-20' visibility='default'/>
+        <var-decl name='log_user_data' type-id='type-id-21' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='384'>
         <var-decl name='log_finalizer' type-id='type-id-47' visibility='default'/>
@@ -708,7 +714,7 @@
         <var-decl name='on_event' type-id='type-id-54' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='1216'>
-        <var-decl name='event_user_data' type-id='type-id-20' visibility='default'/>
+        <var-decl name='event_user_data' type-id='type-id-21' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='1280'>
         <var-decl name='event_finalizer' type-id='type-id-47' visibility='default'/>
@@ -1217,7 +1223,7 @@
         <var-decl name='struct_size' type-id='type-id-12' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='64'>
-        <var-decl name='user_data' type-id='type-id-20' visibility='default'/>
+        <var-decl name='user_data' type-id='type-id-21' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='128'>
         <var-decl name='make_machine' type-id='type-id-100' visibility='default'/>
@@ -1237,7 +1243,7 @@
     </class-decl>
     <class-decl name='raftcore_slice' size-in-bits='128' is-struct='yes' visibility='default' id='type-id-102'>
       <data-member access='public' layout-offset-in-bits='0'>
-        <var-decl name='data' type-id='type-id-19' visibility='default'/>
+        <var-decl name='data' type-id='type-id-20' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='64'>
         <var-decl name='len' type-id='type-id-12' visibility='default'/>
@@ -1254,7 +1260,7 @@
         <var-decl name='term' type-id='type-id-9' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='192'>
-        <var-decl name='conf_state' type-id='type-id-35' visibility='default'/>
+        <var-decl name='conf_state' type-id='type-id-36' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='256'>
         <var-decl name='data' type-id='type-id-15' visibility='default'/>
@@ -1276,7 +1282,7 @@
         <var-decl name='struct_size' type-id='type-id-12' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='64'>
-        <var-decl name='user_data' type-id='type-id-20' visibility='default'/>
+        <var-decl name='user_data' type-id='type-id-21' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='128'>
         <var-decl name='apply' type-id='type-id-106' visibility='default'/>
@@ -1335,7 +1341,7 @@
         <var-decl name='struct_size' type-id='type-id-12' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='64'>
-        <var-decl name='user_data' type-id='type-id-20' visibility='default'/>
+        <var-decl name='user_data' type-id='type-id-21' visibility='default'/>
       </data-member>
       <data-member access='public' layout-offset-in-bits='128'>
         <var-decl name='initial_state' type-id='type-id-116' visibility='default'/>
@@ -1378,35 +1384,35 @@
     <typedef-decl name='__uint32_t' type-id='type-id-124' id='type-id-125'/>
     <typedef-decl name='__uint64_t' type-id='type-id-3' id='type-id-126'/>
     <typedef-decl name='__uint8_t' type-id='type-id-127' id='type-id-128'/>
-    <typedef-decl name='int32_t' type-id='type-id-122' id='type-id-42'/>
+    <typedef-decl name='int32_t' type-id='type-id-122' id='type-id-17'/>
     <typedef-decl name='int64_t' type-id='type-id-123' id='type-id-59'/>
     <typedef-decl name='raftcore_address' type-id='type-id-8' id='type-id-129'/>
     <typedef-decl name='raftcore_answer' type-id='type-id-11' id='type-id-130'/>
     <typedef-decl name='raftcore_answer_fn' type-id='type-id-131' id='type-id-132'/>
-    <typedef-decl name='raftcore_applied' type-id='type-id-17' id='type-id-133'/>
+    <typedef-decl name='raftcore_applied' type-id='type-id-18' id='type-id-133'/>
     <typedef-decl name='raftcore_apply_fn' type-id='type-id-134' id='type-id-106'/>
     <typedef-decl name='raftcore_apply_many_fn' type-id='type-id-135' id='type-id-109'/>
-    <typedef-decl name='raftcore_buffer' type-id='type-id-18' id='type-id-136'/>
+    <typedef-decl name='raftcore_buffer' type-id='type-id-19' id='type-id-136'/>
     <typedef-decl name='raftcore_client_fn' type-id='type-id-137' id='type-id-138'/>
-    <typedef-decl name='raftcore_command' type-id='type-id-21' id='type-id-139'/>
-    <typedef-decl name='raftcore_commands' type-id='type-id-22' id='type-id-140'/>
-    <typedef-decl name='raftcore_conf_change' type-id='type-id-24' id='type-id-141'/>
-    <typedef-decl name='raftcore_conf_change_form' type-id='type-id-42' id='type-id-25'/>
-    <typedef-decl name='raftcore_conf_change_kind' type-id='type-id-42' id='type-id-29'/>
-    <typedef-decl name='raftcore_conf_change_step' type-id='type-id-28' id='type-id-142'/>
-    <typedef-decl name='raftcore_conf_state' type-id='type-id-30' id='type-id-143'/>
-    <typedef-decl name='raftcore_config' type-id='type-id-31' id='type-id-144'/>
-    <typedef-decl name='raftcore_details' type-id='type-id-33' id='type-id-145'/>
-    <typedef-decl name='raftcore_entries' type-id='type-id-37' id='type-id-65'/>
+    <typedef-decl name='raftcore_command' type-id='type-id-22' id='type-id-139'/>
+    <typedef-decl name='raftcore_commands' type-id='type-id-23' id='type-id-140'/>
+    <typedef-decl name='raftcore_conf_change' type-id='type-id-25' id='type-id-141'/>
+    <typedef-decl name='raftcore_conf_change_form' type-id='type-id-17' id='type-id-26'/>
+    <typedef-decl name='raftcore_conf_change_kind' type-id='type-id-17' id='type-id-30'/>
+    <typedef-decl name='raftcore_conf_change_step' type-id='type-id-29' id='type-id-142'/>
+    <typedef-decl name='raftcore_conf_state' type-id='type-id-31' id='type-id-143'/>
+    <typedef-decl name='raftcore_config' type-id='type-id-32' id='type-id-144'/>
+    <typedef-decl name='raftcore_details' type-id='type-id-34' id='type-id-145'/>
+    <typedef-decl name='raftcore_entries' type-id='type-id-38' id='type-id-65'/>
     <typedef-decl name='raftcore_entries_fn' type-id='type-id-146' id='type-id-117'/>
-    <typedef-decl name='raftcore_entry' type-id='type-id-39' id='type-id-147'/>
-    <typedef-decl name='raftcore_entry_kind' type-id='type-id-42' id='type-id-40'/>
-    <typedef-decl name='raftcore_error' type-id='type-id-41' id='type-id-148'/>
+    <typedef-decl name='raftcore_entry' type-id='type-id-40' id='type-id-147'/>
+    <typedef-decl name='raftcore_entry_kind' type-id='type-id-17' id='type-id-41'/>
+    <typedef-decl name='raftcore_error' type-id='type-id-42' id='type-id-148'/>
     <typedef-decl name='raftcore_event' type-id='type-id-43' id='type-id-149'/>
     <typedef-decl name='raftcore_event_fn' type-id='type-id-150' id='type-id-54'/>
-    <typedef-decl name='raftcore_event_kind' type-id='type-id-42' id='type-id-44'/>
+    <typedef-decl name='raftcore_event_kind' type-id='type-id-17' id='type-id-44'/>
     <typedef-decl name='raftcore_finalizer_fn' type-id='type-id-151' id='type-id-47'/>
-    <typedef-decl name='raftcore_first_start' type-id='type-id-42' id='type-id-55'/>
+    <typedef-decl name='raftcore_first_start' type-id='type-id-17' id='type-id-55'/>
     <typedef-decl name='raftcore_folder' type-id='type-id-152' id='type-id-153'/>
     <typedef-decl name='raftcore_folder_options' type-id='type-id-45' id='type-id-154'/>
     <typedef-decl name='raftcore_folder_state' type-id='type-id-48' id='type-id-155'/>
@@ -1414,7 +1420,7 @@
     <typedef-decl name='raftcore_group' type-id='type-id-157' id='type-id-158'/>
     <typedef-decl name='raftcore_group_state' type-id='type-id-49' id='type-id-159'/>
     <typedef-decl name='raftcore_hard_state' type-id='type-id-51' id='type-id-160'/>
-    <typedef-decl name='raftcore_health' type-id='type-id-42' id='type-id-60'/>
+    <typedef-decl name='raftcore_health' type-id='type-id-17' id='type-id-60'/>
     <typedef-decl name='raftcore_host' type-id='type-id-161' id='type-id-162'/>
     <typedef-decl name='raftcore_host_options' type-id='type-id-52' id='type-id-163'/>
     <typedef-decl name='raftcore_ids' type-id='type-id-56' id='type-id-16'/>
@@ -1422,13 +1428,13 @@
     <typedef-decl name='raftcore_initial_state_fn' type-id='type-id-165' id='type-id-116'/>
     <typedef-decl name='raftcore_input' type-id='type-id-166' id='type-id-167'/>
     <typedef-decl name='raftcore_log_fn' type-id='type-id-168' id='type-id-46'/>
-    <typedef-decl name='raftcore_log_level' type-id='type-id-42' id='type-id-169'/>
+    <typedef-decl name='raftcore_log_level' type-id='type-id-17' id='type-id-169'/>
     <typedef-decl name='raftcore_make_machine_fn' type-id='type-id-170' id='type-id-100'/>
     <typedef-decl name='raftcore_member' type-id='type-id-58' id='type-id-171'/>
     <typedef-decl name='raftcore_member_fn' type-id='type-id-172' id='type-id-173'/>
     <typedef-decl name='raftcore_members' type-id='type-id-61' id='type-id-50'/>
     <typedef-decl name='raftcore_message' type-id='type-id-63' id='type-id-174'/>
-    <typedef-decl name='raftcore_message_kind' type-id='type-id-42' id='type-id-64'/>
+    <typedef-decl name='raftcore_message_kind' type-id='type-id-17' id='type-id-64'/>
     <typedef-decl name='raftcore_messages' type-id='type-id-67' id='type-id-92'/>
     <typedef-decl name='raftcore_metric_values' type-id='type-id-69' id='type-id-175'/>
     <typedef-decl name='raftcore_metrics' type-id='type-id-70' id='type-id-176'/>
@@ -1440,16 +1446,16 @@
     <typedef-decl name='raftcore_number_fn' type-id='type-id-172' id='type-id-183'/>
     <typedef-decl name='raftcore_on_deadline_fn' type-id='type-id-184' id='type-id-113'/>
     <typedef-decl name='raftcore_on_version_fn' type-id='type-id-185' id='type-id-114'/>
-    <typedef-decl name='raftcore_outcome' type-id='type-id-42' id='type-id-84'/>
+    <typedef-decl name='raftcore_outcome' type-id='type-id-17' id='type-id-84'/>
     <typedef-decl name='raftcore_output' type-id='type-id-186' id='type-id-187'/>
     <typedef-decl name='raftcore_peer' type-id='type-id-78' id='type-id-188'/>
     <typedef-decl name='raftcore_persist_fn' type-id='type-id-189' id='type-id-111'/>
     <typedef-decl name='raftcore_progress' type-id='type-id-79' id='type-id-190'/>
-    <typedef-decl name='raftcore_progress_state' type-id='type-id-42' id='type-id-80'/>
-    <typedef-decl name='raftcore_progresses' type-id='type-id-81' id='type-id-36'/>
+    <typedef-decl name='raftcore_progress_state' type-id='type-id-17' id='type-id-80'/>
+    <typedef-decl name='raftcore_progresses' type-id='type-id-81' id='type-id-37'/>
     <typedef-decl name='raftcore_proposed' type-id='type-id-83' id='type-id-191'/>
     <typedef-decl name='raftcore_read_fn' type-id='type-id-192' id='type-id-107'/>
-    <typedef-decl name='raftcore_read_only' type-id='type-id-42' id='type-id-32'/>
+    <typedef-decl name='raftcore_read_only' type-id='type-id-17' id='type-id-33'/>
     <typedef-decl name='raftcore_read_state' type-id='type-id-86' id='type-id-193'/>
     <typedef-decl name='raftcore_read_states' type-id='type-id-87' id='type-id-93'/>
     <typedef-decl name='raftcore_reader_fn' type-id='type-id-194' id='type-id-195'/>
@@ -1457,10 +1463,10 @@
     <typedef-decl name='raftcore_record' type-id='type-id-94' id='type-id-197'/>
     <typedef-decl name='raftcore_recovered' type-id='type-id-95' id='type-id-198'/>
     <typedef-decl name='raftcore_recoveries' type-id='type-id-96' id='type-id-199'/>
-    <typedef-decl name='raftcore_replace_reason' type-id='type-id-42' id='type-id-85'/>
+    <typedef-decl name='raftcore_replace_reason' type-id='type-id-17' id='type-id-85'/>
     <typedef-decl name='raftcore_restore_fn' type-id='type-id-200' id='type-id-108'/>
     <typedef-decl name='raftcore_restored' type-id='type-id-98' id='type-id-201'/>
-    <typedef-decl name='raftcore_role' type-id='type-id-42' id='type-id-77'/>
+    <typedef-decl name='raftcore_role' type-id='type-id-17' id='type-id-77'/>
     <typedef-decl name='raftcore_save_fn' type-id='type-id-202' id='type-id-101'/>
     <typedef-decl name='raftcore_session' type-id='type-id-203' id='type-id-204'/>
     <typedef-decl name='raftcore_session_fn' type-id='type-id-205' id='type-id-206'/>
@@ -1471,16 +1477,16 @@
     <typedef-decl name='raftcore_snapshot' type-id='type-id-103' id='type-id-211'/>
     <typedef-decl name='raftcore_snapshot_fn' type-id='type-id-212' id='type-id-120'/>
     <typedef-decl name='raftcore_snapshot_reader' type-id='type-id-213' id='type-id-214'/>
-    <typedef-decl name='raftcore_snapshot_status' type-id='type-id-42' id='type-id-215'/>
+    <typedef-decl name='raftcore_snapshot_status' type-id='type-id-17' id='type-id-215'/>
     <typedef-decl name='raftcore_snapshot_writer' type-id='type-id-216' id='type-id-217'/>
     <typedef-decl name='raftcore_soft_state' type-id='type-id-104' id='type-id-218'/>
     <typedef-decl name='raftcore_source_fn' type-id='type-id-219' id='type-id-220'/>
     <typedef-decl name='raftcore_state_machine' type-id='type-id-105' id='type-id-221'/>
-    <typedef-decl name='raftcore_status' type-id='type-id-42' id='type-id-13'/>
+    <typedef-decl name='raftcore_status' type-id='type-id-17' id='type-id-13'/>
     <typedef-decl name='raftcore_storage' type-id='type-id-222' id='type-id-223'/>
     <typedef-decl name='raftcore_storage_callbacks' type-id='type-id-115' id='type-id-224'/>
     <typedef-decl name='raftcore_term_fn' type-id='type-id-225' id='type-id-118'/>
-    <typedef-decl name='raftcore_transition' type-id='type-id-42' id='type-id-26'/>
+    <typedef-decl name='raftcore_transition' type-id='type-id-17' id='type-id-27'/>
     <typedef-decl name='raftcore_verification' type-id='type-id-121' id='type-id-226'/>
     <typedef-decl name='raftcore_verification_fn' type-id='type-id-227' id='type-id-228'/>
     <typedef-decl name='size_t' type-id='type-id-3' id='type-id-12'/>
@@ -1497,7 +1503,7 @@
     <pointer-type-def type-id='type-id-231' size-in-bits='64' id='type-id-10'/>
     <qualified-type-def type-id='type-id-10' const='yes' id='type-id-232'/>
     <pointer-type-def type-id='type-id-232' size-in-bits='64' id='type-id-233'/>
-    <qualified-type-def type-id='type-id-42' const='yes' id='type-id-234'/>
+    <qualified-type-def type-id='type-id-17' const='yes' id='type-id-234'/>
     <pointer-type-def type-id='type-id-234' size-in-bits='64' id='type-id-235'/>
     <pointer-type-def type-id='type-id-235' size-in-bits='64' id='type-id-236'/>
     <qualified-type-def type-id='type-id-129' const='yes' id='type-id-237'/>
@@ -1505,21 +1511,21 @@
     <qualified-type-def type-id='type-id-130' const='yes' id='type-id-238'/>
     <pointer-type-def type-id='type-id-238' size-in-bits='64' id='type-id-239'/>
     <qualified-type-def type-id='type-id-139' const='yes' id='type-id-240'/>
-    <pointer-type-def type-id='type-id-240' size-in-bits='64' id='type-id-23'/>
+    <pointer-type-def type-id='type-id-240' size-in-bits='64' id='type-id-24'/>
     <qualified-type-def type-id='type-id-140' const='yes' id='type-id-241'/>
     <pointer-type-def type-id='type-id-241' size-in-bits='64' id='type-id-242'/>
     <qualified-type-def type-id='type-id-141' const='yes' id='type-id-243'/>
     <pointer-type-def type-id='type-id-243' size-in-bits='64' id='type-id-244'/>
     <qualified-type-def type-id='type-id-142' const='yes' id='type-id-245'/>
-    <pointer-type-def type-id='type-id-245' size-in-bits='64' id='type-id-27'/>
+    <pointer-type-def type-id='type-id-245' size-in-bits='64' id='type-id-28'/>
     <qualified-type-def type-id='type-id-143' const='yes' id='type-id-246'/>
-    <pointer-type-def type-id='type-id-246' size-in-bits='64' id='type-id-35'/>
+    <pointer-type-def type-id='type-id-246' size-in-bits='64' id='type-id-36'/>
     <qualified-type-def type-id='type-id-144' const='yes' id='type-id-247'/>
     <pointer-type-def type-id='type-id-247' size-in-bits='64' id='type-id-248'/>
     <qualified-type-def type-id='type-id-65' const='yes' id='type-id-249'/>
     <pointer-type-def type-id='type-id-249' size-in-bits='64' id='type-id-250'/>
     <qualified-type-def type-id='type-id-147' const='yes' id='type-id-251'/>
-    <pointer-type-def type-id='type-id-251' size-in-bits='64' id='type-id-38'/>
+    <pointer-type-def type-id='type-id-251' size-in-bits='64' id='type-id-39'/>
     <qualified-type-def type-id='type-id-149' const='yes' id='type-id-252'/>
     <pointer-type-def type-id='type-id-252' size-in-bits='64' id='type-id-253'/>
     <qualified-type-def type-id='type-id-153' const='yes' id='type-id-254'/>
@@ -1547,7 +1553,7 @@
     <qualified-type-def type-id='type-id-181' const='yes' id='type-id-272'/>
     <pointer-type-def type-id='type-id-272' size-in-bits='64' id='type-id-273'/>
     <qualified-type-def type-id='type-id-182' const='yes' id='type-id-274'/>
-    <pointer-type-def type-id='type-id-274' size-in-bits='64' id='type-id-34'/>
+    <pointer-type-def type-id='type-id-274' size-in-bits='64' id='type-id-35'/>
     <qualified-type-def type-id='type-id-188' const='yes' id='type-id-275'/>
     <pointer-type-def type-id='type-id-275' size-in-bits='64' id='type-id-276'/>
     <qualified-type-def type-id='type-id-190' const='yes' id='type-id-277'/>
@@ -1581,8 +1587,8 @@
     <qualified-type-def type-id='type-id-9' const='yes' id='type-id-299'/>
     <pointer-type-def type-id='type-id-299' size-in-bits='64' id='type-id-57'/>
     <qualified-type-def type-id='type-id-229' const='yes' id='type-id-300'/>
-    <pointer-type-def type-id='type-id-300' size-in-bits='64' id='type-id-19'/>
-    <pointer-type-def type-id='type-id-42' size-in-bits='64' id='type-id-301'/>
+    <pointer-type-def type-id='type-id-300' size-in-bits='64' id='type-id-20'/>
+    <pointer-type-def type-id='type-id-17' size-in-bits='64' id='type-id-301'/>
     <pointer-type-def type-id='type-id-133' size-in-bits='64' id='type-id-302'/>
     <pointer-type-def type-id='type-id-136' size-in-bits='64' id='type-id-303'/>
     <pointer-type-def type-id='type-id-141' size-in-bits='64' id='type-id-304'/>
@@ -1594,7 +1600,7 @@
     <pointer-type-def type-id='type-id-309' size-in-bits='64' id='type-id-310'/>
     <pointer-type-def type-id='type-id-65' size-in-bits='64' id='type-id-311'/>
     <pointer-type-def type-id='type-id-311' size-in-bits='64' id='type-id-312'/>
-    <pointer-type-def type-id='type-id-40' size-in-bits='64' id='type-id-313'/>
+    <pointer-type-def type-id='type-id-41' size-in-bits='64' id='type-id-313'/>
     <pointer-type-def type-id='type-id-148' size-in-bits='64' id='type-id-314'/>
     <pointer-type-def type-id='type-id-153' size-in-bits='64' id='type-id-315'/>
     <pointer-type-def type-id='type-id-315' size-in-bits='64' id='type-id-316'/>
@@ -1666,7 +1672,7 @@
     <pointer-type-def type-id='type-id-382' size-in-bits='64' id='type-id-194'/>
     <pointer-type-def type-id='type-id-383' size-in-bits='64' id='type-id-168'/>
     <pointer-type-def type-id='type-id-384' size-in-bits='64' id='type-id-192'/>
-    <pointer-type-def type-id='type-id-385' size-in-bits='64' id='type-id-20'/>
+    <pointer-type-def type-id='type-id-385' size-in-bits='64' id='type-id-21'/>
     <pointer-type-def type-id='type-id-386' size-in-bits='64' id='type-id-156'/>
     <class-decl name='raftcore_folder' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-152'/>
     <class-decl name='raftcore_group' is-struct='yes' visibility='default' is-declaration-only='yes' id='type-id-157'/>
@@ -1698,7 +1704,7 @@
       <return type-id='type-id-385'/>
     </function-decl>
     <function-decl name='raftcore_entry_encode' mangled-name='raftcore_entry_encode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_entry_encode'>
-      <parameter type-id='type-id-38'/>
+      <parameter type-id='type-id-39'/>
       <parameter type-id='type-id-303'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
@@ -1717,7 +1723,7 @@
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_hard_state_decode' mangled-name='raftcore_hard_state_decode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_hard_state_decode'>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-322'/>
       <parameter type-id='type-id-314'/>
@@ -1728,8 +1734,8 @@
       <return type-id='type-id-385'/>
     </function-decl>
     <function-decl name='raftcore_conf_change_decode' mangled-name='raftcore_conf_change_decode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_conf_change_decode'>
-      <parameter type-id='type-id-40'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-41'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-305'/>
       <parameter type-id='type-id-314'/>
@@ -1747,13 +1753,13 @@
       <return type-id='type-id-385'/>
     </function-decl>
     <function-decl name='raftcore_conf_state_encode' mangled-name='raftcore_conf_state_encode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_conf_state_encode'>
-      <parameter type-id='type-id-35'/>
+      <parameter type-id='type-id-36'/>
       <parameter type-id='type-id-303'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_conf_state_decode' mangled-name='raftcore_conf_state_decode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_conf_state_decode'>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-307'/>
       <parameter type-id='type-id-314'/>
@@ -1770,7 +1776,7 @@
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_snapshot_decode' mangled-name='raftcore_snapshot_decode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_snapshot_decode'>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-348'/>
       <parameter type-id='type-id-314'/>
@@ -1781,14 +1787,14 @@
       <return type-id='type-id-385'/>
     </function-decl>
     <function-decl name='raftcore_message_kind_of' mangled-name='raftcore_message_kind_of' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_message_kind_of'>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-330'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_message_decode' mangled-name='raftcore_message_decode' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_message_decode'>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-329'/>
       <parameter type-id='type-id-314'/>
@@ -1805,7 +1811,7 @@
       <return type-id='type-id-385'/>
     </function-decl>
     <function-decl name='raftcore_message_describe' mangled-name='raftcore_message_describe' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_message_describe'>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-303'/>
       <parameter type-id='type-id-314'/>
@@ -1818,7 +1824,7 @@
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_storage_create_memory' mangled-name='raftcore_storage_create_memory' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_create_memory'>
-      <parameter type-id='type-id-35'/>
+      <parameter type-id='type-id-36'/>
       <parameter type-id='type-id-355'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
@@ -1841,7 +1847,7 @@
     </function-decl>
     <function-decl name='raftcore_storage_set_conf_state' mangled-name='raftcore_storage_set_conf_state' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_set_conf_state'>
       <parameter type-id='type-id-354'/>
-      <parameter type-id='type-id-35'/>
+      <parameter type-id='type-id-36'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
@@ -1860,8 +1866,8 @@
     <function-decl name='raftcore_storage_create_snapshot' mangled-name='raftcore_storage_create_snapshot' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_create_snapshot'>
       <parameter type-id='type-id-354'/>
       <parameter type-id='type-id-9'/>
-      <parameter type-id='type-id-35'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-36'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-348'/>
       <parameter type-id='type-id-314'/>
@@ -1923,7 +1929,7 @@
     <function-decl name='raftcore_storage_open' mangled-name='raftcore_storage_open' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_open'>
       <parameter type-id='type-id-10'/>
       <parameter type-id='type-id-257'/>
-      <parameter type-id='type-id-35'/>
+      <parameter type-id='type-id-36'/>
       <parameter type-id='type-id-355'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
@@ -1948,7 +1954,7 @@
     <function-decl name='raftcore_folder_create_group' mangled-name='raftcore_folder_create_group' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_folder_create_group'>
       <parameter type-id='type-id-315'/>
       <parameter type-id='type-id-9'/>
-      <parameter type-id='type-id-35'/>
+      <parameter type-id='type-id-36'/>
       <parameter type-id='type-id-355'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
@@ -2004,13 +2010,13 @@
     <function-decl name='raftcore_storage_write_membership' mangled-name='raftcore_storage_write_membership' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_write_membership'>
       <parameter type-id='type-id-354'/>
       <parameter type-id='type-id-9'/>
-      <parameter type-id='type-id-35'/>
+      <parameter type-id='type-id-36'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_snapshot_is_reference' mangled-name='raftcore_snapshot_is_reference' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_snapshot_is_reference'>
       <parameter type-id='type-id-66'/>
-      <return type-id='type-id-42'/>
+      <return type-id='type-id-17'/>
     </function-decl>
     <function-decl name='raftcore_storage_write_snapshot' mangled-name='raftcore_storage_write_snapshot' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_storage_write_snapshot'>
       <parameter type-id='type-id-354'/>
@@ -2021,7 +2027,7 @@
     </function-decl>
     <function-decl name='raftcore_snapshot_writer_write' mangled-name='raftcore_snapshot_writer_write' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_snapshot_writer_write'>
       <parameter type-id='type-id-351'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
@@ -2051,7 +2057,7 @@
     </function-decl>
     <function-decl name='raftcore_snapshot_reader_read' mangled-name='raftcore_snapshot_reader_read' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_snapshot_reader_read'>
       <parameter type-id='type-id-349'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-358'/>
       <parameter type-id='type-id-314'/>
@@ -2137,7 +2143,7 @@
     </function-decl>
     <function-decl name='raftcore_node_propose' mangled-name='raftcore_node_propose' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_propose'>
       <parameter type-id='type-id-333'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-339'/>
       <parameter type-id='type-id-314'/>
@@ -2153,7 +2159,7 @@
     </function-decl>
     <function-decl name='raftcore_node_propose_packed' mangled-name='raftcore_node_propose_packed' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_propose_packed'>
       <parameter type-id='type-id-333'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-57'/>
       <parameter type-id='type-id-12'/>
@@ -2170,8 +2176,8 @@
     </function-decl>
     <function-decl name='raftcore_node_propose_conf_change_entry' mangled-name='raftcore_node_propose_conf_change_entry' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_propose_conf_change_entry'>
       <parameter type-id='type-id-333'/>
-      <parameter type-id='type-id-40'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-41'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-339'/>
       <parameter type-id='type-id-314'/>
@@ -2179,7 +2185,7 @@
     </function-decl>
     <function-decl name='raftcore_node_apply_conf_change_entry' mangled-name='raftcore_node_apply_conf_change_entry' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_apply_conf_change_entry'>
       <parameter type-id='type-id-333'/>
-      <parameter type-id='type-id-38'/>
+      <parameter type-id='type-id-39'/>
       <parameter type-id='type-id-307'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
@@ -2193,14 +2199,14 @@
     </function-decl>
     <function-decl name='raftcore_node_read_index' mangled-name='raftcore_node_read_index' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_read_index'>
       <parameter type-id='type-id-333'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_node_has_ready' mangled-name='raftcore_node_has_ready' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_has_ready'>
       <parameter type-id='type-id-273'/>
-      <return type-id='type-id-42'/>
+      <return type-id='type-id-17'/>
     </function-decl>
     <function-decl name='raftcore_node_ready' mangled-name='raftcore_node_ready' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_ready'>
       <parameter type-id='type-id-333'/>
@@ -2260,7 +2266,7 @@
     </function-decl>
     <function-decl name='raftcore_node_step' mangled-name='raftcore_node_step' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_step'>
       <parameter type-id='type-id-333'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
@@ -2275,7 +2281,7 @@
     </function-decl>
     <function-decl name='raftcore_node_step_packed' mangled-name='raftcore_node_step_packed' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_step_packed'>
       <parameter type-id='type-id-333'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-57'/>
       <parameter type-id='type-id-12'/>
@@ -2345,7 +2351,7 @@
     </function-decl>
     <function-decl name='raftcore_node_poll_ready' mangled-name='raftcore_node_poll_ready' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_node_poll_ready'>
       <parameter type-id='type-id-333'/>
-      <parameter type-id='type-id-42'/>
+      <parameter type-id='type-id-17'/>
       <parameter type-id='type-id-281'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
@@ -2393,7 +2399,7 @@
       <parameter type-id='type-id-333'/>
       <parameter type-id='type-id-169'/>
       <parameter type-id='type-id-46'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-47'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
@@ -2429,7 +2435,7 @@
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_conf_state_describe' mangled-name='raftcore_conf_state_describe' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_conf_state_describe'>
-      <parameter type-id='type-id-35'/>
+      <parameter type-id='type-id-36'/>
       <parameter type-id='type-id-303'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
@@ -2448,14 +2454,14 @@
     </function-decl>
     <function-decl name='raftcore_output_write' mangled-name='raftcore_output_write' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_output_write'>
       <parameter type-id='type-id-338'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_input_read' mangled-name='raftcore_input_read' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_input_read'>
       <parameter type-id='type-id-327'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-358'/>
       <parameter type-id='type-id-314'/>
@@ -2525,7 +2531,7 @@
     </function-decl>
     <function-decl name='raftcore_group_propose' mangled-name='raftcore_group_propose' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_propose'>
       <parameter type-id='type-id-318'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-14'/>
       <parameter type-id='type-id-303'/>
@@ -2534,19 +2540,19 @@
     </function-decl>
     <function-decl name='raftcore_group_propose_async' mangled-name='raftcore_group_propose_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_propose_async'>
       <parameter type-id='type-id-318'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-14'/>
       <parameter type-id='type-id-132'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_propose_once' mangled-name='raftcore_group_propose_once' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_propose_once'>
       <parameter type-id='type-id-318'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-14'/>
       <parameter type-id='type-id-303'/>
@@ -2555,19 +2561,19 @@
     </function-decl>
     <function-decl name='raftcore_group_propose_once_async' mangled-name='raftcore_group_propose_once_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_propose_once_async'>
       <parameter type-id='type-id-318'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-14'/>
       <parameter type-id='type-id-132'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_read' mangled-name='raftcore_group_read' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_read'>
       <parameter type-id='type-id-318'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-14'/>
       <parameter type-id='type-id-303'/>
@@ -2576,18 +2582,18 @@
     </function-decl>
     <function-decl name='raftcore_group_read_async' mangled-name='raftcore_group_read_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_read_async'>
       <parameter type-id='type-id-318'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-14'/>
       <parameter type-id='type-id-132'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_read_fn' mangled-name='raftcore_group_read_fn' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_read_fn'>
       <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-195'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-47'/>
       <parameter type-id='type-id-14'/>
       <parameter type-id='type-id-303'/>
@@ -2597,11 +2603,11 @@
     <function-decl name='raftcore_group_read_fn_async' mangled-name='raftcore_group_read_fn_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_read_fn_async'>
       <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-195'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-47'/>
       <parameter type-id='type-id-14'/>
       <parameter type-id='type-id-132'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
@@ -2629,7 +2635,7 @@
       <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-14'/>
       <parameter type-id='type-id-183'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
@@ -2646,7 +2652,7 @@
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-14'/>
       <parameter type-id='type-id-183'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
@@ -2661,7 +2667,7 @@
       <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-14'/>
       <parameter type-id='type-id-206'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
@@ -2671,7 +2677,7 @@
     </function-decl>
     <function-decl name='raftcore_session_propose' mangled-name='raftcore_session_propose' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_session_propose'>
       <parameter type-id='type-id-343'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-373'/>
       <parameter type-id='type-id-303'/>
@@ -2680,18 +2686,18 @@
     </function-decl>
     <function-decl name='raftcore_session_propose_async' mangled-name='raftcore_session_propose_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_session_propose_async'>
       <parameter type-id='type-id-343'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-373'/>
       <parameter type-id='type-id-132'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_session_repeat' mangled-name='raftcore_session_repeat' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_session_repeat'>
       <parameter type-id='type-id-343'/>
       <parameter type-id='type-id-9'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-303'/>
       <parameter type-id='type-id-314'/>
@@ -2700,10 +2706,10 @@
     <function-decl name='raftcore_session_repeat_async' mangled-name='raftcore_session_repeat_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_session_repeat_async'>
       <parameter type-id='type-id-343'/>
       <parameter type-id='type-id-9'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-132'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
@@ -2722,7 +2728,7 @@
       <parameter type-id='type-id-10'/>
       <parameter type-id='type-id-14'/>
       <parameter type-id='type-id-173'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
@@ -2741,7 +2747,7 @@
       <parameter type-id='type-id-10'/>
       <parameter type-id='type-id-14'/>
       <parameter type-id='type-id-173'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
@@ -2757,7 +2763,7 @@
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-14'/>
       <parameter type-id='type-id-132'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
@@ -2773,7 +2779,7 @@
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-14'/>
       <parameter type-id='type-id-132'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
@@ -2793,7 +2799,7 @@
       <parameter type-id='type-id-10'/>
       <parameter type-id='type-id-14'/>
       <parameter type-id='type-id-132'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
@@ -2809,7 +2815,7 @@
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-14'/>
       <parameter type-id='type-id-132'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
@@ -2826,7 +2832,7 @@
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-14'/>
       <parameter type-id='type-id-183'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
@@ -2840,7 +2846,7 @@
       <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-14'/>
       <parameter type-id='type-id-132'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
@@ -2855,7 +2861,7 @@
       <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-14'/>
       <parameter type-id='type-id-183'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
@@ -2869,14 +2875,14 @@
       <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-14'/>
       <parameter type-id='type-id-132'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_group_backup' mangled-name='raftcore_group_backup' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_backup'>
       <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-210'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-14'/>
       <parameter type-id='type-id-373'/>
       <parameter type-id='type-id-314'/>
@@ -2885,16 +2891,16 @@
     <function-decl name='raftcore_group_backup_async' mangled-name='raftcore_group_backup_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_backup_async'>
       <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-210'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-14'/>
       <parameter type-id='type-id-183'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
     <function-decl name='raftcore_host_restore_backup' mangled-name='raftcore_host_restore_backup' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_host_restore_backup'>
       <parameter type-id='type-id-220'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-10'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-53'/>
@@ -2914,7 +2920,7 @@
       <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-14'/>
       <parameter type-id='type-id-183'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
@@ -2929,7 +2935,7 @@
       <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-14'/>
       <parameter type-id='type-id-228'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
@@ -2948,7 +2954,7 @@
       <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-14'/>
       <parameter type-id='type-id-132'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
@@ -2964,7 +2970,7 @@
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-14'/>
       <parameter type-id='type-id-132'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
@@ -2999,7 +3005,7 @@
       <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-14'/>
       <parameter type-id='type-id-132'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
@@ -3013,7 +3019,7 @@
       <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-14'/>
       <parameter type-id='type-id-132'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
@@ -3047,7 +3053,7 @@
       <parameter type-id='type-id-345'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-138'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-decl>
@@ -3126,69 +3132,69 @@
       <return type-id='type-id-385'/>
     </function-decl>
     <function-type size-in-bits='64' id='type-id-292'>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-9'/>
       <return type-id='type-id-73'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-365'>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-15'/>
       <return type-id='type-id-13'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-359'>
-      <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-23'/>
+      <parameter type-id='type-id-21'/>
+      <parameter type-id='type-id-24'/>
       <return type-id='type-id-13'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-360'>
-      <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-23'/>
+      <parameter type-id='type-id-21'/>
+      <parameter type-id='type-id-24'/>
       <parameter type-id='type-id-338'/>
       <return type-id='type-id-13'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-361'>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-322'/>
       <parameter type-id='type-id-306'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-362'>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-327'/>
       <return type-id='type-id-13'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-363'>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-338'/>
       <return type-id='type-id-13'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-364'>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-347'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-369'>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-373'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-366'>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-14'/>
       <return type-id='type-id-13'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-368'>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-373'/>
       <parameter type-id='type-id-314'/>
       <return type-id='type-id-13'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-367'>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-9'/>
@@ -3197,81 +3203,81 @@
       <return type-id='type-id-13'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-370'>
-      <parameter type-id='type-id-20'/>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-12'/>
       <parameter type-id='type-id-358'/>
       <return type-id='type-id-13'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-371'>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <return type-id='type-id-9'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-374'>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <return type-id='type-id-385'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-384'>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-15'/>
       <parameter type-id='type-id-338'/>
       <return type-id='type-id-385'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-375'>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-239'/>
       <return type-id='type-id-385'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-376'>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-239'/>
       <parameter type-id='type-id-298'/>
       <return type-id='type-id-385'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-377'>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-239'/>
       <parameter type-id='type-id-343'/>
       <return type-id='type-id-385'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-378'>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-239'/>
       <parameter type-id='type-id-9'/>
       <return type-id='type-id-385'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-379'>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-242'/>
       <parameter type-id='type-id-302'/>
       <return type-id='type-id-385'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-380'>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-253'/>
       <return type-id='type-id-385'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-383'>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-169'/>
       <parameter type-id='type-id-10'/>
       <parameter type-id='type-id-12'/>
       <return type-id='type-id-385'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-381'>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-318'/>
       <parameter type-id='type-id-9'/>
       <return type-id='type-id-385'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-382'>
-      <parameter type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
       <parameter type-id='type-id-338'/>
       <return type-id='type-id-385'/>
     </function-type>
     <function-type size-in-bits='64' id='type-id-386'>
-      <parameter type-id='type-id-20'/>
-      <return type-id='type-id-20'/>
+      <parameter type-id='type-id-21'/>
+      <return type-id='type-id-21'/>
     </function-type>
   </abi-instr>
 </abi-corpus>

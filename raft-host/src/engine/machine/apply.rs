@@ -265,11 +265,7 @@ impl Application {
         let digest = requests::digest(command);
         let outcome = match self.requests.look_up(header, digest) {
             Seen::Applied(outcome) => outcome,
-            Seen::OtherCommand => {
-                return Ok(Err(Error::misuse(
-                    "this request id was used for another command: give each command its own id",
-                )));
-            }
+            Seen::OtherCommand => return Ok(Err(Error::request_id_reused())),
             Seen::NoRoom => {
                 let reason = "the table of request ids is full: repeat the call when some have \
                               expired, or change `max_request_bytes` or `request_window`";

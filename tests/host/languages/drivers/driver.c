@@ -297,6 +297,7 @@ static void on_answer(void *it, const raftcore_answer *answer)
 {
     (void)it;
     last_status = answer->status;
+    error.detail = answer->detail;
     snprintf(last_message, sizeof last_message, "%s", answer->message);
     show_bytes(answer->data.data, answer->data.len);
     sem_post(&has_answer);
@@ -555,7 +556,7 @@ int main(int count, char **arguments)
             run(&slots[NUMBER(words[1])], words[0], NUMBER(words[2]), words + 3);
         show_bytes(buffer.data, buffer.len);
         raftcore_buffer_free(&buffer);
-        reply(status, error.message);
+        reply(status, error.detail, error.message);
     }
     return 0;
 }

@@ -283,9 +283,9 @@ int main(int count, char **arguments)
         const words given(std::istream_iterator<std::string>{in}, {});
         try {
             slots[place].run(call, raftcore::timeout(ms), given);
-            reply(RAFTCORE_OK, "");
+            reply(RAFTCORE_OK, 0, "");
         } catch (const raftcore::exception &failed) {
-            reply(failed.why().status(), failed.what());
+            reply(failed.why().status(), failed.why().detail(), failed.what());
         }
     }
 }

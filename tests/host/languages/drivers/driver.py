@@ -17,6 +17,7 @@ KINDS: dict[type[Exception], str] = {
     raftcore.StoppedError: "cannot_continue",
     raftcore.Rejected: "rejected",
     raftcore.UsageError: "misuse",
+    raftcore.RequestIdReused: "misuse request_id_reused",
 }
 
 

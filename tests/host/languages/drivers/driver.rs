@@ -8,9 +8,9 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use raftcore_host::{
-    Answer, ApplyError, At, ErrorKind, FirstStart, Group, Host, MemberStatus, Metrics, NewGroup,
-    Options, Recovered, Session, StateMachine, Status, Tls, Verification, inspect_survivor,
-    recover_lost_quorum, recover_survivor, restore_backup,
+    Answer, ApplyError, At, ErrorDetail, ErrorKind, FirstStart, Group, Host, MemberStatus, Metrics,
+    NewGroup, Options, Recovered, Session, StateMachine, Status, Tls, Verification,
+    inspect_survivor, recover_lost_quorum, recover_survivor, restore_backup,
 };
 
 /// The state machine. A read by function has a clone.
@@ -379,6 +379,9 @@ fn main() {
         };
         let (kind, text) = match answer {
             Ok(text) => ("ok", text),
+            Err(error) if error.detail == Some(ErrorDetail::RequestIdReused) => {
+                (kind_name(error.kind), format!("request_id_reused {error}"))
+            }
             Err(error) => (kind_name(error.kind), error.to_string()),
         };
         println!("{kind} {}", text.replace('\n', " "));

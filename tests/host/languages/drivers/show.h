@@ -80,7 +80,7 @@ static void tell_task(uint64_t host, const char *verb, uint64_t term)
 }
 
 /* Writes the answer to standard output, and begins the next one. */
-static void reply(raftcore_status status, const char *message)
+static void reply(raftcore_status status, int32_t detail, const char *message)
 {
     const char *kind = status == RAFTCORE_OK                    ? "ok"
                        : status == RAFTCORE_ERR_NOT_ACCEPTED    ? "not_accepted"
@@ -90,6 +90,8 @@ static void reply(raftcore_status status, const char *message)
                        : status == RAFTCORE_ERR_MISUSE          ? "misuse"
                                                                 : "other";
     for (char *at = shown; (at = strchr(at, '\n')) != NULL;) *at = ' ';
+    if (status == RAFTCORE_ERR_MISUSE && detail == RAFTCORE_MISUSE_REQUEST_ID_REUSED)
+        kind = "misuse request_id_reused";
     printf("%s %s\n", kind, status == RAFTCORE_OK ? shown : message);
     fflush(stdout);
     shown[0] = '\0';

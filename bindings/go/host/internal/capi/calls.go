@@ -160,7 +160,10 @@ func (s *slots) read(batch unsafe.Pointer, length int, found []answered) []answe
 		case StatusRejected:
 			call.answer.Err = &Error{Status: StatusRejected, Text: string(data)}
 		default:
-			call.answer.Err = &Error{Status: int32(head.status), Text: message, Silent: silent}
+			call.answer.Err = &Error{
+				Status: int32(head.status), Detail: int32(head.detail),
+				Text: message, Silent: silent,
+			}
 		}
 		found = append(found, answered{call, slot.session})
 		slot.session = nil

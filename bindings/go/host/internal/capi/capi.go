@@ -32,11 +32,15 @@ const (
 	StatusCannotContinue = C.RAFTCORE_ERR_CANNOT_CONTINUE
 	StatusOutcomeUnknown = C.RAFTCORE_ERR_OUTCOME_UNKNOWN
 	StatusRejected       = C.RAFTCORE_ERR_REJECTED
+
+	DetailRequestIDReused = C.RAFTCORE_MISUSE_REQUEST_ID_REUSED
 )
 
 // Error is the error of a call into the library.
 type Error struct {
 	Status int32
+	// Detail is set only in the answer to a call.
+	Detail int32
 	Text   string
 	Silent []uint64
 	// Cause is the error of a stream or a context that has ended the call.

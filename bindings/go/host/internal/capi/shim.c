@@ -72,7 +72,7 @@ void rh_answered(void *user_data, const raftcore_answer *answer)
     const rh_slot *slot = user_data;
     rh_queue *queue = slot->queue;
     const rh_answer head = {slot->number, answer->data.len, strlen(answer->message),
-                            answer->silent.count, answer->status, 0};
+                            answer->silent.count, answer->status, answer->detail};
     size_t len = sizeof head + head.data_len + head.message_len + head.silent_count * 8;
     len = (len + 7) & ~(size_t)7;
     pthread_mutex_lock(&queue->lock);

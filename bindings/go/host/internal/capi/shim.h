@@ -34,7 +34,7 @@ typedef struct rh_answer {
     uint64_t message_len;
     uint64_t silent_count;
     int32_t status;
-    uint32_t reserved;
+    int32_t detail;
 } rh_answer;
 
 /* Whether a read is local, and the index that it then waits for. */

@@ -401,6 +401,9 @@ func answer(text string, err error) string {
 		host.ErrCannotContinue: "cannot_continue", host.ErrMisuse: "misuse",
 	}
 	failed, _ := errors.AsType[*host.Error](err)
+	if errors.Is(err, host.ErrMisuse) && errors.Is(err, host.ErrRequestIDReused) {
+		return kinds[failed.Kind] + " request_id_reused " + failed.Text
+	}
 	return kinds[failed.Kind] + " " + failed.Text
 }
 
