@@ -255,6 +255,8 @@ def test_a_command_that_the_codec_cannot_decode_is_named_and_shown_as_bytes(tmp_
         group = host.group(StockWithoutOrders())
         assert stopped(group).failed_command == 3
         assert b"Order" in group.failed_command()
+        assert "start a program that knows it" in group.status().stopped
+        assert "skip" not in group.status().stopped
 
 
 def test_no_command_of_a_batch_is_blamed_when_next_deadline_fails(tmp_path):

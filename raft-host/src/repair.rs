@@ -6,6 +6,7 @@ use std::path::Path;
 use raftcore::Storage;
 use raftcore_log::Folder;
 
+pub use crate::engine::cure_if_undecodable;
 use crate::engine::{Failed, GroupRecords, HOST_GROUP, HostRecords, Repairs};
 use crate::error::{Error, ErrorKind};
 use crate::replay::{CRASHES_TO_BLAME, Span, Suspect, read_suspects};

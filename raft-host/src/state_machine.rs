@@ -156,6 +156,9 @@ pub enum ApplyError {
     /// The command is refused and nothing was changed. The bytes go to the caller.
     Rejected(Vec<u8>),
     /// A local failure, which other members may not have. This member stops, and reports the text.
+    ///
+    /// If the program does not understand the command, write "command N cannot be decoded", with
+    /// its [`At::index`]. The host and the tool then advise another program, and not a skip.
     Failed(String),
 }
 

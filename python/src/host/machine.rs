@@ -119,7 +119,11 @@ impl Machine {
                 return Err(ApplyError::rejected("the command is malformed"));
             }
             // Other members may apply the command: a rejection here would let them diverge.
-            Err(error) => return Err(ApplyError::Failed(self.failed(py, error))),
+            Err(error) => {
+                let why = self.failed(py, error);
+                let text = format!("command {} cannot be decoded: {why}", at.index);
+                return Err(ApplyError::Failed(text));
+            }
         };
         let error = match self.apply.bind(py).call1((command, At::from(at))) {
             Ok(result) => return Ok(values.encode_or_explain(&result)),

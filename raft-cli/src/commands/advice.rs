@@ -1,6 +1,7 @@
 //! The next step for a group that lacks members. Adding one needs a leader, so it depends on how
 //! many voters are left.
 
+use raftcore_host::repair;
 use serde_json::Value;
 
 use crate::output::{cell, items, named};
@@ -79,6 +80,12 @@ fn without_quorum(group: &Value, host: &Value) -> Option<String> {
 pub(super) fn about_being_added(reason: &str) -> Option<String> {
     let advice = format!("That needs a leader among the others. If too few are left, {RECOVER}.");
     reason.contains("add_member").then_some(advice)
+}
+
+/// The cure if `reason` says that the program cannot decode the command at which it has stopped.
+pub(super) fn about_undecodable(group: u64, index: u64, reason: &str) -> Option<String> {
+    let cure = repair::cure_if_undecodable(index, reason)?;
+    Some(format!("The program cannot decode command {index} of group {group}: {cure}."))
 }
 
 #[cfg(test)]

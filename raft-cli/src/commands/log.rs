@@ -5,6 +5,7 @@ use raftcore_host::repair::{self, Crash};
 use raftcore_log::{Folder, Options, Report};
 use serde_json::{Value, json};
 
+use super::advice;
 use crate::arguments::Arguments;
 use crate::failure::{Failure, Result};
 use crate::output::{Output, cell, items, named};
@@ -107,7 +108,9 @@ impl Failed {
             format!("Reason: {reason}"),
             format!("Command of {} bytes: {shown}{rest}", command.len()),
         ];
-        if command.starts_with(PYTHON_MARK) {
+        if let Some(advice) = advice::about_undecodable(*group, *index, reason) {
+            lines.push(advice);
+        } else if command.starts_with(PYTHON_MARK) {
             lines.push("Python has encoded it. The group's `failed_command()` decodes it.".into());
         }
         lines

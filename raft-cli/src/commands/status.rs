@@ -210,7 +210,9 @@ fn of_stopped(stopped: &Stopped) -> Result<Output> {
         .lines(refusal.as_deref().and_then(advice::about_being_added))
         .line("")
         .table(header, groups.iter().map(|group| header.map(|field| cell(&group[field]))));
-    Ok(with_remarks(output, &groups, &Value::Null))
+    let cures =
+        failed.iter().filter_map(|(id, it)| advice::about_undecodable(*id, it.index, &it.reason));
+    Ok(with_remarks(output, &groups, &Value::Null).lines(cures))
 }
 
 #[cfg(test)]

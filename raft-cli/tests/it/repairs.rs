@@ -35,6 +35,24 @@ fn assert_goes_on(mut site: Site) {
 }
 
 #[test]
+fn the_advice_for_a_command_that_cannot_be_decoded_is_the_right_program() {
+    let mut site = Site::started(1);
+    drop(site.group(1, 1).propose_async("unknown"));
+    site.until_it("status 1 --json", |ran| ran.each("failed_command") == [1]);
+    let assert_advice = |site: &Site| {
+        for (code, line) in [(0, "log show 1"), (5, "log skip 1 1")] {
+            site.expect(code, line).says("start a program that knows it");
+        }
+        let status = site.until("status 1");
+        status.says("start a program that knows it");
+        assert!(!String::from_utf8_lossy(&status.bytes).contains("skip"));
+    };
+    assert_advice(&site);
+    site.stop(1);
+    assert_advice(&site);
+}
+
+#[test]
 fn a_failing_command_is_shown_and_skipped_on_a_running_host() {
     let mut site = failed_site();
     site.until_it("alive 1", |ran| ran.code == 1).says("on purpose");

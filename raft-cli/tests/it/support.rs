@@ -24,7 +24,10 @@ struct Text {
 }
 
 impl StateMachine for Text {
-    fn apply(&mut self, command: &[u8], _: At) -> Result<Vec<u8>, ApplyError> {
+    fn apply(&mut self, command: &[u8], at: At) -> Result<Vec<u8>, ApplyError> {
+        if command == b"unknown" {
+            return Err(ApplyError::Failed(format!("command {} cannot be decoded", at.index)));
+        }
         if command.starts_with(b"fail") {
             return Err(ApplyError::Failed("on purpose \u{1b}[2J".to_owned()));
         }

@@ -134,14 +134,27 @@ impl fmt::Display for Failure {
                 "this program is too old: the group's state machine has version {group}, and it \
                  supports only {supported}. Start the newer program"
             ),
-            Self::InCommand { command, cause, .. } => write!(
-                f,
-                "command {command} cannot be applied (correct the program, or skip the command if \
-                 it fails on every member): {cause}"
-            ),
+            Self::InCommand { command, cause, .. } => {
+                let cure = cure_if_undecodable(*command, &cause.to_string()).unwrap_or(
+                    "correct the program, or skip the command if it fails on every member",
+                );
+                write!(f, "command {command} cannot be applied ({cure}): {cause}")
+            }
             Self::InEntry(index, cause) => write!(f, "entry {index}: {cause}"),
         }
     }
+}
+
+/// Returns the cure if `reason` says that the state machine cannot decode this command.
+///
+/// The words are the signal, because a text is all that the state machines of every language and
+/// release report, and all that a stopped host's folder has.
+#[must_use]
+pub fn cure_if_undecodable(command: u64, reason: &str) -> Option<&'static str> {
+    reason.contains(&format!("command {command} cannot be decoded")).then_some(
+        "it may have been acknowledged, so start a program that knows it, such as the one that \
+         proposed it",
+    )
 }
 
 impl From<raftcore_log::Error> for Failure {

@@ -59,6 +59,8 @@ pub(crate) use self::backups::{Opened, Unread, raised_term};
 pub(crate) use self::board::Board;
 pub(crate) use self::disk::open_group;
 pub use self::environment::{Ask, Environment, Operation, OperationKind, Request};
+#[doc(hidden)]
+pub use self::failure::cure_if_undecodable;
 pub(crate) use self::failure::{guarded, panic_text};
 pub(crate) use self::formats::command::MAX_REQUEST_ID_BYTES;
 pub use self::formats::command::{CommandKind, MAX_COMMAND_BYTES, add_member, session_command};

@@ -142,10 +142,7 @@ impl<S: StateMachine> crate::StateMachine for Adapter<S> {
     fn apply(&mut self, command: &[u8], at: At) -> Result<Vec<u8>, crate::ApplyError> {
         // A rejection would let this member differ from those that understand the command.
         let command = codec::decode(command).map_err(|why| {
-            crate::ApplyError::Failed(format!(
-                "command {} cannot be decoded: {why}. Start a program that knows this command",
-                at.index
-            ))
+            crate::ApplyError::Failed(format!("command {} cannot be decoded: {why}", at.index))
         })?;
         match lock(&self.0).apply(command, at) {
             Ok(output) => Ok(codec::encode_answer(&output)),

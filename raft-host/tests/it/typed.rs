@@ -232,6 +232,9 @@ fn a_member_that_cannot_decode_a_command_stops_until_it_is_upgraded() {
     let error = old.read(|_| ()).unwrap_err();
     assert_eq!(error.kind, ErrorKind::CannotContinue);
     assert!(error.reason.contains("command 1 cannot be decoded: size: unknown field"), "{error}");
+    let reason = old.status().stopped.unwrap();
+    assert!(reason.contains("start a program that knows it"), "{reason}");
+    assert!(!reason.contains("skip"), "{reason}");
     cluster.restart(3);
     assert_eq!(open::<Last<New>>(&cluster, 3).read(|last| last.0.clone()), Ok(Some(command)));
 }
