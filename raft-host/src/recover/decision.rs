@@ -107,7 +107,7 @@ struct Found<'a> {
 impl Found<'_> {
     /// Whether it can vote and follow as the member that it was.
     fn counts(&self) -> bool {
-        !self.is_old_copy && self.member.snapshot == Snapshot::Intact
+        !self.is_old_copy && self.member.snapshot >= Snapshot::Superseded
     }
 }
 

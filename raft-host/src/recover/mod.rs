@@ -53,10 +53,10 @@ pub struct Recovered {
 /// `set-aside-1`, or the next free number. Start the hosts again, add them by
 /// [`Group::add_member`](crate::Group::add_member), and then delete those copies.
 ///
-/// A member with a damaged snapshot does not count towards a quorum. Nor does a folder that was
-/// refused as an old copy, but its log can be chosen, and its host can start again. A group that no
-/// survivor can continue is left out. Standard error names such groups, and the copies. For folders
-/// on several machines, see [`recover_survivor`].
+/// A member that cannot start from its damaged snapshot does not count towards a quorum. Nor does a
+/// folder that was refused as an old copy, but its log can be chosen, and its host can start again.
+/// A group that no survivor can continue is left out. Standard error names such groups, and the
+/// copies. For folders on several machines, see [`recover_survivor`].
 ///
 /// # Errors
 /// A path whose log is missing or damaged, and folders that have different histories of one group,
@@ -93,8 +93,8 @@ fn recover_all(
         let [one, other] = places.map(|place| folders[place].display());
         Error::misuse(format!(
             "{one} and {other} have different histories of group {group}: they belong to two \
-             clusters, or one was recovered before. Leave one out. To add its host later, empty \
-             its folder"
+             clusters, or one was recovered before. Leave one out. To add its host later, give \
+             it a new folder and keep the old, which may have newer writes"
         ))
     })?;
     let (mut plans, mut all) = (Vec::new(), Vec::new());

@@ -26,7 +26,7 @@ pub struct RecoveryStep {
     pub own_last: u64,
     /// How many voters the group has.
     pub voters: usize,
-    /// How many of them are among the survivors, and are neither damaged nor old copies.
+    /// How many of them are among the survivors, and can run as the members that they were.
     pub surviving_voters: usize,
 }
 
@@ -90,10 +90,16 @@ impl RecoveryPlan {
     ) -> Result<Self, Error> {
         let own = &surveys[place];
         let mut plan = Self { own_report: report::write(own), ..Self::default() };
+        let are_hosts_lost = decisions.iter().any(|it| it.outcome == Outcome::Recovered);
         for decision in decisions.iter().filter(|it| own.groups.contains_key(&it.group)) {
             let (group, step) = (decision.group, step(decision, surveys, place));
             if matches!(step.action, RecoveryAction::Continue | RecoveryAction::Keep) {
-                plan.rejoining.extend(rejoining(decision, surveys, (folder, place)));
+                plan.rejoining.extend(rejoining(
+                    decision,
+                    surveys,
+                    (folder, place),
+                    are_hosts_lost,
+                ));
             }
             let is_left_out = decision.outcome == Outcome::LeftOut;
             if is_left_out && !surveys[decision.newest].groups[&group].is_empty() {
@@ -160,6 +166,7 @@ fn remark(decision: &Decision, surveys: &[Survey], place: usize) -> Option<Strin
     let group = decision.group;
     let [best, newest, own] =
         [decision.best, decision.newest, place].map(|place| &surveys[place].groups[&group]);
+    let stays = !decision.leaving.contains(&place);
     Some(match decision.outcome {
         Outcome::LeftOut if newest.is_empty() => format!(
             "Group {group} is left out: no survivor has received any of its log. Restore a backup \
@@ -182,6 +189,10 @@ fn remark(decision: &Decision, surveys: &[Survey], place: usize) -> Option<Strin
              of {}: keep that.",
             name(&surveys[decision.best])
         ),
+        Outcome::Kept if own.snapshot == Snapshot::Superseded && stays => format!(
+            "The snapshot of group {group} is damaged here. This copy counts, because its database \
+             is newer: keep that. If it is lost, move the snapshot's file away and recover again."
+        ),
         _ if own.snapshot != Snapshot::Intact => {
             format!("The snapshot of group {group} is damaged here, so this copy does not count.")
         }
@@ -189,24 +200,28 @@ fn remark(decision: &Decision, surveys: &[Survey], place: usize) -> Option<Strin
     })
 }
 
-/// The survivors that give a group up and, if it is recovered, all its other members.
+/// The survivors that give a group up and, if `are_hosts_lost`, its members that have not survived.
 fn rejoining(
     decision: &Decision,
     surveys: &[Survey],
     (folder, place): (&Folder, usize),
+    are_hosts_lost: bool,
 ) -> Vec<Rejoining> {
     let (group, own) = (decision.group, &surveys[place]);
-    let is_recovered = decision.outcome == Outcome::Recovered;
-    if !is_recovered && decision.leaving.is_empty() {
+    if !are_hosts_lost && decision.leaving.is_empty() {
         return Vec::new();
     }
     // Without the table, the operator has to fill in the addresses.
     let last = own.groups[&group].last.index;
     let replay = folder.group(group).ok().and_then(|storage| Replay::up_to(&storage, last).ok());
     let members = replay.map(|replay| replay.members).unwrap_or_default();
-    let staying = members.iter().filter(|member| is_recovered && member.leaving.is_none());
+    let stays = |id| {
+        let mut survivors = surveys.iter().filter_map(|survey| survey.groups.get(&group));
+        decision.outcome == Outcome::Kept && survivors.any(|it| it.seat.member == id)
+    };
+    let lost = members.iter().filter(|it| are_hosts_lost && it.leaving.is_none() && !stays(it.id));
     let leaving = decision.leaving.iter().filter_map(|place| surveys[*place].host);
-    let mut hosts: Vec<u64> = staying.map(|member| member.host.0).chain(leaving).collect();
+    let mut hosts: Vec<u64> = lost.map(|member| member.host.0).chain(leaving).collect();
     // A folder of version 1 may not name its host.
     let listed = members.get(own.groups[&group].seat.member).map(|member| member.host.0);
     hosts.retain(|host| Some(*host) != own.host.or(listed));

@@ -142,9 +142,9 @@ impl Situation {
         let decisions = decide(&surveys).map_err(|TwoHistories { group, folders }| {
             let [one, other] = folders.map(|place| name(&surveys[place]));
             Error::misuse(format!(
-                "{one} and {other} have different histories of group {group}: they belong to two \
-                 clusters, or one was recovered already. Use the same reports everywhere, from \
-                 before the recovery, or join with an empty folder"
+                "{one} and {other} have different histories of group {group}: they are of two \
+                 clusters, or one was recovered already. Use the same reports everywhere, or join \
+                 on a new folder and keep the old one"
             ))
         })?;
         let situation = Self { surveys, own: place, decisions, done };
@@ -240,7 +240,8 @@ fn own_survey(
              {copy} in its place"
         ),
         Some(None) => "this folder was recovered with other reports, and has given up nothing. \
-                       Start its host"
+                       Start its host. Keep a forgotten survivor's folder, which may have newer \
+                       writes"
             .to_owned(),
         None => format!("this folder has changed since. Unless it was recovered, {INSPECT_AGAIN}"),
     };

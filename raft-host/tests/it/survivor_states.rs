@@ -162,6 +162,43 @@ fn a_database_that_is_newer_than_the_only_and_damaged_snapshot_continues() {
 }
 
 #[test]
+fn a_member_whose_database_is_newer_than_its_damaged_snapshot_keeps_the_quorum() {
+    let mut engines =
+        Engines::founded_with(3, 1, |it| it.persist_interval = Some(ELECTION_TIMEOUT));
+    engines.write(1, "a");
+    let snapshot = engines.save(1);
+    engines.stop(2);
+    engines.write(1, "b");
+    engines.run(2 * ELECTION_TIMEOUT);
+    engines.write(1, "c");
+    let database = Arc::clone(&engines.controls[&1]);
+    engines.lose_all_but(&[1, 2]);
+    engines.controls.insert(1, database);
+    engines.disks[&1].flip_bit(&snapshot, 9, 1);
+    let reports = engines.report(1) + &engines.report(2);
+    let [one, two] = [1, 2].map(|host| engines.recover(host, &reports).unwrap());
+    assert_eq!((actions(&one), actions(&two)), (vec![Keep], vec![Keep]));
+    assert!(one.remarks[0].contains("its database is newer: keep that"), "{one:?}");
+    [1, 2].into_iter().for_each(|host| engines.start(host));
+    engines.run(5 * ELECTION_TIMEOUT);
+    assert_eq!(engines.commands(2), "a b c");
+}
+
+#[test]
+fn a_lost_host_is_also_added_to_the_groups_that_kept_their_quorum() {
+    let mut engines = Engines::founded_with(3, 2, |_| {});
+    let snapshot = engines.save(2);
+    engines.lose_all_but(&[1, 2]);
+    let rejoining = |engines: &Engines| {
+        let plan = RecoveryPlan::of(&engines.survivor(1).unwrap(), &[&engines.report(2)]).unwrap();
+        plan.rejoining.iter().map(|it| (it.group, it.host)).collect::<Vec<_>>()
+    };
+    assert_eq!(rejoining(&engines), [], "nothing says that host 3 is lost");
+    engines.disks[&2].flip_bit(&snapshot, 9, 1);
+    assert_eq!(rejoining(&engines), [(1, 2), (1, 3), (2, 3)]);
+}
+
+#[test]
 fn a_founder_without_a_seat_is_left_out_by_name_and_the_other_group_continues() {
     let mut engines = Engines::founded(2);
     engines.write(1, "a");
