@@ -36,8 +36,12 @@ pub(crate) fn restore(arguments: &Arguments<'_>) -> Result<Output> {
     check_restored_members(host, &members).map_err(|error| Failure::usage(error.reason))?;
     let folder = arguments.folder();
     check_unused(&folder)?;
-    // A stream can be read only once. The library checks it before it stores any group.
-    let infos = check(inputs.iter().filter(|input| input.is_plain_file()))?;
+    // A stream can be read only once. The library checks all backups before it stores any group.
+    let files = || inputs.iter().filter(|input| input.is_plain_file());
+    files().try_for_each(Input::check_listed)?;
+    // Without a question, the folder is marked before the long read. If the tool is killed during
+    // that, no host founds the groups empty.
+    let infos = if arguments.flag("yes") { Vec::new() } else { check(files())? };
     let mut lines = if infos.is_empty() { Vec::new() } else { to_table(&infos) };
     lines.push("The new cluster has each group up to the index of its backup.".to_owned());
     lines.push("Later commands are lost, also acknowledged ones.".to_owned());
@@ -46,7 +50,9 @@ pub(crate) fn restore(arguments: &Arguments<'_>) -> Result<Output> {
         return Ok(Output::new(to_json(&infos)).failing(Some(failure)));
     }
     system::become_owner(&folder)?;
-    let restored = write(&inputs, &folder, (host, &members))?;
+    // The library does not know which file has a flaw.
+    let restored = write(&inputs, &folder, (host, &members))
+        .map_err(|failure| check(files()).err().unwrap_or(failure))?;
     let groups = restored.iter().map(|it| json!({ "group": it.group, "index": it.index }));
     let ids: Vec<u64> = restored.iter().map(|it| it.group).collect();
     Ok(Output::new(json!({ "groups": groups.collect::<Value>() }))
@@ -132,15 +138,20 @@ impl Input {
         Ok(Box::new(BufReader::new(progress.counting(file))))
     }
 
+    /// Fails if the list of its folder describes another file. It reads only the file's end.
+    fn check_listed(&self) -> Result<()> {
+        let Some((listed, file)) = self.listed.zip(self.file.as_ref()) else { return Ok(()) };
+        if Fingerprint::of(file).is_ok_and(|found| found == listed) {
+            return Ok(());
+        }
+        let cause = format!("this is cut, or another backup than the one in {}", contents::FILE);
+        Err(contents::refusal(&self.path, &cause))
+    }
+
     fn check(&self, progress: &Progress) -> Result<BackupInfo> {
         let info = check_backup(&mut self.reader(progress)?);
         let info = info.map_err(|error| Failure::at(&self.path, error.reason))?;
-        if let Some((listed, file)) = self.listed.zip(self.file.as_ref())
-            && listed != Fingerprint::of(file).map_err(|error| Failure::at(&self.path, error))?
-        {
-            let cause = format!("this is another backup than the one in {}", contents::FILE);
-            return Err(contents::refusal(&self.path, &cause));
-        }
+        self.check_listed()?;
         progress.add_group();
         Ok(info)
     }

@@ -9,8 +9,11 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use raftcore_host::Host;
+
+use crate::backups::NEW;
 use crate::sets::backed_up;
-use crate::support::Site;
+use crate::support::{Site, Text};
 
 const CALLS: [&str; 4] = ["/^mkdir", "write", "fsync", "/^rename"];
 const KILL: &str = "error=EIO:signal=KILL";
@@ -121,6 +124,31 @@ fn an_interrupted_backup_leaves_a_whole_set_or_none_that_passes() {
         !site.folder.join("out").exists()
     };
     interrupt(&site, "backup 1 --last-snapshot --to-folder out", look, || assert!(whole("out")));
+}
+
+#[test]
+fn a_restore_that_is_killed_while_it_reads_the_backups_keeps_a_host_from_founding_the_groups() {
+    if is_skipped("a_restore_that_is_killed") {
+        return;
+    }
+    let mut site = backed_up();
+    site.write(1, 1, &"large ".repeat(50_000));
+    site.until("backup 1 --to-folder large");
+    site.stop(1);
+    let line = format!("restore new --from large {NEW} --yes");
+    // The first two reads of this file are for its last checksum and its header.
+    let mut strace = Command::new("strace");
+    strace.args(["-o", "trace", "-P", "large/group-1.backup"]);
+    strace.arg(format!("--inject=read:{KILL}:when=3"));
+    strace.arg(env!("CARGO_BIN_EXE_raftcore")).args(line.split_whitespace());
+    assert!(!strace.current_dir(&site.folder).output().unwrap().status.success());
+    let host = Host::open(site.folder.join("new"), &site.options(1)).unwrap();
+    for group in 1..=3 {
+        let refusal = host.group(group, Box::new(Text::default())).map(drop).unwrap_err();
+        assert!(refusal.reason.contains("restore"), "{refusal}");
+    }
+    host.try_close().unwrap();
+    site.expect(0, &line);
 }
 
 #[test]

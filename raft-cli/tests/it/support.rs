@@ -17,7 +17,8 @@ use serde_json::Value;
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Appends commands. It fails at "fail", and takes "host" for the id of its host.
-struct Text {
+#[derive(Default)]
+pub(crate) struct Text {
     bytes: Vec<u8>,
     host: u64,
     version: u32,
