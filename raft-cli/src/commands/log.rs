@@ -148,7 +148,9 @@ pub(crate) fn show(arguments: &Arguments<'_>) -> Result<Output> {
         "group": failed.group, "index": failed.index, "reason": failed.reason,
         "command": String::from_utf8_lossy(&failed.command), "command_hex": hex,
     });
-    Ok(Output::new(json).lines(failed.lines()))
+    let is_skipped = skipping_groups(&target, failed.index)?.contains(&failed.group);
+    let skipped = is_skipped.then(|| "It is skipped when the host starts again.".to_owned());
+    Ok(Output::new(json).lines(failed.lines()).lines(skipped))
 }
 
 pub(crate) fn skip(arguments: &Arguments<'_>) -> Result<Output> {
@@ -182,8 +184,8 @@ pub(crate) fn skip(arguments: &Arguments<'_>) -> Result<Output> {
     Ok(skipped(&target, group, index))
 }
 
-/// A skip can be repeated.
-fn skipped_before(target: &Target, index: u64) -> Result<Output> {
+/// The groups that have stored a skip of this command.
+fn skipping_groups(target: &Target, index: u64) -> Result<Vec<u64>> {
     let mut groups = Vec::new();
     match target {
         Target::Running(running) => {
@@ -197,7 +199,12 @@ fn skipped_before(target: &Target, index: u64) -> Result<Output> {
             }
         }
     }
-    if let Some(group) = groups.first() {
+    Ok(groups)
+}
+
+/// A skip can be repeated.
+fn skipped_before(target: &Target, index: u64) -> Result<Output> {
+    if let Some(group) = skipping_groups(target, index)?.first() {
         return Ok(skipped(target, *group, index));
     }
     let cure = how_to_find(target)?;

@@ -75,6 +75,7 @@ fn a_command_of_a_batch_that_ends_the_process_is_shown_and_skipped() {
     site.expect(1, "log skip 1 2 --yes");
     site.expect(5, "log skip 1 3").says("the process has ended 2 times");
     (0..2).for_each(|_| site.expect(0, "log skip 1 3 --yes").says("Group 2 skips command 3"));
+    site.expect(0, "log show 1").says("It is skipped when the host starts again.");
     assert!(!run(&site, "poison", "d"));
     site.start(1);
     assert_eq!(site.read(1, 2), "abcd");
