@@ -150,6 +150,22 @@ fn a_skip_in_a_stopped_host() {
     });
 }
 
+#[test]
+fn a_snapshot_in_the_place_of_an_earlier_one() {
+    let operation = |disks: &Disks| {
+        let mut lone = Lone::start(1, 2, &disks[&1])?;
+        GROUPS.into_iter().try_for_each(|group| lone.open(group))?;
+        lone.operate(2, OperationKind::Snapshot).map(drop)
+    };
+    let mut hosts = written(2);
+    // The next write stores that "b" is committed.
+    hosts.write(1, 2, "c");
+    sweep(2, &hosts.stop(), operation, |mut hosts| {
+        hosts.assert_serves(2, &["a", "b", "c"]);
+        [1, 3].into_iter().for_each(|group| hosts.assert_serves(group, &["a", "b"]));
+    });
+}
+
 /// Each host starts by itself, and deletes a group.
 fn delete(disks: &Disks, founders: u64, group: u64) -> Result<(), Error> {
     disks.iter().try_for_each(|(&host, disk)| {
