@@ -14,7 +14,7 @@ use crate::arguments::Arguments;
 use crate::contents::{self, Contents, Fingerprint};
 use crate::failure::{Failure, Result};
 use crate::files::{self, PRIVATE, Partial};
-use crate::output::{Output, all_named, cell, date, named, table};
+use crate::output::{Output, all_named, cell, date, items, named, table};
 use crate::running::Running;
 use crate::stopped::Stopped;
 use crate::target::{Target, unreachable};
@@ -60,7 +60,10 @@ impl Source {
     fn find(arguments: &Arguments<'_>) -> Result<(Self, Vec<u64>)> {
         match (Target::find(arguments)?, arguments.flag("last-snapshot")) {
             (Target::Running(running), false) => {
-                let groups = running.ids_where(|_| true);
+                let mut groups = running.ids_where(|_| true);
+                if arguments.groups().is_empty() && arguments.path("to-folder").is_some() {
+                    skip_left(&mut groups, &running)?;
+                }
                 Ok((Self::Host { running, is_local: arguments.flag("local") }, groups))
             }
             (Target::Stopped(stopped), true) => {
@@ -112,7 +115,7 @@ impl Source {
         let obstacles = match self {
             Self::Host { running, .. } => vec![
                 ("the program has not opened", self.unopened(arguments)?),
-                ("the host has stopped in", running.ids_where(|it| !it["stopped"].is_null())),
+                ("the host has stopped in", stopped(running, groups)),
             ],
             Self::LastSnapshot(folder) => {
                 let lacking = groups.iter().copied().filter(|it| !has_snapshot(folder, *it));
@@ -224,6 +227,29 @@ impl Source {
         file.sync_all().and_then(|()| file.rewind()).map_err(|error| Failure::at(path, error))?;
         check_backup(&mut BufReader::new(file)).map_err(|error| Failure::at(path, error.reason))
     }
+}
+
+/// Takes out the groups that the host has left. Its program may open them all the same.
+fn skip_left(groups: &mut Vec<u64>, running: &Running) -> Result<()> {
+    let left: Vec<u64> =
+        items(&running.status["left_groups"]).iter().filter_map(Value::as_u64).collect();
+    if left.is_empty() {
+        return Ok(());
+    }
+    groups.retain(|group| left.binary_search(group).is_err());
+    let cause = format!("this host is no member of {} any more", all_named("group", &left));
+    if groups.is_empty() {
+        return Err(incomplete(&cause));
+    }
+    tell(&format!("Warning: the backup is not of all open groups, because {cause}."));
+    Ok(())
+}
+
+/// Those of these sorted groups that the host has stopped in.
+fn stopped(running: &Running, groups: &[u64]) -> Vec<u64> {
+    let mut stopped = running.ids_where(|it| !it["stopped"].is_null());
+    stopped.retain(|group| groups.binary_search(group).is_ok());
+    stopped
 }
 
 fn incomplete(cause: &str) -> Failure {

@@ -30,7 +30,14 @@ pub(crate) fn ready(arguments: &Arguments<'_>) -> Result<Output> {
     Ok(output.lines(checked.is_ok().then(|| "Ready.".to_owned())).failing(checked.err()))
 }
 
+/// Fails if the host has stopped, and has no open group that would say so.
+fn check_host(running: &Running) -> Result<()> {
+    let reason = running.status["stopped"].as_str().filter(|_| running.groups().is_empty());
+    reason.map_or(Ok(()), |reason| Err(Failure::failed(format!("stopped: {reason}"))))
+}
+
 fn check_ready(running: &Running) -> Result<()> {
+    check_host(running)?;
     running.ids()?;
     let Some(first) = running.groups().iter().find(|group| group["is_ready"] != true) else {
         return Ok(());
@@ -42,6 +49,7 @@ fn check_ready(running: &Running) -> Result<()> {
 
 pub(crate) fn alive(arguments: &Arguments<'_>) -> Result<Output> {
     let checked = Target::running(arguments).and_then(|running| {
+        check_host(&running)?;
         let Some(reason) = running.groups().iter().find_map(|it| it["stopped"].as_str()) else {
             return Ok(());
         };

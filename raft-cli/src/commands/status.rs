@@ -110,7 +110,11 @@ fn host_remarks(status: &Value) -> impl Iterator<Item = String> {
         items(&status["unopened_groups"]).iter().filter_map(Value::as_u64).collect();
     let unopened = (!unopened.is_empty())
         .then(|| format!("Stored, but not open: {}.", named("group", &unopened)));
-    disk.into_iter().chain(unopened).chain(expiry("certificate", "renew it")).chain(authority)
+    // Open groups show this reason themselves.
+    let stopped = status["stopped"].as_str().filter(|_| items(&status["groups"]).is_empty());
+    let stopped = stopped.map(|reason| format!("The host has stopped: {}", for_tool(reason)));
+    let remarks = [stopped, disk, unopened].into_iter().flatten();
+    remarks.chain(expiry("certificate", "renew it")).chain(authority)
 }
 
 /// The connections that are down, and the latest warnings. The cause of a warning may be gone.

@@ -96,6 +96,28 @@ fn a_host_that_waits_to_be_added_is_alive_and_not_ready() {
 }
 
 #[test]
+fn a_refused_copy_without_an_open_group_is_not_alive() {
+    let mut site = Site::started(1);
+    site.join(2);
+    let mut options = site.options(2);
+    options.members.insert(1, site.address(1).to_owned());
+    site.stop(2);
+    let copy = site.files("2");
+    site.start_with("2", &options);
+    site.write(2, 1, "later");
+    site.stop(2);
+    std::fs::create_dir(site.folder.join("copy")).unwrap();
+    for (name, bytes) in copy {
+        std::fs::write(site.folder.join("copy").join(name), bytes).unwrap();
+    }
+    site.groups = 0;
+    site.start_with("copy", &options);
+    site.until_it("alive copy", |ran| ran.code == 1).says("older copy");
+    site.expect(1, "ready copy").says("older copy");
+    site.until("status copy").says("The host has stopped");
+}
+
+#[test]
 fn a_host_that_is_no_member_is_refused_without_the_warning() {
     let site = Site::started(1);
     for line in ["members remove 1 9", "members replace 1 9 8 127.0.0.1:1"] {

@@ -34,6 +34,21 @@ fn a_backup_of_all_groups_names_those_that_are_unopened_closed_or_stopped() {
 }
 
 #[test]
+fn a_group_that_the_host_has_left_is_no_part_of_the_set_although_the_program_opens_it() {
+    let mut site = Site::started(2);
+    site.join(2);
+    site.until("members remove 1 2 -g 2 --yes");
+    site.until_it("alive 2", |ran| ran.code == 1);
+    for set in ["removed", "restarted"] {
+        let made = site.until(&format!("backup 2 --to-folder {set} --local --json"));
+        assert_eq!(made.each("group"), [1]);
+        made.says("no member of group 2 any more");
+        site.stop(2);
+        site.start(2);
+    }
+}
+
+#[test]
 fn a_stopped_hosts_backup_has_all_groups_but_deleted_ones_and_the_time_of_the_snapshot() {
     let mut site = Site::started(4);
     site.write(1, 1, "a");

@@ -101,7 +101,7 @@ impl Board {
         _ = if is_stored { stored.insert(group) } else { stored.remove(&group) };
     }
 
-    /// The groups that the folder stores, or stored when they were opened.
+    /// The groups that the folder stores, open or not.
     #[cfg(unix)]
     pub(crate) fn stored(&self) -> BTreeSet<u64> {
         lock(&self.0).stored.clone()
@@ -112,9 +112,14 @@ impl Board {
         (contents.host, contents.contacts) = (host, Arc::new(contacts));
     }
 
-    /// The engine has ended. No status may claim a working group.
+    /// The engine has stopped or ended. No status may claim a working group.
     pub(crate) fn set_failure(&self, reason: &str) {
         lock(&self.0).engine.failure = Some(reason.to_owned());
+    }
+
+    #[cfg(unix)]
+    pub(crate) fn failure(&self) -> Option<String> {
+        lock(&self.0).engine.failure.clone()
     }
 
     /// While the engine does not turn, no status may claim a leader or readiness.

@@ -236,6 +236,37 @@ fn a_host_that_was_removed_and_added_while_it_was_down_joins_with_one_start() {
 }
 
 #[test]
+fn a_late_notice_of_removal_does_not_cancel_the_next_invitation() {
+    let mut removals = 0;
+    for rounds in 0..12 {
+        let mut engines = Engines::founded(4);
+        engines.write(1, "a");
+        engines.stop(3);
+        remove(&mut engines, 3);
+        engines.run(ELECTION_TIMEOUT);
+        // Host 2 knows of the removal, but not of the addition.
+        [[1, 2], [2, 3]].into_iter().for_each(|hosts| engines.part(hosts));
+        engines.add_member(1, 3);
+        engines.start_without_groups(3);
+        engines.run(2 * ELECTION_TIMEOUT);
+        engines.hold_all();
+        engines.open_groups(3);
+        (0..rounds).for_each(|_| engines.pass_one_round());
+        engines.parted = vec![[1, 2]];
+        engines.part([1, 3]);
+        (0..100).for_each(|_| engines.pass_one_round());
+        removals += u32::from(engines.status(3).stopped.is_some());
+
+        engines.stop_all();
+        engines.parted.clear();
+        engines.controls.remove(&3);
+        (1..=4).for_each(|host| engines.start(host));
+        engines.run_until(|engines| engines.status(3).member == 5 && votes(engines.status(3)));
+    }
+    assert!((1..12).contains(&removals), "the rounds do not cover the invitation: {removals}");
+}
+
+#[test]
 fn a_host_that_was_only_removed_while_it_was_down_learns_that() {
     let mut engines = Engines::founded(3);
     engines.stop(3);

@@ -48,7 +48,7 @@ pub(crate) struct Engines {
     /// The host that gets no turn for now.
     in_sync: Option<u64>,
     /// The pairs of hosts that cannot connect.
-    parted: Vec<[u64; 2]>,
+    pub(crate) parted: Vec<[u64; 2]>,
     calls: u64,
 }
 

@@ -30,10 +30,7 @@ pub(crate) fn raised_term(known: Term, time: u64) -> Term {
 /// Whether a backup of the whole folder needs a group: the folder is a member of it, or is on its
 /// way to be one. A group that was deleted or left is not needed, and one that is unreadable is.
 pub(crate) fn is_stored(folder: &Folder, group: u64) -> bool {
-    let is_gone = |it: GroupRecords| {
-        it.seat.is_none() && it.claims.is_empty() && !it.is_restoring && !it.tombstones.is_empty()
-    };
-    let is_kept = |storage| !GroupRecords::read(&storage).is_ok_and(is_gone);
+    let is_kept = |storage| !GroupRecords::read(&storage).is_ok_and(|it| it.is_gone());
     group != HOST_GROUP.0 && folder.group(group).is_ok_and(is_kept)
 }
 

@@ -303,6 +303,12 @@ impl GroupRecords {
         storage.write_records(&[(IS_RESTORING, if is_restoring { &[1] } else { &[] })])
     }
 
+    /// Whether the folder has left or deleted the group, and is not on its way back into it.
+    pub(crate) const fn is_gone(&self) -> bool {
+        let is_returning = !self.claims.is_empty() || self.is_restoring;
+        self.seat.is_none() && !self.tombstones.is_empty() && !is_returning
+    }
+
     /// Turns the seat into a tombstone, and gives up all claims.
     pub(crate) fn vacate(&mut self) {
         if let Some(seat) = self.seat.take() {
@@ -323,6 +329,16 @@ impl GroupRecords {
 
     /// Deletes all of a group but its tombstones. The next sync stores that.
     pub(crate) fn leave(folder: &Folder, group: GroupId) -> Result<(), Error> {
+        Self::delete(folder, group, Vec::new())
+    }
+
+    /// As [`leave`](Self::leave), but claims stay: the group may have invited this folder again
+    /// before the notice of its removal arrived.
+    pub(crate) fn leave_after_removal(folder: &Folder, group: GroupId) -> Result<(), Error> {
+        Self::delete(folder, group, Self::read(&folder.group(group.0)?)?.claims)
+    }
+
+    fn delete(folder: &Folder, group: GroupId, claims: Vec<Seat>) -> Result<(), Error> {
         let mut records = Self::read(&folder.group(group.0)?)?;
         records.vacate();
         folder.delete_group(group.0)?;
@@ -331,6 +347,6 @@ impl GroupRecords {
             return Ok(());
         }
         let storage = folder.create_group(group.0, ConfState::default())?;
-        Self { tombstones: records.tombstones, ..Self::default() }.write(&storage)
+        Self { claims, tombstones: records.tombstones, ..Self::default() }.write(&storage)
     }
 }

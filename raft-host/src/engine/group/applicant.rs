@@ -171,6 +171,7 @@ impl Applicant {
                 if self.records.claim(Seat { member, identity: tag.identity }) {
                     self.records.write(&self.storage)?;
                     context.disk.request_sync();
+                    context.out.board.set_stored(tag.group.0, true);
                 }
                 None
             }
@@ -263,6 +264,7 @@ impl Applicant {
         } else {
             context.disk.request_sync_for_promise();
         }
+        context.out.board.set_stored(self.group().0, true);
         context.peers.local.groups.insert(self.group(), seat.identity);
         let mut running = self.start(seat, context)?;
         running.on_founded();

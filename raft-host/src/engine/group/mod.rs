@@ -19,6 +19,7 @@ use std::time::Duration;
 use raftcore::Message;
 use raftcore_log::GroupStorage;
 
+use super::backups::is_stored;
 use super::commands::Calls;
 use super::context::Context;
 use super::failure::Failure;
@@ -354,9 +355,10 @@ impl Group {
         if is_removed {
             context.peers.local.groups.remove(&self.id);
             context.disk.request_sync_for_promise();
-            if let Err(error) = GroupRecords::leave(&context.disk.folder, self.id) {
+            if let Err(error) = GroupRecords::leave_after_removal(&context.disk.folder, self.id) {
                 reason = error.to_string();
             }
+            context.out.board.set_stored(self.id.0, is_stored(&context.disk.folder, self.id.0));
         }
         let opener = self.take_opener();
         let stopped = match (&mut self.phase, failure) {

@@ -75,6 +75,7 @@ impl Group {
         if records.is_restoring {
             return Err(Failure::RestoreInterrupted);
         }
+        context.out.board.set_stored(self.id.0, !records.is_gone());
         if records.seat.is_none() {
             // Earlier releases have stored only the founders.
             records.claim_as_founder(context.endpoint());

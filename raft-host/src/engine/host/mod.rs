@@ -277,6 +277,7 @@ impl Engine {
     fn stop(&mut self, failure: &Failure) {
         if self.stopped.is_none() {
             let reason = self.stopped.insert(failure.to_string()).clone();
+            self.context.out.board.set_failure(&reason);
             self.context.out.event(Event::Stopped { group: 0, reason });
             for id in self.groups.ids() {
                 let Some(group) = self.groups.touch(id) else { continue };
