@@ -135,6 +135,12 @@ pub trait StateMachine: Send {
     fn set_format_version(&mut self, version: u32) {
         let _ = version;
     }
+
+    /// Runs the function of a read. The test kit looks at the state before and after it.
+    #[doc(hidden)]
+    fn run_read_function(&self, read: Box<dyn FnOnce() + Send>) {
+        read();
+    }
 }
 
 /// A point-in-time copy of a state, which another thread writes.

@@ -238,3 +238,17 @@ func TestSimulationReportsWhyABatchHasFailedAsAWhole(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestSimulationNamesAReadThatChangesTheState(t *testing.T) {
+	simulation := simulatePool(t, 1, "")
+	_, err := ReadTyped(t.Context(), simulation.Group(2), func(p *pool) (int, error) {
+		p.Waiting[7] = true
+		return 0, nil
+	})
+	if err == nil {
+		err = simulation.Check()
+	}
+	if err == nil || !strings.Contains(err.Error(), "a read has changed the state of member 2") {
+		t.Error(err)
+	}
+}

@@ -1,5 +1,6 @@
 //! Wraps a program's state machine, and tells the referee what it has after each command.
 
+use std::cell::Cell;
 use std::io::{self, Read, Write};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -32,6 +33,11 @@ pub trait Subject: Send {
         command.to_vec()
     }
 
+    /// The function of the last read, as a report shows it.
+    fn show_read_function(&self) -> Vec<u8> {
+        b"a function".to_vec()
+    }
+
     /// Bytes that are equal for equal results, or for equal rejections.
     fn show_result(&self, result: &[u8], is_rejection: bool) -> Vec<u8> {
         let _ = is_rejection;
@@ -52,6 +58,7 @@ pub struct Observed {
     /// The index of the last command in the state.
     index: u64,
     restored: Option<u64>,
+    has_read: Cell<bool>,
     /// The version of the state machine that is in force.
     version: u32,
 }
@@ -64,7 +71,8 @@ impl Observed {
         referee: Arc<Mutex<Referee>>,
         compare_results: bool,
     ) -> Self {
-        Self { subject, member, referee, compare_results, index: 0, restored: None, version: 1 }
+        let (restored, has_read) = (None, Cell::new(false));
+        Self { subject, member, referee, compare_results, index: 0, restored, has_read, version: 1 }
     }
 
     /// The digest of the state, and its next deadline. A failure goes to the referee.
@@ -92,6 +100,31 @@ impl Observed {
         }
     }
 
+    /// What this member has now. It has neither a command nor a result.
+    fn observation(&self) -> Option<Observation> {
+        let (state, deadline) = self.look()?;
+        let (member, restored, has_read) = (self.member, self.restored, self.has_read.get());
+        let (command, result) = Default::default();
+        Some(Observation { member, restored, has_read, command, result, state, deadline })
+    }
+
+    /// Runs a read with this query, or with `None` a function, and reports what it has changed.
+    fn observe_read(&self, query: Option<&[u8]>, read: &mut dyn FnMut()) {
+        let before = self.look();
+        read();
+        self.has_read.set(true);
+        let after = self.look();
+        // A digest that changes by itself says nothing about the read.
+        if before != after
+            && self.look() == after
+            && let Some((before, after)) = before.zip(after)
+        {
+            let shown = query.map_or_else(|| self.subject.show_read_function(), <[u8]>::to_vec);
+            let place = (self.member, self.index);
+            lock(&self.referee).on_changed_by_read(place, &Value::new(&shown), &before, &after);
+        }
+    }
+
     /// Runs a command, or with `None` a deadline, and reports what it leaves.
     fn observe(
         &mut self,
@@ -115,9 +148,8 @@ impl Observed {
             Err(_) => b"rejected".to_vec(),
         };
         self.index = at.index;
-        if let Some((state, deadline)) = self.look() {
-            let (member, restored, result) = (self.member, self.restored, Value::new(&result));
-            let seen = Observation { member, restored, command: shown, result, state, deadline };
+        if let Some(seen) = self.observation() {
+            let seen = Observation { command: shown, result: Value::new(&result), ..seen };
             lock(&self.referee).on_applied(at.index, self.version, seen);
         }
         outcome
@@ -150,7 +182,14 @@ impl StateMachine for Observed {
     }
 
     fn read(&self, query: &[u8]) -> Vec<u8> {
-        self.subject.machine().read(query)
+        let mut answer = Vec::new();
+        self.observe_read(Some(query), &mut || answer = self.subject.machine().read(query));
+        answer
+    }
+
+    fn run_read_function(&self, read: Box<dyn FnOnce() + Send>) {
+        let mut read = Some(read);
+        self.observe_read(None, &mut || read.take().into_iter().for_each(|read| read()));
     }
 
     fn next_deadline(&self) -> Option<Duration> {
@@ -219,10 +258,8 @@ impl StateMachine for Observed {
         // Only `restore` is followed by a version that is known.
         let restored = self.restored.filter(|_| version == self.version);
         self.version = version;
-        if let Some((state, deadline)) = self.look() {
-            let (member, command, result) = (self.member, Value::default(), Value::default());
-            let seen = Observation { member, restored, command, result, state, deadline };
-            lock(&self.referee).on_version(self.index, version, seen);
+        if let Some(seen) = self.observation() {
+            lock(&self.referee).on_version(self.index, version, Observation { restored, ..seen });
         }
         Ok(())
     }

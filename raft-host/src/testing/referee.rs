@@ -83,6 +83,8 @@ pub(super) struct Observation {
     pub(super) member: u64,
     /// The last command of the snapshot that this state machine restored last.
     pub(super) restored: Option<u64>,
+    /// Whether this state machine has answered a read.
+    pub(super) has_read: bool,
     pub(super) command: Value,
     pub(super) result: Value,
     pub(super) state: Value,
@@ -160,8 +162,40 @@ impl Referee {
                     one.member
                 );
             }
+            if one.has_read {
+                let _ = write!(
+                    text,
+                    "\n  Member {} has answered reads: they must not change any field, not even \
+                     one that is not saved.",
+                    one.member
+                );
+            }
         }
         self.fail(Some(index), text);
+    }
+
+    /// A read on a member, after the command with this index, has changed its state or deadline.
+    pub(super) fn on_changed_by_read(
+        &mut self,
+        (member, index): (u64, u64),
+        read: &Value,
+        before: &(Value, Value),
+        after: &(Value, Value),
+    ) {
+        let mut text = format!(
+            "a read has changed the state of member {member} after command {index}\n  read: {}",
+            read.show(0)
+        );
+        for (what, a, b) in [("state", &before.0, &after.0), ("next deadline", &before.1, &after.1)]
+        {
+            if a != b {
+                let from = a.offset_of_difference(b);
+                let _ = write!(text, "\n  {what} before: {}", a.show(from));
+                let _ = write!(text, "\n  {what} after: {}", b.show(from));
+            }
+        }
+        text += "\n  A read runs on one member only, so it must change nothing: use a command.";
+        self.fail(None, text);
     }
 
     /// A member has restored the snapshot that was made after the command with this index.

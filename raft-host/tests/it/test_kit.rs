@@ -129,6 +129,63 @@ fn every_size_passes() {
     }
 }
 
+/// Counts commands, and also the reads with the query "take". With `hides` it does not save them.
+#[derive(Default)]
+struct Counter {
+    hides: bool,
+    count: Arc<Mutex<u8>>,
+}
+
+impl StateMachine for Counter {
+    fn apply(&mut self, _: &[u8], _: At) -> Result<Vec<u8>, ApplyError> {
+        Ok(self.read(b"take"))
+    }
+
+    fn read(&self, query: &[u8]) -> Vec<u8> {
+        let mut count = self.count.lock().unwrap();
+        *count += u8::from(query == b"take");
+        vec![*count]
+    }
+
+    fn save(&self, out: &mut dyn Write) -> io::Result<()> {
+        if self.hides { Ok(()) } else { out.write_all(&self.read(b"")) }
+    }
+
+    fn restore(&mut self, _: &mut dyn Read) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// The report about a run in which member 2 answers a read between two commands.
+fn report_after_read(hides: bool, read: impl FnOnce(&Group, Arc<Mutex<u8>>)) -> String {
+    let counts: [Arc<Mutex<u8>>; 4] = Default::default();
+    let count = Arc::clone(&counts[2]);
+    let make = move |member| Counter { hides, count: Arc::clone(&counts[member as usize]) };
+    let mut simulation = Simulation::new(&Setup::new(1), make).unwrap();
+    simulation.group(1).unwrap().propose("a").unwrap();
+    read(simulation.group(2).unwrap(), count);
+    simulation.group(2).unwrap().propose("b").unwrap();
+    simulation.check().unwrap_err().reason
+}
+
+#[test]
+fn a_read_that_changes_the_state_is_named() {
+    let by_query = report_after_read(false, |group, _| drop(group.read("take")));
+    let by_function = report_after_read(false, |group, count| {
+        group.read_fn(move || *count.lock().unwrap() += 1).unwrap();
+    });
+    for (report, read) in [(by_query, "read: take"), (by_function, "read: a function")] {
+        assert!(report.starts_with("a read has changed the state of member 2"), "{report}");
+        assert!(report.contains(read) && !report.contains("`apply`"), "{report}");
+    }
+}
+
+#[test]
+fn a_read_that_changes_an_unsaved_field_is_a_suspect() {
+    let report = report_after_read(true, |group, _| drop(group.read("take")));
+    assert!(report.contains("Member 2 has answered reads"), "{report}");
+}
+
 #[test]
 fn reading_the_clock_is_found_at_the_first_command() {
     let mut simulation = simulate(1, Mistake::ReadsTheClock);

@@ -65,7 +65,7 @@ impl ReadBatch {
             answer = match next.reader {
                 Reader::Query(query) => machine.read(&query),
                 Reader::Function(read) => {
-                    read();
+                    machine.run_read_function(read);
                     Vec::new()
                 }
                 Reader::Index => Vec::new(),
