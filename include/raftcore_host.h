@@ -41,6 +41,11 @@
  * time: the state machines of different groups, a state machine and a callback, and on_event. Data
  * that they share needs a lock. A slow function delays only what must wait for it.
  *
+ * With the option single_thread, one thread runs all of these except on_event, save_frozen and the
+ * sink of a backup. They need no lock then, and may use thread-local variables; a slow one delays
+ * all groups. Every thread that calls the program has the stack of the program's own threads, and
+ * at least 8 MiB.
+ *
  * A forked process keeps neither the port nor the folder, and its calls fail with
  * RAFTCORE_ERR_MISUSE.
  *
@@ -416,6 +421,13 @@ typedef struct raftcore_host_options {
     uint32_t disable_control;
     /// Zero.
     uint32_t reserved3;
+    /// 1: one thread runs all state machines, readers, their finalizers and the callbacks for
+    /// answers, so a slow one delays all groups. It is the default for a program that was compiled
+    /// with the first header that had a host. 2 is for bindings whose callbacks run no code of the
+    /// program: they stay in the pool.
+    uint32_t single_thread;
+    /// Zero.
+    uint32_t reserved4;
 } raftcore_host_options;
 
 /* ------------------------------------------------------------------------------------------------
@@ -1658,7 +1670,7 @@ void raftcore_binding_report_failed_task(raftcore_group *group,
 #define RAFTCORE_HOST_OPTIONS_INIT \
     {sizeof(raftcore_host_options), 0, NULL, 0, NULL, NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0, NULL, NULL, \
      NULL, 0, 0, NULL, NULL, NULL, 0, 0, NULL RAFTCORE_UNUSED, RAFTCORE_SLICE_INIT, 0, 0, 0, 0, \
-     0, 0}
+     0, 0, 0, 0}
 #define RAFTCORE_NEW_GROUP_INIT {0, NULL, NULL, 0 RAFTCORE_UNUSED}
 #define RAFTCORE_SIMULATION_OPTIONS_INIT \
     {sizeof(raftcore_simulation_options), NULL, NULL, NULL, 0, 0, 0}

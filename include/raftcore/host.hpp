@@ -67,6 +67,9 @@ struct host_options {
     bool balance_leaders = false;
     /// Whether the tool raftcore can reach this host.
     bool control = true;
+    /// Whether one thread runs all state machines, reads and receivers of answers. A slow one then
+    /// delays all groups, and their futures.
+    bool single_thread = false;
 };
 
 /// One of many groups to open.
@@ -120,6 +123,7 @@ public:
         raw.persist_interval_ms = detail::milliseconds(options.persist_interval);
         raw.balance_leaders = options.balance_leaders ? 1U : 0U;
         raw.disable_control = options.control ? 0U : 1U;
+        raw.single_thread = options.single_thread ? 1U : 0U;
         if (options.on_event) {
             // C frees it, also when opening fails.
             raw.event_user_data = new event_function(options.on_event);

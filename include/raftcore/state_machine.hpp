@@ -71,7 +71,7 @@ void catching(Act act, [[maybe_unused]] Report report) noexcept
 
 /// The replicated part of a program. All members apply the same commands in the same order, so
 /// apply must depend on nothing else. The functions are called one at a time, on any thread of the
-/// host. Those of different groups can run at the same time.
+/// host. Those of different groups can run at the same time, unless the host has single_thread.
 ///
 /// The text of an exception is reported. One that leaves `read` goes to the caller, as
 /// RAFTCORE_ERR_REJECTED. After one from `save`, `freeze` or its function, the snapshot is tried

@@ -66,6 +66,7 @@ class _Options(TypedDict, total=False):
     tls: Tls | None
     allow_unencrypted_network: bool
     control: bool
+    single_thread: bool
     snapshot_bytes: int | None
     snapshot_entries: int | None
     snapshot_bytes_per_second: int | None

@@ -118,6 +118,10 @@ class Host:
     durable state machine goes without `persist` at most. The ids of `propose_once` are remembered
     for `request_window` seconds (600), in a table of `max_request_bytes` (64 MiB).
 
+    With `single_thread`, one thread runs all state machines and their read functions, for the life
+    of the host. They can then share objects and use `threading.local`, and a slow one delays all
+    groups. Events and the function that `freeze` returns keep their own threads.
+
     The log has files of `segment_bytes` (16 MiB), keeps `reserve_bytes` (16 MiB) ready for a full
     disk, and holds `memory_bytes` (64 MiB) of recent entries in memory.
 
@@ -140,6 +144,7 @@ class Host:
         tls: Tls | None = None,
         allow_unencrypted_network: bool = False,
         control: bool = True,
+        single_thread: bool = False,
         snapshot_bytes: int | None = None,
         snapshot_entries: int | None = None,
         snapshot_bytes_per_second: int | None = None,

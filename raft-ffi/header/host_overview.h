@@ -41,6 +41,11 @@
  * time: the state machines of different groups, a state machine and a callback, and on_event. Data
  * that they share needs a lock. A slow function delays only what must wait for it.
  *
+ * With the option single_thread, one thread runs all of these except on_event, save_frozen and the
+ * sink of a backup. They need no lock then, and may use thread-local variables; a slow one delays
+ * all groups. Every thread that calls the program has the stack of the program's own threads, and
+ * at least 8 MiB.
+ *
  * A forked process keeps neither the port nor the folder, and its calls fail with
  * RAFTCORE_ERR_MISUSE.
  *

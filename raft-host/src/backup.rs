@@ -49,14 +49,18 @@ impl Group {
     /// As [`backup`](Self::backup), without waiting. A thread of its own makes the copy, also if
     /// the answer is dropped. `out` is dropped before the answer comes.
     pub fn backup_async(&self, out: Box<dyn Write + Send>) -> Pending<u64> {
-        Pending::of(|callback| self.backup_with(out, callback))
+        Pending::of(|callback| self.start_backup(Backup { out, callback }))
     }
 
-    /// As [`backup_async`](Self::backup_async), with a callback for the answer. It may run at the
-    /// same time as other callbacks of the group. Like a callback, `out` must not wait for a host.
+    /// As [`backup_async`](Self::backup_async), with a callback for the answer. Without
+    /// [`single_thread`](crate::Options::single_thread) it may run at the same time as other
+    /// callbacks of the group. Like a callback, `out` must not wait for a host.
     pub fn backup_with(&self, out: Box<dyn Write + Send>, callback: Callback<u64>) {
+        self.start_backup(Backup { out, callback: self.link.callback_on_single_thread(callback) });
+    }
+
+    fn start_backup(&self, backup: Backup) {
         let link = Arc::clone(&self.link);
-        let backup = Backup { out, callback };
         self.open_source(Box::new(move |source| match source {
             Ok(source) => backup.begin(source, &link),
             Err(error) => backup.end(Err(error)),

@@ -13,6 +13,7 @@ use crate::calls::{check_may_wait, lock};
 use crate::error::{Error, ErrorKind};
 use crate::group::Group;
 use crate::pending::Pending;
+use crate::stack::thread_for_program;
 
 /// The timeout of one watch. A refusal that comes sooner than half of it is no timeout.
 const WATCH_TIMEOUT: Duration = Duration::from_secs(10);
@@ -109,7 +110,7 @@ impl Group {
                 report(Ok(has_panicked));
                 result
             };
-            let builder = thread::Builder::new().name("raftcore-lead".to_owned());
+            let builder = thread_for_program("raftcore-lead");
             let thread = builder.spawn_scoped(scope, run).map_err(|error| {
                 report_failed_task(self, term);
                 Error::stopped(format!("the thread for the leader's task does not start: {error}"))

@@ -68,6 +68,8 @@
 //!   and syncs the log. It also calls state machines and callbacks, until one takes more than a few
 //!   milliseconds: then another thread takes over the engine. Snapshots are saved and restored on
 //!   other threads of the pool. A thread ends after ten seconds without work;
+//! * `raftcore-single`, only with [`Options::single_thread`], calls all state machines and
+//!   callbacks in the place of the pool;
 //! * `raftcore-watch` arranges these takeovers, and stands in for an engine that hangs in the
 //!   disk: it answers calls that time out, ends leader tasks, and shows the host as not ready. Such
 //!   a host sends no heartbeats, so another member takes over;
@@ -124,6 +126,7 @@ mod replay;
 mod restore;
 mod runtime;
 mod session;
+mod stack;
 mod state_machine;
 mod status;
 mod stderr;

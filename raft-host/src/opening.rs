@@ -155,7 +155,9 @@ impl Host {
     fn open_group(&self, NewGroup { id, machine, members }: NewGroup, callback: Callback<Group>) {
         let link = self.link();
         let group = Group::new(id, Arc::clone(link), link.timeout);
-        let open = OperationKind::Open { machine, members };
+        let open = OperationKind::Open { machine: link.confine_machine(machine), members };
+        // A state machine that is refused is dropped before the answer comes.
+        let callback = link.on_single_thread(callback);
         let on_opened = |_| {
             group.link.on_opened(group.id, Arc::clone(&group.is_outdated));
             group

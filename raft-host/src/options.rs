@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::event::Event;
-use crate::runtime::Tls;
+use crate::runtime::{ForBinding, Tls};
 
 /// Receives what an operator should know. Its text form is a line for a log.
 pub type OnEvent = Arc<dyn Fn(&Event) + Send + Sync>;
@@ -87,12 +87,18 @@ pub struct Options {
     /// Whether the tool `raftcore` can reach this host. It does so through a local socket, and only
     /// for users who may write the folder. Without effect on Windows. Default on.
     pub control: bool,
+    /// Whether one thread runs all state machines, their read functions and destructors, and the
+    /// callbacks for answers, for the life of the host. A slow one then delays all groups, but
+    /// neither heartbeats nor elections. Events and [frozen copies](crate::Frozen) keep their own
+    /// threads. Default off: a pool runs them, and those of different groups at the same time.
+    pub single_thread: bool,
     /// The options of the log. Its `blocking_reads` are always on. If its `log` is `None`, its
     /// lines go to `on_event` as warnings.
     pub log: raftcore_log::Options,
     /// Receives events about leaders, members, snapshots and faults. The default writes warnings,
     /// stops and a first start that waits to standard error. `None` reports nothing.
     pub on_event: Option<OnEvent>,
+    pub(crate) for_binding: ForBinding,
 }
 
 impl Options {
@@ -121,8 +127,10 @@ impl Options {
             tls: None,
             allow_unencrypted_network: false,
             control: true,
+            single_thread: false,
             log,
             on_event: Some(crate::stderr::receiver(id)),
+            for_binding: ForBinding::default(),
         }
     }
 

@@ -70,10 +70,10 @@ impl Group {
     ) {
         let result = Arc::new(Mutex::new(Err(String::new())));
         let filled = Arc::clone(&result);
-        let reader = Reader::Function(Box::new(move || {
+        let reader = Reader::Function(self.link.confine_read(Box::new(move || {
             let value = catch_unwind(AssertUnwindSafe(read));
             *lock(&filled) = value.map_err(|panic| panic_text(&*panic));
-        }));
+        })));
         let on_answer = move |answer: Answer| {
             callback(answer.and_then(|_| {
                 let value = std::mem::replace(&mut *lock(&result), Err(String::new()));

@@ -7,7 +7,9 @@ use std::time::Duration;
 /// The replicated part of a program. All members apply the same commands in the same order, so
 /// `apply` must depend on nothing else: no clock, no randomness, no files that others do not have.
 ///
-/// The host calls it from one thread at a time. Calls on the host that would wait fail in here.
+/// The host calls it from one thread at a time, and always from the same with
+/// [`Options::single_thread`](crate::Options::single_thread). Calls on the host that would wait
+/// fail in here.
 pub trait StateMachine: Send {
     /// Applies a command. What it returns goes to the caller of `propose`, on whichever member that
     /// is.

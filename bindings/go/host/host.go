@@ -91,6 +91,11 @@ type Options struct {
 	// DisableControl keeps the tool raftcore from reaching this host. By default it can, through a
 	// local socket, for users who may write the folder.
 	DisableControl bool
+	// SingleThread makes one thread of the operating system run all state machines and their read
+	// functions, for the life of the host. They can then share data without a lock, and use a C
+	// library that is bound to a thread. A slow one delays all groups. OnEvent and the function
+	// that Freeze returns keep their own threads.
+	SingleThread bool
 }
 
 // FirstStart says what a host does in a group that its folder has never been a member of. Later
@@ -154,6 +159,7 @@ func Open(path string, options Options) (*Host, error) {
 		Metadata:                options.Metadata, BalanceLeaders: options.BalanceLeaders,
 		PersistInterval: options.PersistInterval, RequestWindow: options.RequestWindow,
 		MaxRequestBytes: options.MaxRequestBytes, DisableControl: options.DisableControl,
+		SingleThread: options.SingleThread,
 		OnEvent: func(raw capi.Event) {
 			event := Event(raw)
 			event.log(logger)

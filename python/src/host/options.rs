@@ -76,6 +76,7 @@ pub(super) fn set_options(options: &mut Options, given: &Bound<'_, PyDict>) -> P
             "max_waiting_bytes" => options.max_waiting_bytes = number(name, value)?,
             "balance_leaders" => options.balance_leaders = argument(name, "a bool", value)?,
             "control" => options.control = argument(name, "a bool", value)?,
+            "single_thread" => options.single_thread = argument(name, "a bool", value)?,
             "metadata" => options.metadata = bytes_or_text(name, value)?,
             "persist_interval" => options.persist_interval = Some(seconds(name, value)?),
             "request_window" => options.request_window = seconds(name, value)?,

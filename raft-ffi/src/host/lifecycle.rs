@@ -15,7 +15,7 @@ use crate::abi::slice::{self, Out, raftcore_buffer};
 use crate::abi::status::raftcore_status;
 use crate::abi::{live_objects, owned, sized};
 use crate::host::options::{self, raftcore_host_options};
-use crate::host::threads::check_not_in_callback;
+use crate::host::threads::{adopt_stack_size, check_not_in_callback};
 use crate::storage::folder::to_path;
 
 /// A process of a replicated service.
@@ -39,6 +39,7 @@ pub unsafe extern "C" fn raftcore_host_open(
         let (options, out) = unsafe { (options::read(options)?, Out::required(out, "out")?) };
         // SAFETY: the caller's promise for `path`.
         let path = unsafe { folder_path(path, "path") }?;
+        adopt_stack_size();
         let host = Host::open(path, &options)?;
         out.write(live_objects::born(Box::into_raw(Box::new(raftcore_host { host }))));
         Ok(())

@@ -7,10 +7,10 @@ use std::ptr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ::raftcore_host::{FirstStart, Options, Tls};
+use ::raftcore_host::{FirstStart, Options, Tls, binding};
 
 use crate::abi::failure::Failure;
-use crate::abi::sized;
+use crate::abi::sized::{self, Growing};
 use crate::abi::slice::{self, raftcore_slice};
 use crate::abi::status::{RAFTCORE_ERR_MISUSE, RAFTCORE_ERR_TOO_LARGE};
 use crate::host::event::{Receiver, raftcore_event_fn};
@@ -124,6 +124,13 @@ pub struct raftcore_host_options {
     pub disable_control: u32,
     /// Zero.
     pub reserved3: u32,
+    /// 1: one thread runs all state machines, readers, their finalizers and the callbacks for
+    /// answers, so a slow one delays all groups. It is the default for a program that was compiled
+    /// with the first header that had a host. 2 is for bindings whose callbacks run no code of the
+    /// program: they stay in the pool.
+    pub single_thread: u32,
+    /// Zero.
+    pub reserved4: u32,
 }
 
 sized!(raftcore_host_options since first_start);
@@ -165,6 +172,8 @@ impl raftcore_host_options {
         balance_leaders: 0,
         disable_control: 0,
         reserved3: 0,
+        single_thread: 0,
+        reserved4: 0,
     };
 }
 
@@ -273,6 +282,8 @@ pub(super) unsafe fn read(options: *const raftcore_host_options) -> Result<Optio
     sized::reserved(given.reserved)?;
     sized::reserved(given.reserved2)?;
     sized::reserved(given.reserved3)?;
+    sized::reserved(given.reserved4)?;
+    choose_threads(&given, &mut options)?;
     options.first_start = match given.first_start {
         RAFTCORE_FIRST_START_AUTO => FirstStart::Auto,
         RAFTCORE_FIRST_START_FOUND => FirstStart::Found,
@@ -285,6 +296,20 @@ pub(super) unsafe fn read(options: *const raftcore_host_options) -> Result<Optio
         None => receiver.receive(event),
     }));
     Ok(options)
+}
+
+fn choose_threads(given: &raftcore_host_options, options: &mut Options) -> Result<(), Failure> {
+    options.single_thread = match given.single_thread {
+        // The header of release d8f9060, which has this size, promises one thread.
+        0 => given.struct_size == raftcore_host_options::FIRST_SIZE,
+        1 => true,
+        2 => {
+            binding::use_own_callbacks(options);
+            true
+        }
+        other => return Err(Failure::number("options->single_thread", other)),
+    };
+    Ok(())
 }
 
 /// # Safety

@@ -28,7 +28,7 @@ use crate::abi::status::{RAFTCORE_ERR_CANNOT_CONTINUE, raftcore_status};
 use crate::abi::{live_objects, sized};
 use crate::host::group::{raftcore_group, raftcore_group_destroy};
 use crate::host::machine::{Machine, raftcore_save_fn, raftcore_state_machine, write_with};
-use crate::host::threads::{call_back, check_not_in_callback};
+use crate::host::threads::{adopt_stack_size, call_back, check_not_in_callback};
 
 /// Returns the state machine of a member as a new process would make it, or NULL if it cannot. It
 /// is called at each start of the member, on the thread of the test, after the finalizer of the
@@ -109,6 +109,7 @@ pub unsafe extern "C" fn raftcore_simulation_create(
             setup.members = options.members.into();
         }
         let factory = Factory(options);
+        adopt_stack_size();
         let simulation = Simulation::of_subjects(&setup, move |member| factory.make(member))?;
         let simulation = Box::new(raftcore_simulation { simulation, failure: None });
         out.write(live_objects::born(Box::into_raw(simulation)));

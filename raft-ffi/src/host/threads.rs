@@ -25,3 +25,21 @@ pub(super) fn check_not_in_callback() -> Result<(), Failure> {
     let text = "a callback of the host cannot wait for the host: use the form that returns at once";
     Err(Failure::new(RAFTCORE_ERR_REENTRY, text))
 }
+
+/// Gives the host's threads the stack that `pthread_create` gives by default. A program can raise
+/// that with `pthread_setattr_default_np`, and for musl with a flag of the linker.
+#[cfg(unix)]
+pub(super) fn adopt_stack_size() {
+    let (mut attributes, mut bytes) = (std::mem::MaybeUninit::uninit(), 0);
+    // SAFETY: the attributes are used only between a successful init and their destruction.
+    unsafe {
+        if libc::pthread_attr_init(attributes.as_mut_ptr()) == 0 {
+            libc::pthread_attr_getstacksize(attributes.as_ptr(), &raw mut bytes);
+            libc::pthread_attr_destroy(attributes.as_mut_ptr());
+        }
+    }
+    ::raftcore_host::binding::raise_stack_size(bytes);
+}
+
+#[cfg(not(unix))]
+pub(super) const fn adopt_stack_size() {}

@@ -260,6 +260,8 @@ static void options_are_checked(void)
     OPEN(options.reserved = 1, RAFTCORE_ERR_ENUM);
     OPEN(options.reserved2 = 1, RAFTCORE_ERR_ENUM);
     OPEN(options.reserved3 = 1, RAFTCORE_ERR_ENUM);
+    OPEN(options.reserved4 = 1, RAFTCORE_ERR_ENUM);
+    OPEN(options.single_thread = 3, RAFTCORE_ERR_ENUM);
     OPEN(options.disable_control = 2, RAFTCORE_ERR_ENUM);
     OPEN(options.first_start = 3, RAFTCORE_ERR_ENUM);
     OPEN(options.cluster = "", RAFTCORE_ERR_MISUSE);

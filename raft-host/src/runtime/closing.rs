@@ -12,6 +12,7 @@ use crate::calls::{enter_host_thread, is_host_thread, lock};
 use crate::engine::Ask;
 use crate::error::Error;
 use crate::pending::Pending;
+use crate::stack::thread_for_program;
 
 /// A callback or the disk counts as hanging after this time.
 const HANG_TIMEOUT: Duration = Duration::from_secs(5);
@@ -24,6 +25,7 @@ const HAND_OVER_GRACE: Duration = Duration::from_secs(1);
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Duty {
     Pool,
+    Single,
     Files,
     Watch,
     Events,
@@ -36,6 +38,7 @@ impl Duty {
     const fn thread_name(self) -> &'static str {
         match self {
             Self::Pool => "raftcore-host",
+            Self::Single => "raftcore-single",
             Self::Files => "raftcore-files",
             Self::Watch => "raftcore-watch",
             Self::Events => "raftcore-events",
@@ -45,10 +48,20 @@ impl Duty {
         }
     }
 
+    fn builder(self) -> thread::Builder {
+        match self {
+            Self::Pool | Self::Single | Self::Events | Self::Backup => {
+                thread_for_program(self.thread_name())
+            }
+            _ => thread::Builder::new().name(self.thread_name().to_owned()),
+        }
+    }
+
     /// What can keep the thread from ending.
     const fn blocker(self) -> &'static str {
         match self {
             Self::Pool | Self::Watch => "a state machine, the callback of a call, or the disk",
+            Self::Single => "a state machine, or the callback of a call",
             Self::Files | Self::Control => "the disk",
             Self::Events => "the receiver of events",
             Self::Lookup => "the name resolver",
@@ -86,8 +99,7 @@ impl Link {
         work: impl FnOnce(&Arc<Self>) + Send + 'static,
     ) -> io::Result<()> {
         let link = Arc::clone(self);
-        let builder = thread::Builder::new().name(duty.thread_name().to_owned());
-        let thread = builder.spawn(move || {
+        let thread = duty.builder().spawn(move || {
             enter_host_thread();
             work(&link);
         })?;
@@ -127,7 +139,9 @@ impl Link {
     }
 
     fn blocker(&self, duty: Duty) -> &'static str {
-        if duty == Duty::Pool && self.pool.is_saving_or_restoring() {
+        if duty == Duty::Pool && self.pool.is_saving_or_restoring()
+            || duty == Duty::Single && self.single.is_saving_or_restoring()
+        {
             return "a state machine that saves or restores";
         }
         duty.blocker()
@@ -139,8 +153,15 @@ impl Link {
         loop {
             let running = self.threads.reap();
             // The other threads wait for the engine, and the one for events ends last.
-            let order =
-                [Duty::Pool, Duty::Files, Duty::Backup, Duty::Watch, Duty::Control, Duty::Events];
+            let order = [
+                Duty::Pool,
+                Duty::Files,
+                Duty::Backup,
+                Duty::Watch,
+                Duty::Single,
+                Duty::Control,
+                Duty::Events,
+            ];
             let Some(duty) = order.into_iter().find(|duty| running.contains(duty)) else { break };
             if seen != delivered() {
                 (seen, last_progress) = (delivered(), Instant::now());

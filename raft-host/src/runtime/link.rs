@@ -13,6 +13,7 @@ use super::closing::Threads;
 use super::events::Events;
 use super::names::Resolved;
 use super::pool::Pool;
+use super::single::Single;
 use super::task::Task;
 use super::tls::Expiry;
 use crate::calls::{Call, Callback, Calls, lock};
@@ -52,6 +53,7 @@ pub(crate) struct Link {
     pub(super) closing_since: OnceLock<Instant>,
     pub(super) threads: Threads,
     pub(super) pool: Pool,
+    pub(super) single: Single,
     pub(super) events: Events,
     #[cfg(unix)]
     pub(super) troubles: Mutex<super::control::Troubles>,
@@ -104,6 +106,7 @@ impl Link {
             closing_since: OnceLock::new(),
             threads: Threads::default(),
             pool: Pool::default(),
+            single: Single::default(),
             events: Events::default(),
             #[cfg(unix)]
             troubles: Mutex::default(),

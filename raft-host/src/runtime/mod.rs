@@ -2,6 +2,7 @@
 
 mod admission;
 mod closing;
+mod confined;
 mod connection;
 #[cfg(unix)]
 mod control;
@@ -15,6 +16,7 @@ mod log_warnings;
 mod names;
 mod pool;
 mod setup;
+mod single;
 mod sockets;
 mod stall;
 mod stream;
@@ -39,6 +41,7 @@ use listener::Listener;
 pub(crate) use log_warnings::LogWarnings;
 use names::Names;
 pub(crate) use setup::Setup;
+pub(crate) use single::ForBinding;
 use sockets::Sockets;
 pub use tls::Tls;
 pub(crate) use workers::random;
@@ -81,9 +84,11 @@ impl Runtime {
             control: Default::default(),
         };
         let link = &runtime.link;
+        let single = options.single_thread.then(|| single::start(link, options.for_binding));
+        let single = single.transpose().map_err(text)?;
         let system = System::start(sockets, link).map_err(text)?;
         link.pool.start(Driver::new(engine, system), link).map_err(text)?;
-        workers::start_watch(link, options.election_timeout).map_err(text)?;
+        workers::start_watch(link, options.election_timeout, single).map_err(text)?;
         events::start(link, options.on_event).map_err(text)?;
         if options.control {
             runtime.start_control(path);

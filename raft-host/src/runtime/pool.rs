@@ -5,7 +5,8 @@
 //! milliseconds, the watch thread gives the engine to another thread. The slow call's lane then
 //! runs on threads of its own, until it has been quick for a while.
 //!
-//! The tasks of one lane run one at a time, in order.
+//! The tasks of one lane run one at a time, in order. With the option `single_thread`, the pool
+//! passes those of state machines and callbacks on to that thread.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -36,9 +37,9 @@ pub(super) const SLOW: Duration = Duration::from_millis(5);
 /// A lane returns to the engine's thread after this many quick tasks in a row.
 const QUICK_TASKS: u32 = 32;
 /// A task that takes longer is reported.
-const LONG: Duration = Duration::from_secs(1);
+pub(super) const LONG: Duration = Duration::from_secs(1);
 /// The pause between two reports about one lane.
-const REPORT_PAUSE: Duration = Duration::from_secs(10);
+pub(super) const REPORT_PAUSE: Duration = Duration::from_secs(10);
 
 #[derive(Default)]
 pub(super) struct Pool {
@@ -186,7 +187,7 @@ impl Pool {
         if state.loan.is_none() {
             std::mem::take(&mut state.inline).into_iter().for_each(|task| state.enqueue(task));
         }
-        for task in tasks {
+        for task in tasks.into_iter().filter_map(|task| link.single.take(task)) {
             if state.loan.is_some() { state.inline.push_back(task) } else { state.enqueue(task) }
         }
         self.try_summon(&mut state, link);
@@ -195,7 +196,7 @@ impl Pool {
     /// Runs the driver's tasks on this thread. Returns the driver, unless another thread has it.
     pub(super) fn lend(&self, mut driver: Box<Driver>, link: &Arc<Link>) -> Option<Box<Driver>> {
         let mut state = lock(&self.state);
-        state.inline.extend(driver.take_tasks());
+        state.inline.extend(driver.take_tasks().filter_map(|task| link.single.take(task)));
         (state.parked, state.loans) = (Some(driver), state.loans + 1);
         if std::mem::take(&mut state.is_watch_asleep) {
             self.has_loan.notify_one();
@@ -350,13 +351,13 @@ fn take_over(state: &mut State, loan: Loan, is_slow: bool) {
 }
 
 fn report(lane: Lane, name: &str, verb: &str, time: Duration, link: &Link) {
-    let (what, waiting) = match lane.purpose {
-        Purpose::Machine => (format!("the state machine's {name}"), "commands and reads"),
-        Purpose::Callback | Purpose::Wake => ("a callback".to_owned(), "later callbacks"),
+    let waiting = match lane.purpose {
+        Purpose::Machine => "commands and reads",
+        Purpose::Callback | Purpose::Wake => "later callbacks",
         // Nothing waits for it.
         Purpose::Snapshot => return,
     };
-    let seconds = time.as_secs_f64();
+    let (what, seconds) = (lane.describe(name), time.as_secs_f64());
     let reason = format!("{what} {verb} {seconds:.1} s: the group's {waiting} wait for it");
     link.report(Event::Warning { group: lane.group, reason });
 }

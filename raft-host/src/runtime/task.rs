@@ -31,6 +31,15 @@ impl Lane {
     pub(super) const fn is_for_machine(self) -> bool {
         matches!(self.purpose, Purpose::Machine | Purpose::Snapshot)
     }
+
+    /// What a warning calls its task with this name.
+    pub(super) fn describe(self, name: &str) -> String {
+        if self.is_for_machine() {
+            format!("the state machine's {name}")
+        } else {
+            "a callback".into()
+        }
+    }
 }
 
 pub(super) struct Task {

@@ -9,6 +9,7 @@ use std::time::Duration;
 use super::Link;
 use super::closing::Duty;
 use super::pool::Look;
+use super::single::Queue;
 use super::stall::Stall;
 use super::task::Task;
 use crate::engine::Job;
@@ -39,8 +40,13 @@ pub(super) fn start_files(link: &Arc<Link>) -> io::Result<Sender<Job>> {
 }
 
 /// Frees the engine from slow calls of the program, reports long ones, and stands in for an engine
-/// that hangs in the disk. It runs no code of the program itself.
-pub(super) fn start_watch(link: &Arc<Link>, election_timeout: Duration) -> io::Result<()> {
+/// that hangs in the disk. It runs no code of the program itself. It keeps the single thread from
+/// ending while it can have callbacks for that.
+pub(super) fn start_watch(
+    link: &Arc<Link>,
+    election_timeout: Duration,
+    single: Option<Queue>,
+) -> io::Result<()> {
     let reason = overdue_reason(election_timeout);
     link.spawn(Duty::Watch, move |link| {
         let (mut look, mut next_check) = (Look::default(), Duration::ZERO);
@@ -50,6 +56,7 @@ pub(super) fn start_watch(link: &Arc<Link>, election_timeout: Duration) -> io::R
             if now >= next_check {
                 next_check = now + WATCH_INTERVAL;
                 link.pool.report_long_tasks(link);
+                link.single.report_long_task(link);
                 stall.look(link);
                 let overdue = link.calls.expire(now.saturating_sub(GRACE), &reason);
                 if !overdue.is_empty() {
@@ -58,6 +65,7 @@ pub(super) fn start_watch(link: &Arc<Link>, election_timeout: Duration) -> io::R
             }
             link.pool.watch(&mut look, next_check - now, link);
         }
+        drop(single);
     })
 }
 

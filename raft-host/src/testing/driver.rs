@@ -4,7 +4,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::sync::{Arc, Mutex};
-use std::thread::{self, JoinHandle};
+use std::thread::JoinHandle;
 use std::time::Duration;
 
 use super::cluster::Cluster;
@@ -14,6 +14,7 @@ use crate::calls::{
 use crate::engine::guarded;
 use crate::error::Error;
 use crate::pending::Pending;
+use crate::stack::thread_for_program;
 
 pub(super) const ENDED: &str = "the simulation has ended";
 
@@ -95,7 +96,7 @@ impl Driver {
                 }
             }
         };
-        let thread = thread::Builder::new().name("raftcore-sim".to_owned()).spawn(run);
+        let thread = thread_for_program("raftcore-sim").spawn(run);
         let thread = thread.map_err(|error| Error::stopped(error.to_string()))?;
         Ok(Self { tasks, thread: Some(thread), starts: 0 })
     }

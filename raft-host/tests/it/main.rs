@@ -44,6 +44,7 @@ mod request_ids;
 mod rest;
 mod restores;
 mod sessions;
+mod single_thread;
 mod skips;
 mod slow;
 mod snapshots;

@@ -10,6 +10,7 @@ mod forks;
 mod home;
 mod names;
 mod signals;
+mod stacks;
 mod stderr;
 #[allow(dead_code, reason = "the tests in `it` use the rest")]
 #[path = "../it/support.rs"]

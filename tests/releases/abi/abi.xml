@@ -649,7 +649,7 @@
         <var-decl name='commit' type-id='type-id-9' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_host_options' size-in-bits='1856' is-struct='yes' visibility='default' id='type-id-52'>
+    <class-decl name='raftcore_host_options' size-in-bits='1920' is-struct='yes' visibility='default' id='type-id-52'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='struct_size' type-id='type-id-12' visibility='default'/>
       </data-member>
@@ -748,6 +748,12 @@
       </data-member>
       <data-member access='public' layout-offset-in-bits='1824'>
         <var-decl name='reserved3' type-id='type-id-14' visibility='default'/>
+      </data-member>
+      <data-member access='public' layout-offset-in-bits='1856'>
+        <var-decl name='single_thread' type-id='type-id-14' visibility='default'/>
+      </data-member>
+      <data-member access='public' layout-offset-in-bits='1888'>
+        <var-decl name='reserved4' type-id='type-id-14' visibility='default'/>
       </data-member>
     </class-decl>
     <class-decl name='raftcore_ids' size-in-bits='128' is-struct='yes' visibility='default' id='type-id-56'>

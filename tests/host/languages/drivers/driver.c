@@ -196,6 +196,7 @@ static void set_option(raftcore_host_options *options, raftcore_address *members
     SET(max_request_bytes, NUMBER(value))
     SET(persist_interval_ms, NUMBER(value))
     SET(balance_leaders, NUMBER(value))
+    SET(single_thread, NUMBER(value))
     SET(on_event, print_event)
     unknown(name);
 }

@@ -116,6 +116,7 @@ fn set_option(options: &mut Options, name: &str, value: &str) {
             options.persist_interval = Some(Duration::from_millis(number(value)));
         }
         ("balance_leaders", "1") => options.balance_leaders = true,
+        ("single_thread", "1") => options.single_thread = true,
         ("control", "0") => options.control = false,
         ("on_event", "1") => options.on_event = Some(Arc::new(|event| eprintln!("event: {event}"))),
         _ => panic!("no option {name}={value}"),

@@ -100,6 +100,7 @@ type Options struct {
 	MaxWaitingBytes, SegmentBytes, ReserveBytes, MemoryBytes uint64
 	TLSAuthority, TLSCertificate, TLSKey                     string
 	AllowUnencryptedNetwork, BalanceLeaders, DisableControl  bool
+	SingleThread                                             bool
 	Metadata                                                 string
 	PersistInterval, RequestWindow                           time.Duration
 	MaxRequestBytes                                          uint64
@@ -248,6 +249,7 @@ func Open(path string, o Options) (*Host, error) {
 		allow_unencrypted_network: flag(o.AllowUnencryptedNetwork),
 		balance_leaders:           flag(o.BalanceLeaders),
 		disable_control:           flag(o.DisableControl),
+		single_thread:             2 * flag(o.SingleThread), // the callbacks are those of shim.c
 		metadata:                  memory.slice(o.Metadata),
 		persist_interval_ms:       C.uint32_t(min(roundedUp(o.PersistInterval), math.MaxUint32)),
 		request_window_ms:         C.uint64_t(roundedUp(o.RequestWindow)),

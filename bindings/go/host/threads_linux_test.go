@@ -1,0 +1,33 @@
+package host
+
+import (
+	"errors"
+	"syscall"
+	"testing"
+	"time"
+)
+
+func TestSingleThreadRunsAllMethods(t *testing.T) {
+	options, threads := alone(), map[int]int{}
+	options.SingleThread = true
+	note := func() { threads[syscall.Gettid()]++ }
+	host, group := open(t, t.TempDir(), options, &saving{list: list{inside: note}, onSave: note})
+	propose(t, group, "inside", "0")
+	if _, err := group.Snapshot(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if err := host.Close(); err != nil || len(threads) != 1 {
+		t.Errorf("%v; the calls on each thread: %v", err, threads)
+	}
+}
+
+func TestCallEndsAtItsTimeoutWhileTheSingleThreadHangs(t *testing.T) {
+	options, released := alone(), make(chan struct{})
+	options.SingleThread, options.Timeout = true, 200*time.Millisecond
+	_, group := open(t, t.TempDir(), options, &list{inside: func() { <-released }})
+	defer close(released)
+	_, err := group.Propose(t.Context(), []byte("inside"))
+	if !errors.Is(err, ErrOutcomeUnknown) && !errors.Is(err, ErrNotAccepted) {
+		t.Error(err)
+	}
+}

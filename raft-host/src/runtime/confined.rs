@@ -1,0 +1,121 @@
+//! Values of the program that only the single thread may drop. The engine drops state machines and
+//! read functions in many places: when it refuses a call, when a call times out, and when it ends.
+
+use std::io::{self, Read, Write};
+use std::time::Duration;
+
+use super::Link;
+use super::single::SingleThread;
+use crate::state_machine::{ApplyError, At, Frozen, StateMachine};
+
+struct Confined<T: Send + 'static> {
+    /// `None` once it is taken.
+    value: Option<T>,
+    thread: SingleThread,
+}
+
+impl<T: Send + 'static> Drop for Confined<T> {
+    fn drop(&mut self) {
+        if let Some(value) = self.value.take().filter(|_| !self.thread.is_current()) {
+            self.thread.run(Box::new(move || drop(value)));
+        }
+    }
+}
+
+impl Link {
+    /// Without a single thread it returns the argument.
+    pub(crate) fn confine_machine(&self, machine: Box<dyn StateMachine>) -> Box<dyn StateMachine> {
+        let Some(thread) = self.single_thread() else { return machine };
+        Box::new(Confined { value: Some(machine), thread })
+    }
+
+    /// Without a single thread it returns the argument.
+    pub(crate) fn confine_read(&self, read: Box<dyn FnOnce() + Send>) -> Box<dyn FnOnce() + Send> {
+        let Some(thread) = self.single_thread() else { return read };
+        let confined = Confined { value: Some(read), thread };
+        Box::new(move || confined.into_inner().into_iter().for_each(|read| read()))
+    }
+}
+
+impl<T: Send + 'static> Confined<T> {
+    fn into_inner(mut self) -> Option<T> {
+        self.value.take()
+    }
+}
+
+impl Confined<Box<dyn StateMachine>> {
+    fn get(&self) -> &dyn StateMachine {
+        self.value.as_deref().expect("only the destructor takes a state machine")
+    }
+
+    fn get_mut(&mut self) -> &mut dyn StateMachine {
+        self.value.as_deref_mut().expect("only the destructor takes a state machine")
+    }
+}
+
+#[deny(clippy::missing_trait_methods, reason = "a default would hide the program's method")]
+impl StateMachine for Confined<Box<dyn StateMachine>> {
+    fn apply(&mut self, command: &[u8], at: At) -> Result<Vec<u8>, ApplyError> {
+        self.get_mut().apply(command, at)
+    }
+
+    fn apply_many(
+        &mut self,
+        commands: &[(&[u8], At)],
+        results: &mut Vec<Result<Vec<u8>, ApplyError>>,
+    ) {
+        self.get_mut().apply_many(commands, results);
+    }
+
+    fn read(&self, query: &[u8]) -> Vec<u8> {
+        self.get().read(query)
+    }
+
+    fn save(&self, out: &mut dyn Write) -> io::Result<()> {
+        self.get().save(out)
+    }
+
+    fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
+        self.get_mut().restore(from)
+    }
+
+    fn freeze(&self) -> Option<Frozen> {
+        self.get().freeze()
+    }
+
+    fn persist(&mut self, mark: &[u8]) -> io::Result<bool> {
+        self.get_mut().persist(mark)
+    }
+
+    fn persisted(&mut self) -> io::Result<Option<Vec<u8>>> {
+        self.get_mut().persisted()
+    }
+
+    fn next_deadline(&self) -> Option<Duration> {
+        self.get().next_deadline()
+    }
+
+    fn on_deadline(&mut self, at: At) -> io::Result<()> {
+        self.get_mut().on_deadline(at)
+    }
+
+    fn machine_version(&self) -> u32 {
+        self.get().machine_version()
+    }
+
+    fn on_version(&mut self, version: u32) -> io::Result<()> {
+        self.get_mut().on_version(version)
+    }
+
+    fn state_digest(&self) -> io::Result<Option<Vec<u8>>> {
+        self.get().state_digest()
+    }
+
+    fn set_format_version(&mut self, version: u32) {
+        self.get_mut().set_format_version(version);
+    }
+
+    fn run_read_function(&self, read: Box<dyn FnOnce() + Send>) {
+        self.get().run_read_function(read);
+    }
+}
