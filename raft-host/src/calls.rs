@@ -54,6 +54,14 @@ pub(crate) fn is_host_thread() -> bool {
     IS_HOST_THREAD.get()
 }
 
+pub(crate) const FORKED: &str =
+    "the host was opened before this process was forked: open another one";
+
+/// Fails in a child of `process`, where a thread of the parent may have left any lock held.
+pub(crate) fn check_process(process: u32) -> Result<(), Error> {
+    if process == raftcore_log::this_process() { Ok(()) } else { Err(Error::misuse(FORKED)) }
+}
+
 /// Fails on a host thread, where a blocking call would deadlock.
 pub(crate) fn check_may_wait() -> Result<(), Error> {
     if is_host_thread() {

@@ -6,7 +6,7 @@ use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
-use crate::calls::{Answer, Callback, check_may_wait, for_pending, lock, number_of};
+use crate::calls::{Answer, Callback, check_may_wait, check_process, for_pending, lock, number_of};
 use crate::runtime::Link;
 
 /// An answer that is still to come: wait for it, or await it.
@@ -37,6 +37,8 @@ impl Drop for Place {
 }
 
 struct Shared<T> {
+    /// The process that made the call. No answer reaches a forked child.
+    process: u32,
     state: Mutex<State<T>>,
     answered: Condvar,
 }
@@ -60,7 +62,8 @@ impl<T: Send + 'static> Pending<T> {
     /// Returns a pending answer, and the callback that completes it.
     pub(crate) fn new() -> (Self, Callback<T>) {
         let state = Mutex::new(State { answer: None, waker: None, undo: None });
-        let shared = Arc::new(Shared { state, answered: Condvar::new() });
+        let process = raftcore_log::this_process();
+        let shared = Arc::new(Shared { process, state, answered: Condvar::new() });
         let pending = Self { shared: shared.clone(), place: Place(AssertUnwindSafe(None)) };
         let callback = move |answer| {
             let mut state = lock(&shared.state);
@@ -100,8 +103,9 @@ impl<T: Send + 'static> Pending<T> {
     ///
     /// # Errors
     /// That of the call; [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) inside a state machine or
-    /// a callback.
+    /// a callback, and in a process that was forked after the call.
     pub fn wait(mut self) -> Answer<T> {
+        check_process(self.shared.process)?;
         let mut state = lock(&self.shared.state);
         if state.answer.is_none() {
             check_may_wait()?;
@@ -129,6 +133,7 @@ impl<T> Future for Pending<T> {
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Answer<T>> {
         let Self { shared, place } = self.get_mut();
+        check_process(shared.process)?;
         let mut state = lock(&shared.state);
         match state.answer.take() {
             Some(answer) => {
@@ -145,7 +150,8 @@ impl<T> Future for Pending<T> {
 
 impl<T> std::fmt::Debug for Pending<T> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let is_answered = lock(&self.shared.state).answer.is_some();
+        let is_answered = check_process(self.shared.process).is_err()
+            || lock(&self.shared.state).answer.is_some();
         f.debug_struct("Pending").field("is_answered", &is_answered).finish_non_exhaustive()
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-use crate::calls::{Answer, Callback, check_may_wait, for_pending, lock};
+use crate::calls::{Answer, Callback, check_may_wait, check_process, for_pending, lock};
 use crate::engine::{CommandKind, session_command};
 use crate::error::{Error, ErrorKind};
 use crate::group::Group;
@@ -23,6 +23,7 @@ const REPEAT_WITHIN: u64 = 100_000;
 pub struct Session {
     group: Group,
     id: u64,
+    process: u32,
     sent: Arc<Mutex<Sent>>,
 }
 
@@ -59,7 +60,7 @@ impl Sent {
 
 impl Session {
     pub(crate) fn new(group: Group, id: u64) -> Self {
-        Self { group, id, sent: Arc::default() }
+        Self { group, id, process: raftcore_log::this_process(), sent: Arc::default() }
     }
 
     /// Replicates a command. Returns its number in the session, for [`repeat`](Self::repeat), and
@@ -80,6 +81,10 @@ impl Session {
 
     /// As [`propose`](Self::propose). The answer goes to a callback, on a thread of the host.
     pub fn propose_with(&self, command: impl AsRef<[u8]>, callback: Callback) -> u64 {
+        if let Err(error) = check_process(self.process) {
+            callback(Err(error));
+            return 0;
+        }
         let mut sent = lock(&self.sent);
         sent.last += 1;
         let number = sent.last;
@@ -106,6 +111,9 @@ impl Session {
 
     /// As [`repeat`](Self::repeat). The answer goes to a callback, on a thread of the host.
     pub fn repeat_with(&self, number: u64, command: impl AsRef<[u8]>, callback: Callback) {
+        if let Err(error) = check_process(self.process) {
+            return callback(Err(error));
+        }
         let mut sent = lock(&self.sent);
         let acknowledged = (1..=sent.last).contains(&number).then(|| sent.on_sent(number));
         drop(sent);

@@ -1,7 +1,7 @@
 //! The default receiver of events. It writes to standard error only where that is safe.
 
 use std::collections::BTreeMap;
-use std::io::{self, Write};
+use std::io;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
@@ -44,8 +44,26 @@ pub(crate) fn receiver(host: u64) -> OnEvent {
 pub(crate) fn write_line(line: &str) {
     if is_usable() {
         // One write keeps the line whole. A failure cannot be reported anywhere.
-        let _ = io::stderr().write_all(format!("raftcore: {line}\n").as_bytes());
+        write(format!("raftcore: {line}\n").as_bytes());
     }
+}
+
+/// Writes without the lock of `Stderr`, which a child that is forked meanwhile would find locked.
+#[cfg(unix)]
+fn write(mut bytes: &[u8]) {
+    use rustix::io::{retry_on_intr, write};
+
+    while let Ok(written @ 1..) = retry_on_intr(|| write(io::stderr(), bytes)) {
+        bytes = bytes.get(written..).unwrap_or_default();
+        if bytes.is_empty() {
+            return;
+        }
+    }
+}
+
+#[cfg(not(unix))]
+fn write(bytes: &[u8]) {
+    let _ = io::Write::write_all(&mut io::stderr(), bytes);
 }
 
 #[cfg(unix)]

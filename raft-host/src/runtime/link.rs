@@ -16,7 +16,7 @@ use super::pool::Pool;
 use super::single::Single;
 use super::task::Task;
 use super::tls::Expiry;
-use crate::calls::{Call, Callback, Calls, lock};
+use crate::calls::{Call, Callback, Calls, FORKED, lock};
 use crate::engine::{Ask, Board, Done, Operation, OperationKind, Request};
 use crate::error::Error;
 use crate::event::Event;
@@ -25,8 +25,6 @@ use crate::metrics::Metrics;
 use crate::options::Options;
 use crate::status::Status;
 use crate::testing::Port;
-
-const FORKED: &str = "the host was opened before this process was forked: open another one";
 
 pub(crate) struct Link {
     pub(crate) host: u64,

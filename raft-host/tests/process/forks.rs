@@ -1,12 +1,12 @@
-//! A forked worker that never touches the host keeps nothing of it.
+//! A forked worker keeps nothing of the host, and never waits for it.
 
 use std::io::{self, PipeWriter, Read};
 use std::net::TcpStream;
 use std::os::fd::AsRawFd;
 use std::os::unix::net::UnixStream;
 
-use raftcore_host::Host;
 use raftcore_host::control::Contact;
+use raftcore_host::{ErrorKind, Host};
 
 use crate::in_own_process;
 use crate::support::{Cluster, TIMEOUT, wait_for};
@@ -18,6 +18,8 @@ fn fork(child: impl FnOnce() -> i32) -> libc::pid_t {
         let id = libc::fork();
         assert!(id >= 0);
         if id == 0 {
+            // A child that hangs is killed.
+            libc::alarm(60);
             libc::_exit(child());
         }
         id
@@ -118,5 +120,22 @@ fn a_worker_keeps_its_own_files_when_it_forks() {
         });
         assert_eq!(exit_status(worker), 0);
         assert_eq!(cluster.group(1).propose("a"), Ok(b"0".to_vec()));
+    });
+}
+
+#[test]
+fn a_worker_does_not_wait_for_the_calls_of_its_parent() {
+    in_own_process(|| {
+        let cluster = Cluster::started(&[1]);
+        let group = cluster.group(1);
+        let session = group.session().unwrap();
+        let pending = group.wait_for_newer_async(u64::MAX - 1);
+        let worker = fork(|| {
+            // Without a number, the command has not taken the session's lock.
+            let (number, answer) = session.propose("a");
+            let kinds = [pending.wait().err(), answer.err()].map(|it| it.map(|it| it.kind));
+            i32::from((number, kinds) != (0, [Some(ErrorKind::Misuse); 2]))
+        });
+        assert_eq!(exit_status(worker), 0);
     });
 }
