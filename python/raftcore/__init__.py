@@ -8,7 +8,6 @@ Below it, `RawNode` decides and does no I/O: tell it what happens, and do what i
 whole clusters.
 """
 
-import os
 from collections.abc import Sequence
 
 from ._codec import Codec
@@ -98,7 +97,6 @@ from ._raftcore import (
     StorageFolder,
     StorageResponse,
     __version__,
-    _after_fork,
 )
 from ._replicated import ReplicatedObject, replicated
 from ._snapshots import SnapshotWriter
@@ -208,8 +206,6 @@ def _settle() -> None:
         if isinstance(thing, type) and thing.__module__ != "raftcore":
             thing.__module__ = "raftcore"
     Sequence.register(Entries)  # pyright: ignore
-    if hasattr(os, "register_at_fork"):
-        os.register_at_fork(after_in_child=_after_fork)
 
 
 _settle()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import os
 from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
 from os import PathLike
@@ -377,16 +378,16 @@ class Host:
         self._open = partial(_host.Host, path, **options)
         self._host: _host.Host | None = None
         self._loop: asyncio.AbstractEventLoop | None = None
-        self._mailbox = _Mailbox()
+        self._process = os.getpid()
+        self._mailbox: _Mailbox
 
     async def __aenter__(self) -> Self:
         host, is_cancelled = await _to_the_end(self._open)
         if is_cancelled:
             await _to_the_end(host.close)
             raise asyncio.CancelledError
-        if self._loop is not None:
-            # The mailbox of an earlier `async with` belongs to the loop of that time.
-            self._mailbox = _Mailbox()
+        # A mailbox belongs to one loop, and so to one process.
+        self._mailbox, self._process = _Mailbox(), os.getpid()
         self._host = host
         self._loop = asyncio.get_running_loop()
         try:
@@ -456,7 +457,8 @@ class Host:
 
     async def close(self) -> None:
         """Hand leadership over and close the host, also when this task is cancelled."""
-        if self._host is None or self._loop is None:
+        # A forked child shares the loop's selector with its parent, and must not change it.
+        if self._host is None or self._loop is None or self._process != os.getpid():
             return
         try:
             _, is_cancelled = await _to_the_end(self._host.close)

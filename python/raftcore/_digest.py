@@ -13,6 +13,7 @@ from typing import Any
 
 from ._codec import Codec
 from ._parts import _CONTAINERS, _IMMUTABLE, _attributes
+from ._saving import saved_state
 from ._state_machine import StateMachine
 
 _LONGEST_TEXT = 100
@@ -24,7 +25,7 @@ def digest_of(machine: StateMachine) -> bytes | None:
     if value is None:
         if type(machine).save_to is not StateMachine.save_to:
             return None
-        value = machine.save()
+        value = saved_state(machine)
     if type(value) is bytes:
         # A member in another language has the same ones.
         return value

@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import atexit
 import contextlib
-import os
-import sys
 import time
 
 from ._errors import RaftError
-from ._host_native import _before_exit, _Host
+from ._exit import open_hosts
+from ._host_native import _Host
 from ._openings import Openings, check_arguments
 from ._replicated import ReplicatedObject
 from ._state_machine import StateMachine, check_not_async, log_failure, log_warning
@@ -29,6 +27,8 @@ if TYPE_CHECKING:
 
 def _receiver(id: int, on_event: Callable[[HostEvent], object] | None) -> Callable[..., None]:
     """Make the function that gets a host's events. It does not refer to the host."""
+    import logging  # noqa: PLC0415
+
     if on_event is not None and not callable(on_event):
         raise TypeError(f"argument 'on_event' must be callable, not {type(on_event).__name__}")
     if on_event is not None:
@@ -55,13 +55,8 @@ def _receiver(id: int, on_event: Callable[[HostEvent], object] | None) -> Callab
         if event.kind == "waits" and event.voters and is_news(event.voters):
             # Without this line a first start that lacks a member looks like a hang.
             levels["waits"] = 30
-        # Importing logging takes longer than importing raftcore. A program that did not import it
-        # has not configured it either, and would see nothing below a warning.
-        if event.kind in levels or "logging" in sys.modules:
-            import logging  # noqa: PLC0415
-
-            level = levels.get(event.kind, logging.INFO)
-            logging.getLogger("raftcore").log(level, "host %d: %s", id, event)
+        level = levels.get(event.kind, logging.INFO)
+        logging.getLogger("raftcore").log(level, "host %d: %s", id, event)
         if on_event is None:
             return
         try:
@@ -73,27 +68,6 @@ def _receiver(id: int, on_event: Callable[[HostEvent], object] | None) -> Callab
                 log_failure(error, "on_event failed; this exception is logged once a minute")
 
     return receive
-
-
-# The hosts of this process that are to be closed before the interpreter ends.
-_open: set[_Host] = set()
-
-
-def _close_all() -> None:
-    """Close the hosts that the program has left open: their threads must not outlive Python."""
-    for native in tuple(_open):
-        try:
-            native.close()
-        except RaftError as error:
-            # Python would abort when it meets the thread that hangs.
-            sys.stderr.write(f"raftcore: {error}: the process ends here\n")
-            sys.stdout.flush()
-            sys.stderr.flush()
-            os._exit(1)
-    _before_exit()
-
-
-atexit.register(_close_all)
 
 
 class Host:
@@ -164,12 +138,15 @@ class Host:
         given = {name: value for name, value in locals().copy().items() if value is not None}
         for name in ("self", "path", "id", "members", "on_event"):
             given.pop(name, None)
+        # A child that is forked while a thread of the host imports a module could never import it.
+        for module in ("logging", "raftcore._bytecode"):
+            __import__(module)
         self.id: int = id
         self._path = path
         self._native: _Host | None = None
         self._native = _Host(path, id, members, _receiver(id, on_event), given)
         self._openings = Openings(self._native)
-        _open.add(self._native)
+        open_hosts.add(self._native)
 
     @property
     def address(self) -> str:
@@ -231,7 +208,7 @@ class Host:
         """
         self._get().close()
         self._openings.clear()
-        _open.discard(self._get())
+        open_hosts.discard(self._get())
 
     def _get(self) -> _Host:
         assert self._native is not None

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import threading
 from collections.abc import Callable
 from concurrent.futures import Future
@@ -29,6 +30,7 @@ class LeaderWork:
     def __init__(self, group: Group[Any], work: Callable[[int, threading.Event], object]) -> None:
         check_not_async("argument 'work'", work, "use `def`, or the host of raftcore.aio")
         self._work = work
+        self._process = os.getpid()
         self._is_closed = threading.Event()
         # What the watching thread has to do. It waits here, so that `close` can wake it.
         self._tasks: SimpleQueue[Callable[[], None]] = SimpleQueue()
@@ -81,6 +83,8 @@ class LeaderWork:
 
     def close(self) -> None:
         """Tell the work to stop, and wait until it has returned, unless the work calls this."""
+        if self._process != os.getpid():
+            return
         self._is_closed.set()
         self._tasks.put(lambda: None)
         if threading.current_thread() is not self._worker:

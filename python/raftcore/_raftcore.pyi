@@ -98,7 +98,6 @@ __all__ = [
     "_SnapshotReader",
     "_SnapshotWriter",
     "__version__",
-    "_after_fork",
     "_before_exit",
     "_config_defaults",
     "_decode",
@@ -115,7 +114,6 @@ __all__ = [
 
 __version__: Final[str]
 
-def _after_fork() -> None: ...
 def _config_defaults() -> Config: ...
 def _numbered_names() -> dict[str, list[str]]: ...
 def _run_tool(words: list[str]) -> int: ...

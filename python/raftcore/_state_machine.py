@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import io
 from types import CodeType
 
 from ._codec import Codec
 from ._host_native import _decode, _encode_state
+from ._saving import check_has_run, saved_state
 
 # typing takes longer to import than everything else here.
 TYPE_CHECKING = False
@@ -14,9 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from typing import Any, BinaryIO, ClassVar
 
-    from typing_extensions import Buffer
-
-    from ._host_native import At, _SnapshotInput, _SnapshotOutput
+    from ._host_native import At
 
 
 class StateMachine:
@@ -24,7 +22,8 @@ class StateMachine:
 
     All members apply the same commands in the same order. So `apply` must depend on nothing else:
     no clock, no randomness, no order of a set, no files that others do not have. The host calls one
-    method at a time, in threads of its own, where calls on the host fail.
+    method at a time, in threads of its own, where calls on the host fail. Each call begins with
+    no context variables, and so with the default context of `decimal`.
 
     Commands, results and snapshots are plain values: None, bool, int, float, str, bytes, and lists,
     tuples, dicts and sets of them. Both sides have a copy. `bytes` stay as they are, so that
@@ -54,7 +53,10 @@ class StateMachine:
         raise NotImplementedError
 
     def save(self) -> Any:
-        """Return the whole state. Commands wait meanwhile; see `freeze`."""
+        """Return the whole state. Commands wait meanwhile; see `freeze`.
+
+        If it has no `return`, the snapshot fails and the log is kept.
+        """
         raise NotImplementedError
 
     def restore(self, snapshot: Any) -> None:
@@ -62,8 +64,11 @@ class StateMachine:
         raise NotImplementedError
 
     def save_to(self, file: BinaryIO) -> None:
-        """Write the whole state to a file object, in the place of `save`."""
-        state = self.save()
+        """Write the whole state to a file object, in the place of `save`.
+
+        The file is closed when this returns, as is that of `restore_from`.
+        """
+        state = saved_state(self)
         data, copied = _encode_state(state, codec=self._raftcore_codec)
         if copied is not None:
             _warn_of_copy(self, copied)
@@ -73,7 +78,9 @@ class StateMachine:
 
     def restore_from(self, file: BinaryIO) -> None:
         """Read what `save_to` wrote, in the place of `restore`."""
-        self.restore(_decode(file.read(), codec=self._raftcore_codec))
+        restore: Callable[[Any], object] = self.restore
+        result = restore(_decode(file.read(), codec=self._raftcore_codec))
+        check_has_run(f"{type(self).__qualname__}.restore", result)
 
     def freeze(self) -> Callable[[BinaryIO], object] | None:
         """Return a point-in-time copy of the state, which is written while commands go on.
@@ -148,6 +155,7 @@ def supported_version(machine: StateMachine) -> int:
         return 1
     if version > 1:
         check_not_async(f"{type(machine).__qualname__}.on_version", machine.on_version)
+        check_not_generator(f"{type(machine).__qualname__}.on_version", machine.on_version)
     return version
 
 
@@ -232,60 +240,33 @@ def check(machine: object) -> None:
         own -= _TIMERS
     for name in sorted(own):
         check_not_async(f"{kind.__qualname__}.{name}", getattr(machine, name))
+        # A snapshot fails with a generator of these, and loses nothing.
+        if name not in ("save", "save_to", "freeze"):
+            check_not_generator(f"{kind.__qualname__}.{name}", getattr(machine, name))
 
 
+_CO_GENERATOR = 0x20
 _CO_COROUTINE = 0x80
+_CO_ITERABLE_COROUTINE = 0x100
+_CO_ASYNC_GENERATOR = 0x200
 
 
 def check_not_async(name: str, function: object, cure: str = "use `def`") -> None:
     """Refuse a coroutine function where a thread calls it: its body would never run."""
+    if _has_flag(function, _CO_COROUTINE):
+        raise TypeError(f"{name} runs in a thread, so it cannot be `async def`: {cure}")
+
+
+def check_not_generator(name: str, function: object) -> None:
+    """Refuse a generator function: its body would never run."""
+    is_awaitable = _has_flag(function, _CO_ITERABLE_COROUTINE)
+    if _has_flag(function, _CO_GENERATOR | _CO_ASYNC_GENERATOR) and not is_awaitable:
+        raise TypeError(f"{name} contains `yield`, so a call does not run it: use `return`")
+
+
+def _has_flag(function: object, flags: int) -> bool:
     # Not inspect.iscoroutinefunction: that module is slow to import, and a program that has dropped
     # its privileges may no longer be able to.
     function = getattr(function, "func", function)  # Of a functools.partial.
     codes = (getattr(it, "__code__", None) for it in (function, type(function).__call__))
-    if any(isinstance(code, CodeType) and code.co_flags & _CO_COROUTINE for code in codes):
-        raise TypeError(f"{name} runs in a thread, so it cannot be `async def`: {cure}")
-
-
-class _Input(io.RawIOBase):
-    """A snapshot that is being read."""
-
-    def __init__(self, native: _SnapshotInput) -> None:
-        super().__init__()
-        self._native = native
-        self._rest = memoryview(b"")
-
-    def readable(self) -> bool:
-        return True
-
-    def readinto(self, buffer: Buffer, /) -> int:
-        if not self._rest:
-            self._rest = memoryview(self._native.read())
-        out = memoryview(buffer).cast("B")
-        part, self._rest = self._rest[: len(out)], self._rest[len(out) :]
-        out[: len(part)] = part
-        return len(part)
-
-
-class _Output(io.RawIOBase):
-    """A snapshot that is being written."""
-
-    def __init__(self, native: _SnapshotOutput) -> None:
-        super().__init__()
-        self._native = native
-
-    def writable(self) -> bool:
-        return True
-
-    def write(self, data: Buffer, /) -> int:
-        return self._native.write(data)
-
-
-def open_input(native: _SnapshotInput) -> io.BufferedReader:
-    """Return a file object for `StateMachine.restore_from`."""
-    return io.BufferedReader(_Input(native), 1 << 18)
-
-
-def open_output(native: _SnapshotOutput) -> io.BufferedWriter:
-    """Return a file object for `StateMachine.save_to`."""
-    return io.BufferedWriter(_Output(native), 1 << 18)
+    return any(isinstance(code, CodeType) and code.co_flags & flags for code in codes)

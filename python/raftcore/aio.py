@@ -56,6 +56,7 @@ from . import (
 from ._aio_host import Group, Host, Session, replicated, restore_backup
 from ._node_log import NodeLog
 from ._reads import Reads
+from ._state_machine import check_not_generator
 
 if TYPE_CHECKING:
     from types import TracebackType
@@ -237,6 +238,8 @@ class Node:
             raise ValueError("tick_seconds must be above zero")
         if config.async_storage_writes:
             raise ValueError("this node persists by Ready and advance")
+        check_not_generator("argument 'apply'", apply)
+        check_not_generator("argument 'restore'", restore)
         self._config = config
         self._log = NodeLog(config, storage)
         self._transport = transport

@@ -58,13 +58,14 @@ impl DurableStorage {
     }
 
     /// What a node reads from, unless another one does already.
-    pub(crate) fn take(&self) -> Option<Arc<GroupReader>> {
+    pub(crate) fn take(&self) -> PyResult<Option<Arc<GroupReader>>> {
+        self.folder.check_process()?;
         let folder = Arc::clone(&self.folder);
-        folder.take_group(self.id).then(|| {
+        Ok(folder.take_group(self.id).then(|| {
             let (waits, lacks) = (AtomicBool::new(false), AtomicBool::new(false));
             let memberships = Arc::clone(&self.memberships);
             Arc::new(GroupReader { folder, id: self.id, waits, lacks, memberships })
-        })
+        }))
     }
 
     fn run<T: Send>(

@@ -11,15 +11,15 @@ use raftcore_log::{ErrorKind, Folder, Options};
 
 use crate::durable::DurableStorage;
 use crate::errors::{exception, guarded, plain, storage_in};
+use crate::fork::{check_process, this_process};
 use crate::log::log_lines;
-use crate::node::forks;
 use crate::values::{self, Many};
 
 /// An open folder. All Python objects that belong to it share this one.
 pub(crate) struct OpenFolder {
     path: PathBuf,
     /// In which process it was opened, counted in forks.
-    process: u64,
+    process: u32,
     /// `None` once it is closed.
     folder: Mutex<Option<Folder>>,
     /// The groups that nodes read from.
@@ -40,7 +40,7 @@ impl OpenFolder {
             Some(Arc::new(move |line: &str| lock(&kept).push((Level::Warn, line.to_owned()))));
         let opened = Self {
             path,
-            process: forks(),
+            process: this_process(),
             folder: Mutex::new(None),
             taken: Mutex::new(BTreeSet::new()),
             lines,
@@ -60,7 +60,11 @@ impl OpenFolder {
     /// Whether this process was forked after the folder was opened. Another thread of the parent
     /// may have held any lock at that moment, so nothing here can be used.
     pub(crate) fn is_foreign(&self) -> bool {
-        self.process != forks()
+        self.process != this_process()
+    }
+
+    pub(crate) fn check_process(&self) -> PyResult<()> {
+        check_process(self.process, "storage")
     }
 
     /// Runs a call on the folder. It may wait for the disk, so the interpreter's lock is released.
@@ -69,10 +73,7 @@ impl OpenFolder {
         py: Python<'_>,
         act: impl Send + FnOnce(Folder) -> Result<T, StorageError>,
     ) -> PyResult<T> {
-        if self.is_foreign() {
-            let text = "this storage was opened before a fork and belongs to the parent process";
-            return Err(plain("ForkedError", text));
-        }
+        self.check_process()?;
         let folder = self.get().ok_or_else(|| plain("ClosedError", "this storage is closed"))?;
         guarded(|| {
             let result = py.detach(|| act(folder));

@@ -16,6 +16,7 @@ mod config;
 mod durable;
 mod entry;
 mod folder;
+mod fork;
 mod host;
 mod lazy;
 mod log;
@@ -78,7 +79,7 @@ mod _raftcore {
     #[pymodule_export]
     use crate::message::Message;
     #[pymodule_export]
-    use crate::node::{_after_fork, RawNode};
+    use crate::node::RawNode;
     #[pymodule_export]
     use crate::ready::{Ready, StorageAppend, StorageApply, StorageResponse};
     #[pymodule_export]
@@ -98,4 +99,11 @@ mod _raftcore {
     #[pymodule_export]
     #[allow(non_upper_case_globals, reason = "its name in Python")]
     const __version__: &str = env!("CARGO_PKG_VERSION");
+
+    #[pymodule_init]
+    #[allow(clippy::unnecessary_wraps, reason = "PyO3 wants this type")]
+    fn init(_module: &pyo3::Bound<'_, pyo3::types::PyModule>) -> pyo3::PyResult<()> {
+        crate::fork::register_handlers();
+        Ok(())
+    }
 }

@@ -23,6 +23,7 @@ use crate::durable::GroupReader;
 use crate::entry::Entry;
 use crate::enums::SnapshotStatus;
 use crate::errors::{guarded, not_leader, panic_text, plain, raise, replaced};
+use crate::fork::this_process;
 use crate::log::Lines;
 use crate::message::message as decoded;
 use crate::ready::{Contents, Ready, StorageResponse};
@@ -43,7 +44,7 @@ pub(crate) struct RawNode {
     /// Identifies the node within the process, to recognize a Ready of another node.
     serial: u64,
     /// In which process it was made, counted in forks.
-    process: u64,
+    process: u32,
     state: Mutex<Option<State>>,
     /// The thread that is inside, so that it cannot come in twice; zero when there is none.
     inside: AtomicUsize,
@@ -66,18 +67,6 @@ struct State {
 static PAYLOAD: Bytes = Bytes::new();
 
 static SERIAL: AtomicU64 = AtomicU64::new(1);
-static FORKS: AtomicU64 = AtomicU64::new(0);
-
-/// How many forks this process comes after.
-pub(crate) fn forks() -> u64 {
-    FORKS.load(Ordering::Relaxed)
-}
-
-/// Called in the child after a fork.
-#[pyfunction]
-pub(crate) fn _after_fork() {
-    FORKS.fetch_add(1, Ordering::Relaxed);
-}
 
 /// A number that no other living thread has.
 fn this_thread() -> usize {
@@ -183,7 +172,7 @@ impl RawNode {
     }
 
     fn enter(&self, py: Python<'_>) -> PyResult<MutexGuard<'_, Option<State>>> {
-        if self.process != forks() {
+        if self.process != this_process() {
             let text = "this node was made before a fork and belongs to the parent process: \
                         two of it would vote twice";
             return Err(plain("ForkedError", text));
@@ -247,7 +236,7 @@ impl RawNode {
         Ok(Self {
             id: config.id,
             serial: SERIAL.fetch_add(1, Ordering::Relaxed),
-            process: forks(),
+            process: this_process(),
             state: Mutex::new(Some(State { node, outstanding: None })),
             inside: AtomicUsize::new(0),
             lines,

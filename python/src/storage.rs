@@ -251,7 +251,7 @@ impl Backend {
             return Ok(Self::Memory(shared));
         }
         if let Ok(durable) = object.cast::<DurableStorage>() {
-            return durable.get().take().map(Self::Durable).ok_or_else(|| {
+            return durable.get().take()?.map(Self::Durable).ok_or_else(|| {
                 let text = "this DurableStorage belongs to another node, which is not closed";
                 exception(object.py(), "UsageError", (text,))
             });

@@ -393,3 +393,13 @@ async def test_the_applied_index_is_right_while_apply_waits():
         await asyncio.gather(watch(node), node.propose_many([b"x"] * 100))
     assert len({last for _, last in pairs}) > 50
     assert all(applied == last for applied, last in pairs if last >= first)
+
+
+@pytest.mark.parametrize("name", ["apply", "restore"])
+def test_a_callback_that_is_a_generator_is_refused(name):
+    def lazy(argument):
+        yield
+
+    options = {"storage": raft.MemoryStorage(voters=[1]), "apply": print, name: lazy}
+    with pytest.raises(TypeError, match=f"'{name}' contains `yield`"):
+        raft_threading.Node(raft.Config(id=1), **options).start().close()

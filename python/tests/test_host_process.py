@@ -38,14 +38,14 @@ def start(members={1: "127.0.0.1:0"}, **options):
 """
 
 
-def run(tmp_path, program, seconds=60):
+def run(tmp_path, program, seconds=60, prefix=""):
     """Run the program to its end, which must come in time."""
     command = [
         sys.executable,
         "-X",
         "dev",
         "-c",
-        PROGRAM + textwrap.dedent(program),
+        prefix + PROGRAM + textwrap.dedent(program),
         tmp_path / "1",
     ]
     return subprocess.run(
@@ -115,8 +115,69 @@ def test_a_state_machine_that_hangs_does_not_hold_the_program(tmp_path, command)
             print("unknown", flush=True)
         """
     result = run(tmp_path, program)
-    assert (result.returncode, result.stdout) == (1, "unknown\n"), result.stderr
+    assert (result.returncode, result.stdout) == (0, "unknown\n"), result.stderr
     assert "the host is not closed yet: a state machine, " in result.stderr
+
+
+# The state machine runs on while the interpreter ends, for which `Slow` gives it time.
+EXIT_DURING = """
+    import atexit, contextlib
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+    class Slow:
+        def __del__(self, sleep=time.sleep):
+            sleep(0.1)
+    def work(*arguments):
+        has_begun.set()
+        while True:
+            time.sleep(0.001)
+    def call():
+        with contextlib.suppress(raftcore.RaftError):
+            {call}
+    has_begun, slow, file = threading.Event(), Slow(), open("file", "w")
+    file.write("flushed")
+    host, group = start()
+    group.propose(1)
+    Sum.save = work
+    threading.Thread(target=call, daemon=True).start()
+    has_begun.wait()
+    {before_exit}
+    sys.exit(7)
+"""
+EARLY_HANDLER = "import atexit; atexit.register(print, 'cleaned up')\n"
+
+
+def test_an_exit_during_a_long_save_does_the_clean_up_of_the_program(tmp_path):
+    program = EXIT_DURING.format(call="group.snapshot()", before_exit="")
+    result = run(tmp_path, program, prefix=EARLY_HANDLER)
+    assert (result.returncode, result.stdout) == (7, "cleaned up\n"), result.stderr
+    assert (tmp_path / "file").read_text() == "flushed"
+
+
+@pytest.mark.parametrize("call", ["group.snapshot()", "group.read(work)"])
+def test_ctrl_c_while_the_exit_waits_for_a_host_ends_the_program_in_order(tmp_path, call):
+    interrupt = """
+    def interrupt():
+        while not host._native.is_closed:
+            time.sleep(0.001)
+        os.kill(os.getpid(), signal.SIGINT)
+    threading.Thread(target=interrupt, daemon=True).start()
+    """
+    program = EXIT_DURING.format(call=call, before_exit=interrupt)
+    result = run(tmp_path, program, prefix=EARLY_HANDLER)
+    assert (result.returncode, result.stdout) == (7, "cleaned up\n"), result.stderr
+    assert (tmp_path / "file").read_text() == "flushed"
+
+
+def test_a_late_exit_handler_opens_a_host(tmp_path):
+    prefix = "import atexit; atexit.register(lambda: last_words())\n"
+    program = """
+        def last_words():
+            host, group = start()
+            with host:
+                print(group.propose(2))
+        """
+    result = run(tmp_path, program, prefix=prefix)
+    assert (result.stdout, result.stderr) == ("2\n", "")
 
 
 DURING_CLOSE = {
@@ -228,6 +289,101 @@ def test_after_a_fork_calls_fail_and_the_parent_goes_on(tmp_path):
         """
     result = run(tmp_path, program)
     assert result.stdout == "7 2\n", result.stderr
+
+
+FORKS = """
+import asyncio, contextlib, warnings
+from raftcore import aio
+warnings.simplefilter("ignore", DeprecationWarning)
+
+def exit_code(child):  # A child that hangs is killed.
+    killer = threading.Timer(20, os.kill, (child, signal.SIGKILL))
+    killer.start()
+    status = os.waitpid(child, 0)[1]
+    killer.cancel()
+    return os.waitstatus_to_exitcode(status)
+"""
+
+
+def test_children_that_are_forked_during_reads_do_not_hang(tmp_path):
+    program = """
+        async def read():
+            async with aio.Host(sys.argv[1], id=1, members={1: "127.0.0.1:0"}) as host:
+                group = await host.group(Sum())
+                while not is_done.is_set():
+                    await asyncio.gather(*(group.read(Sum.save) for _ in range(200)))
+                    has_begun.set()
+        sys.setswitchinterval(0.0001)
+        has_begun, is_done = threading.Event(), threading.Event()
+        threading.Thread(target=asyncio.run, args=(read(),)).start()
+        has_begun.wait()
+        print(any(exit_code(os.fork() or os._exit(0)) for _ in range(200)))
+        is_done.set()
+        """
+    result = run(tmp_path, program, prefix=FORKS)
+    assert result.stdout == "False\n", result.stderr
+
+
+def test_a_fork_handler_that_is_older_than_the_import_does_not_wait_for_the_host(tmp_path):
+    program = """
+        host, group = start()
+        print(exit_code(os.fork() or os._exit(0)), group.propose(1))
+        """
+    hook = "import os; os.register_at_fork(after_in_child=lambda: group.propose(1))\n"
+    result = run(tmp_path, program, prefix=hook + FORKS)
+    assert result.stdout == "0 1\n", result.stderr
+    assert "ForkedError" in result.stderr
+
+
+def test_a_child_leaves_the_asyncio_host_of_its_parent_and_opens_its_own(tmp_path):
+    program = """
+        async def use(host):
+            async with host:
+                return await (await host.group(Sum())).propose(5)
+        async def main():
+            async with aio.Host(sys.argv[1], id=1, members=members) as host:
+                group = await host.group(Sum())
+                if not (child := os.fork()):
+                    return None
+                print(exit_code(child), await group.propose(1), flush=True)
+        parent, members = os.getpid(), {1: "127.0.0.1:0"}
+        own = aio.Host("own", id=1, members=members)
+        with contextlib.closing(asyncio.SelectorEventLoop(selectors.PollSelector())) as loop:
+            loop.run_until_complete(main())
+        if os.getpid() != parent:
+            sys.exit(asyncio.run(use(own)))
+        """
+    result = run(tmp_path, program, prefix="import selectors\n" + FORKS)
+    assert result.stdout == "5 1\n", result.stderr
+
+
+def test_a_child_that_returns_from_a_callback_ends(tmp_path):
+    program = """
+        host, group = start()
+        print(exit_code(group.read(lambda _: os.fork())), group.propose(1))
+        """
+    result = run(tmp_path, program, prefix=FORKS)
+    assert result.stdout == "1 1\n", result.stderr
+
+
+def test_a_child_cannot_write_the_snapshot_of_its_parent(tmp_path):
+    program = """
+        def save_to(self, file):
+            if not (child := os.fork()):
+                try:
+                    while True:
+                        file.write(bytes(1 << 20))
+                except raftcore.ForkedError:
+                    os._exit(3)
+            print(exit_code(child))
+            file.write(b"state")
+        Sum.save_to = save_to
+        host, group = start(timeout=50)
+        group.propose(1)
+        group.snapshot()
+        """
+    result = run(tmp_path, program, prefix=FORKS)
+    assert result.stdout == "3\n", result.stderr
 
 
 @pytest.mark.parametrize(

@@ -16,6 +16,7 @@ import sys
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from contextvars import Context
 from typing import Any
 
 from .._errors import Rejected
@@ -110,13 +111,15 @@ def main() -> None:
     time.time, time.time_ns = lambda: seconds() + shift, lambda: nanoseconds() + shift * 10**9
     rows: list[tuple[int, str, str, str]] = []
     with contextlib.redirect_stdout(sys.stderr):
-        machine = _load(name)()
+        machine = Context().run(_load(name))
         digest: Callable[[Any], object] | None = digest_name and _load(digest_name)
         in_force = 1
+        # As on a host, each call begins with an empty context.
         for index, when, data, version in history:
             if version > in_force:
-                machine._raftcore_on_version(in_force := version)
-            command, result = _apply(machine, data, At(index, when))
-            state = describe_state(machine, digest) if digest or is_saved_compared else ""
+                Context().run(machine._raftcore_on_version, in_force := version)
+            command, result = Context().run(_apply, machine, data, At(index, when))
+            is_compared = digest or is_saved_compared
+            state = Context().run(describe_state, machine, digest) if is_compared else ""
             rows.append((index, command, result, state))
     print("\n" + ascii(rows))

@@ -6,9 +6,10 @@ import hashlib
 import io
 from collections import deque
 from collections.abc import Callable
-from typing import Any
+from typing import Any, BinaryIO
 
 from .._parts import _attributes, parts
+from .._saving import check_written, saved_state
 from .._state_machine import StateMachine
 
 _SIMPLE = frozenset({type(None), bool, int, float, str, bytes})
@@ -41,17 +42,30 @@ def describe(value: Any, outer: tuple[int, ...] = ()) -> str:
     return f"{kind.__qualname__}({shown})"
 
 
+class _File(io.BytesIO):
+    """Keeps what was written when it is closed, which `save_to` may do itself."""
+
+    data = b""
+
+    def close(self) -> None:
+        if not self.closed:
+            self.data = self.getvalue()
+        super().close()
+
+
 def describe_state(machine: StateMachine, digest: Callable[[Any], object] | None) -> str:
     """Describe the digest of a state, or else what the state machine saves."""
     if digest is not None:
         return describe(digest(machine))
     if type(machine).save_to is StateMachine.save_to:
-        return describe(machine.save())
+        return describe(saved_state(machine))
     if (own := machine.state_digest()) is not None:
         return describe(own)
-    file = io.BytesIO()
-    machine.save_to(file)
-    data = file.getvalue()
+    write: Callable[[BinaryIO], object] = machine.save_to
+    with _File() as file:
+        result = write(file)
+    data = file.data
+    check_written(write, result, is_empty=not data)
     return repr(data) if len(data) <= 1000 else f"SHA-256 {hashlib.sha256(data).hexdigest()}"
 
 

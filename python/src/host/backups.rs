@@ -12,8 +12,9 @@ use raftcore_host::Error;
 
 use super::calls::{SIGNAL_INTERVAL, check_may_wait, raise};
 use super::shared::Shared;
-use super::{arguments, options};
+use super::{arguments, check_process, options};
 use crate::errors::plain as plain_error;
+use crate::fork::this_process;
 
 const CHUNK_BYTES: usize = 1 << 18;
 
@@ -74,8 +75,10 @@ fn start<T: Send + 'static>(
 /// Answers the requests until the call has dropped its stream. Raises what the file or a signal
 /// handler raises.
 fn serve(mut requests: Receiver<Request>, file: &Bound<'_, PyAny>) -> PyResult<()> {
-    let py = file.py();
+    let (py, process) = (file.py(), this_process());
     loop {
+        // The file or a signal handler may have forked.
+        check_process(process)?;
         // A receiver can be sent, but not shared.
         let requests = &mut requests;
         let request = py.detach(move || requests.recv_timeout(SIGNAL_INTERVAL));
@@ -127,7 +130,9 @@ pub(crate) fn _restore_backup(
         let mut from = BufReader::with_capacity(CHUNK_BYTES, stream);
         raftcore_host::restore_backup(&mut from, &folder, id, members)
     })?;
+    let process = this_process();
     let served = serve(requests, file);
+    check_process(process)?;
     // A caller that leaves waits too, until the folder is as it was, and free.
     let restored = finish(file.py(), call, None);
     served.and(restored).map(|it| Restored { group: it.group, index: it.index })

@@ -13,7 +13,7 @@ use super::mailbox::_Mailbox;
 use super::plain::Values;
 use super::shared::Shared;
 use crate::errors::{exception, plain as plain_error};
-use crate::node::forks;
+use crate::fork::{ForkSafe, this_process};
 
 /// How often a call that waits looks for Ctrl-C.
 pub(super) const SIGNAL_INTERVAL: Duration = Duration::from_millis(50);
@@ -71,7 +71,10 @@ impl<T: Send> Waiter<T> {
     /// Waits for the value. Raises what a signal handler raises, such as `KeyboardInterrupt`; the
     /// value is dropped then when it comes.
     fn wait(&self, py: Python<'_>) -> PyResult<T> {
+        let process = this_process();
         loop {
+            // A signal handler may have forked.
+            check_process(process)?;
             match py.detach(|| self.wait_at_most(SIGNAL_INTERVAL)) {
                 Some(value) => return Ok(value),
                 None => py.check_signals()?,
@@ -138,7 +141,7 @@ pub(super) type Outcome = Box<dyn FnOnce(Python<'_>) -> Returned + Send>;
 
 /// Makes the calls of a group or a session.
 pub(super) struct Caller {
-    process: u64,
+    process: u32,
     pub(super) shared: Arc<Shared>,
     /// The host, which would close if nobody had it.
     owner: Py<PyAny>,
@@ -148,7 +151,7 @@ pub(super) struct Caller {
 
 impl Caller {
     pub(super) fn new(shared: Arc<Shared>, owner: Py<PyAny>) -> Self {
-        Self { process: forks(), shared, owner, futures: None }
+        Self { process: this_process(), shared, owner, futures: None }
     }
 
     pub(super) fn clone_ref(&self, py: Python<'_>) -> Self {
@@ -197,12 +200,16 @@ impl Caller {
     ) -> Returned {
         self.check_process()?;
         let shared = Arc::clone(&self.shared);
+        let finish = ForkSafe::new(finish);
         let outcome = move |answer: Result<T, Error>| -> Outcome {
-            Box::new(move |py| finish(py, answer.map_err(|error| raise(py, &error, Some(&shared)))))
+            Box::new(move |py| {
+                finish.into_inner(py)(py, answer.map_err(|error| raise(py, &error, Some(&shared))))
+            })
         };
         if let Some((mailbox, create_future)) = &self.futures {
             let future = create_future.call0(py)?;
-            let (mailbox, waiting) = (mailbox.clone_ref(py), future.clone_ref(py));
+            let mailbox = ForkSafe::new(mailbox.clone_ref(py));
+            let waiting = ForkSafe::new(future.clone_ref(py));
             start(Box::new(move |answer| _Mailbox::put(&mailbox, waiting, outcome(answer))));
             return Ok(future);
         }

@@ -13,6 +13,7 @@ use super::calls::{Caller, Returned};
 use super::mailbox::_Mailbox;
 use super::status::{GroupStatus, Verification};
 use super::{arguments, backups};
+use crate::fork::ForkSafe;
 
 /// The `timeout` of a call, as the program gave it.
 type Timeout<'a, 'py> = Option<&'a Bound<'py, PyAny>>;
@@ -103,14 +104,14 @@ impl Group {
     #[pyo3(signature = (function, *, timeout=None))]
     fn read(&self, function: &Bound<'_, PyAny>, timeout: Timeout<'_, '_>) -> Returned {
         let (py, group) = (function.py(), self.handle(timeout)?);
-        let function = arguments::callable("function", function)?;
+        let function = ForkSafe::new(arguments::callable("function", function)?);
         // The engine's thread may drop this unrun. PyO3 then leaves the references to the next
         // thread that attaches, and does not wait for the interpreter.
         let shared = Arc::clone(&self.caller.shared);
         let read = move || shared.read(&function);
         let shared = Arc::clone(&self.caller.shared);
-        let finish = move |py: Python<'_>, answer: PyResult<PyResult<Vec<u8>>>| {
-            Ok(shared.values.decode(py, &answer??)?.unbind())
+        let finish = move |py: Python<'_>, answer: PyResult<ForkSafe<PyResult<Vec<u8>>>>| {
+            Ok(shared.values.decode(py, &answer?.into_inner(py)?)?.unbind())
         };
         let start = |callback| group.read_fn_with(read, callback);
         self.caller.call_cancellable((py, &group), start, finish)

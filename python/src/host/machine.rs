@@ -14,10 +14,12 @@ use pyo3::prelude::*;
 use pyo3::types::PyBytes;
 use raftcore_host::{ApplyError, At as Place, Frozen, StateMachine};
 
-use super::calls::{enter, lock};
+use super::calls::lock;
+use super::context::{call_back, in_new_context};
 use super::shared::Shared;
-use super::{plain, thread};
+use super::{check_process, plain, thread};
 use crate::buffer::payload;
+use crate::fork::{ForkSafe, this_process};
 
 /// So many chunks of a snapshot wait for the disk, or for Python.
 const CHUNKS: usize = 4;
@@ -45,8 +47,8 @@ impl At {
 }
 
 pub(super) struct Machine {
-    object: Py<PyAny>,
-    apply: Py<PyAny>,
+    object: ForkSafe<Py<PyAny>>,
+    apply: ForkSafe<Py<PyAny>>,
     shared: Arc<Shared>,
     /// The id of the group, for the log. A simulation has none.
     pub(super) group: Option<u64>,
@@ -67,13 +69,13 @@ impl From<Place> for At {
 
 impl Machine {
     pub(super) fn new(object: &Bound<'_, PyAny>, shared: Arc<Shared>) -> PyResult<Self> {
-        let apply = object.getattr("apply")?.unbind();
+        let apply = ForkSafe::new(object.getattr("apply")?.unbind());
         let has_timers = in_python(object.py(), "has_timers", object)?.is_truthy()?;
         let supported = in_python(object.py(), "supported_version", object)?.extract()?;
         shared.values.use_codec_of(object)?;
         shared.set_object(Some(object.clone().unbind()));
         shared.set_format_version(1);
-        let object = object.clone().unbind();
+        let object = ForkSafe::new(object.clone().unbind());
         Ok(Self {
             object,
             apply,
@@ -90,7 +92,7 @@ impl Machine {
         if !self.has_timers {
             return Ok(None);
         }
-        let deadline = self.object.bind(py).call_method0("next_deadline")?;
+        let deadline = in_new_context(py, |_| self.object.bind(py).call_method0("next_deadline"))??;
         let seconds =
             deadline.extract::<Option<f64>>().ok().filter(|it| !it.is_some_and(f64::is_nan));
         let seconds = seconds.ok_or_else(|| {
@@ -137,6 +139,30 @@ impl Machine {
         Err(ApplyError::Failed(self.failed(py, error)))
     }
 
+    /// Applies commands until one fails, and returns whether none has. Each begins with an empty
+    /// context, because members cut the log into different batches. An empty one is used again.
+    fn apply_all(
+        &self,
+        py: Python<'_>,
+        mut commands: &[(&[u8], Place)],
+        results: &mut Vec<Result<Vec<u8>, ApplyError>>,
+    ) -> io::Result<bool> {
+        let mut has_failed = false;
+        while !commands.is_empty() && !has_failed {
+            in_new_context(py, |context| {
+                while let Some((command, at)) = commands.split_off_first() {
+                    let result = self.apply_one(py, command, *at);
+                    has_failed = matches!(result, Err(ApplyError::Failed(_)));
+                    results.push(result);
+                    if has_failed || context.len().ok() != Some(0) {
+                        break;
+                    }
+                }
+            })?;
+        }
+        Ok(!has_failed)
+    }
+
     /// Calls a method whose exception stops this member.
     fn call<T>(
         &self,
@@ -160,9 +186,7 @@ fn attached<T>(
     format_version: u32,
     act: impl FnOnce(Python<'_>) -> io::Result<T>,
 ) -> io::Result<T> {
-    let _inside = enter();
-    let ended = || io::Error::other("the Python interpreter has ended");
-    plain::with_format_version(format_version, || Python::try_attach(act)).ok_or_else(ended)?
+    plain::with_format_version(format_version, || call_back(act))?
 }
 
 impl Drop for Machine {
@@ -184,22 +208,13 @@ impl StateMachine for Machine {
         commands: &[(&[u8], Place)],
         results: &mut Vec<Result<Vec<u8>, ApplyError>>,
     ) {
-        let applied = attached(self.shared.format_version(), |py| {
-            for (command, at) in commands {
-                let result = self.apply_one(py, command, *at);
-                let has_failed = matches!(result, Err(ApplyError::Failed(_)));
-                results.push(result);
-                if has_failed {
-                    return Ok(None);
-                }
-            }
-            self.ask_deadline(py).map_err(|error| io::Error::other(self.failed(py, error)))
-        });
-        match applied {
-            Ok(deadline) => {
-                self.deadline = deadline;
-                thread::keep();
-            }
+        let apply = |py: Python<'_>| match self.apply_all(py, commands, results)? {
+            true => self.ask_deadline(py).map_err(|error| io::Error::other(self.failed(py, error))),
+            false => Ok(None),
+        };
+        let version = self.shared.format_version();
+        match plain::with_format_version(version, || thread::attach(apply)?) {
+            Ok(deadline) => self.deadline = deadline,
             // `next_deadline` has failed, and any of the commands can be the cause. An operator
             // must not be told to skip the wrong one: a failure after all results names none.
             Err(error) if results.len() > 1 => results.push(Err(error.into())),
@@ -225,8 +240,8 @@ impl StateMachine for Machine {
     }
 
     fn save(&self, out: &mut dyn Write) -> io::Result<()> {
-        write_from(out, self.group, self.shared.format_version(), |py, file| {
-            self.object.bind(py).call_method1("save_to", (file,)).map(drop)
+        write_from(out, self.group, self.shared.format_version(), |py| {
+            self.object.bind(py).getattr("save_to")
         })
     }
 
@@ -237,9 +252,10 @@ impl StateMachine for Machine {
             let restoring = scope.spawn(move || {
                 let chunks = Mutex::new(Some(chunks));
                 this.call(|py, object| {
-                    let native = Py::new(py, _SnapshotInput { chunks })?;
-                    let restored = in_python(py, "open_input", &native)
-                        .and_then(|file| object.call_method1("restore_from", (file,)));
+                    let native = Py::new(py, _SnapshotInput { process: this_process(), chunks })?;
+                    let saving = py.import("raftcore._saving");
+                    let restored =
+                        saving.and_then(|it| it.call_method1("read_snapshot", (object, &native)));
                     // An exception may keep the file. The other side must not wait for it.
                     let chunks = &native.get().chunks;
                     py.detach(|| lock(chunks).take());
@@ -256,7 +272,7 @@ impl StateMachine for Machine {
     fn freeze(&self) -> Option<Frozen> {
         let version = self.shared.format_version();
         let frozen = attached(version, |py| match self.object.call_method0(py, "freeze") {
-            Ok(frozen) => Ok((!frozen.is_none(py)).then_some(frozen)),
+            Ok(frozen) => Ok((!frozen.is_none(py)).then(|| ForkSafe::new(frozen))),
             // The member goes on, and `save` writes the snapshot.
             Err(error) => {
                 log_failure(py, self.group, &error);
@@ -264,9 +280,7 @@ impl StateMachine for Machine {
             }
         });
         let (write, group) = (frozen.ok()??, self.group);
-        Some(Box::new(move |out| {
-            write_from(out, group, version, |py, file| write.bind(py).call1((file,)).map(drop))
-        }))
+        Some(Box::new(move |out| write_from(out, group, version, |py| Ok(write.bind(py).clone()))))
     }
 
     fn persist(&mut self, mark: &[u8]) -> io::Result<bool> {
@@ -299,7 +313,7 @@ impl StateMachine for Machine {
     fn state_digest(&self) -> io::Result<Option<Vec<u8>>> {
         attached(self.shared.format_version(), |py| {
             let module = py.import("raftcore._digest");
-            let digest = module.and_then(|it| it.call_method1("digest_of", (&self.object,)));
+            let digest = module.and_then(|it| it.call_method1("digest_of", (&*self.object,)));
             // The member goes on, so this is not the cause of a later stop.
             digest.and_then(|digest| digest.extract()).map_err(|error| {
                 log_failure(py, self.group, &error);
@@ -328,18 +342,18 @@ fn send_chunks(from: &mut dyn Read, chunks: SyncSender<Vec<u8>>) -> io::Result<(
     }
 }
 
-/// Writes what Python writes to a file object.
+/// Writes what a function in Python writes to a file object. `write` returns that function.
 fn write_from(
     out: &mut dyn Write,
     group: Option<u64>,
     format_version: u32,
-    write: impl Send + FnOnce(Python<'_>, Bound<'_, PyAny>) -> PyResult<()>,
+    write: impl Send + FnOnce(Python<'_>) -> PyResult<Bound<'_, PyAny>>,
 ) -> io::Result<()> {
     let (sender, chunks) = sync_channel::<Vec<u8>>(CHUNKS);
     std::thread::scope(|scope| {
         let writing = scope.spawn(move || {
             attached(format_version, |py| {
-                let written = write_in_python(py, sender, write);
+                let written = write(py).and_then(|write| write_in_python(sender, &write));
                 written.map_err(|error| {
                     log_failure(py, group, &error);
                     io::Error::other(error.to_string())
@@ -354,17 +368,12 @@ fn write_from(
     })
 }
 
-fn write_in_python(
-    py: Python<'_>,
-    chunks: SyncSender<Vec<u8>>,
-    write: impl FnOnce(Python<'_>, Bound<'_, PyAny>) -> PyResult<()>,
-) -> PyResult<()> {
-    let native = Py::new(py, _SnapshotOutput { chunks: Mutex::new(Some(chunks)) })?;
-    let written = in_python(py, "open_output", &native).and_then(|file| {
-        write(py, file.clone())?;
-        // What it has in its buffer goes out.
-        file.call_method0("close").map(drop)
-    });
+fn write_in_python(chunks: SyncSender<Vec<u8>>, write: &Bound<'_, PyAny>) -> PyResult<()> {
+    let (py, chunks) = (write.py(), Mutex::new(Some(chunks)));
+    let native = Py::new(py, _SnapshotOutput { process: this_process(), chunks })?;
+    let saving = py.import("raftcore._saving");
+    let written =
+        saving.and_then(|it| it.call_method1("write_snapshot", (write, &native))).map(drop);
     lock(&native.get().chunks).take();
     written
 }
@@ -387,9 +396,14 @@ fn log_failure(py: Python<'_>, group: Option<u64>, error: &PyErr) {
     }
 }
 
+fn file_has_ended() -> PyErr {
+    PyValueError::new_err("the file of a snapshot is closed once the function that got it returns")
+}
+
 /// The native part of the file that a state machine writes its snapshot to.
 #[pyclass(frozen, module = "raftcore._raftcore")]
 pub(crate) struct _SnapshotOutput {
+    process: u32,
     /// `None` after the end.
     chunks: Mutex<Option<SyncSender<Vec<u8>>>>,
 }
@@ -398,8 +412,8 @@ pub(crate) struct _SnapshotOutput {
 impl _SnapshotOutput {
     fn write(&self, py: Python<'_>, data: &Bound<'_, PyAny>) -> PyResult<usize> {
         let data = payload(data)?;
-        let ended = || PyValueError::new_err("the snapshot is finished");
-        let chunks = lock(&self.chunks).clone().ok_or_else(ended)?;
+        check_process(self.process)?;
+        let chunks = lock(&self.chunks).clone().ok_or_else(file_has_ended)?;
         let len = data.len();
         let sent = py.detach(|| chunks.send(data.to_vec()));
         sent.map_err(|_| PyOSError::new_err("the snapshot could not be written"))?;
@@ -410,6 +424,7 @@ impl _SnapshotOutput {
 /// The native part of the file that a state machine reads its snapshot from.
 #[pyclass(frozen, module = "raftcore._raftcore")]
 pub(crate) struct _SnapshotInput {
+    process: u32,
     /// `None` after the end.
     chunks: Mutex<Option<Receiver<Vec<u8>>>>,
 }
@@ -417,9 +432,9 @@ pub(crate) struct _SnapshotInput {
 #[pymethods]
 impl _SnapshotInput {
     /// The next bytes; none at the end.
-    fn read<'py>(&self, py: Python<'py>) -> Bound<'py, PyBytes> {
-        let receive = || lock(&self.chunks).as_ref().and_then(|chunks| chunks.recv().ok());
-        let chunk = py.detach(receive).unwrap_or_default();
-        PyBytes::new(py, &chunk)
+    fn read<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyBytes>> {
+        check_process(self.process)?;
+        let receive = || lock(&self.chunks).as_ref().map(|it| it.recv().unwrap_or_default());
+        Ok(PyBytes::new(py, &py.detach(receive).ok_or_else(file_has_ended)?))
     }
 }

@@ -10,7 +10,9 @@ use std::{
 use pyo3::exceptions::{PyRuntimeError, PyStopIteration};
 use pyo3::prelude::*;
 
-use super::calls::{Outcome, enter, lock};
+use super::calls::{Outcome, lock};
+use super::context::call_back;
+use crate::fork::{ForkSafe, this_process};
 
 /// The answers for one event loop.
 ///
@@ -18,7 +20,8 @@ use super::calls::{Outcome, enter, lock};
 /// that the loop watches. A loop that cannot watch sockets is woken by a function.
 #[pyclass(frozen, module = "raftcore._raftcore")]
 pub(crate) struct _Mailbox {
-    answers: Mutex<Vec<(Py<PyAny>, Outcome)>>,
+    process: u32,
+    answers: Mutex<Vec<(ForkSafe<Py<PyAny>>, Outcome)>>,
     /// `None` if there was a function from the start.
     #[cfg(unix)]
     sockets: Option<(UnixStream, UnixStream)>,
@@ -27,7 +30,7 @@ pub(crate) struct _Mailbox {
 
 impl _Mailbox {
     /// Puts in an answer for this future.
-    pub(super) fn put(mailbox: &Py<Self>, future: Py<PyAny>, outcome: Outcome) {
+    pub(super) fn put(mailbox: &Py<Self>, future: ForkSafe<Py<PyAny>>, outcome: Outcome) {
         let this = mailbox.get();
         let mut answers = lock(&this.answers);
         answers.push((future, outcome));
@@ -37,9 +40,10 @@ impl _Mailbox {
             return;
         }
         if let Some(wake) = this.wake.get() {
-            let _inside = enter();
             // A loop that is closed needs no answers.
-            let _ = Python::try_attach(|py| wake.call1(py, (mailbox.getattr(py, "deliver")?,)));
+            let _ = call_back(|py| {
+                mailbox.getattr(py, "deliver").and_then(|it| wake.call1(py, (it,))).is_ok()
+            });
             return;
         }
         // If the socket is full, the loop is awake.
@@ -61,6 +65,7 @@ impl _Mailbox {
             socket.set_nonblocking(true)?;
         }
         Ok(Self {
+            process: this_process(),
             answers: Mutex::default(),
             #[cfg(unix)]
             sockets,
@@ -86,13 +91,17 @@ impl _Mailbox {
 
     /// Gives the futures their results. One that fails does not keep the others from theirs.
     fn deliver(&self, py: Python<'_>) -> PyResult<()> {
+        // A forked child must not take the byte that wakes its parent.
+        if self.process != this_process() {
+            return Ok(());
+        }
         #[cfg(unix)]
         let _ = self.sockets.as_ref().map(|sockets| (&sockets.1).read(&mut [0; 64]));
         // The host's thread can put in more meanwhile.
         let answers = std::mem::take(&mut *lock(&self.answers));
         let mut delivered = Ok(());
         for (future, outcome) in answers {
-            delivered = delivered.and(complete(future.bind(py), outcome));
+            delivered = delivered.and(complete(future.into_inner(py).bind(py), outcome));
         }
         delivered
     }

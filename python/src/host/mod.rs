@@ -4,11 +4,13 @@
 mod arguments;
 mod backups;
 mod calls;
+mod context;
 mod group;
 mod machine;
 mod mailbox;
 mod opening;
 mod options;
+mod parking;
 mod plain;
 mod recover;
 mod shared;
@@ -24,7 +26,8 @@ use pyo3::types::PyDict;
 use raftcore_host::{Event, Host, Options};
 
 pub(crate) use self::backups::{_restore_backup, Restored};
-use self::calls::{check_may_wait, enter, raise, wait_for};
+use self::calls::{check_may_wait, raise, wait_for};
+use self::context::call_back;
 pub(crate) use self::group::{Group, Session};
 pub(crate) use self::machine::{_SnapshotInput, _SnapshotOutput, At};
 pub(crate) use self::mailbox::_Mailbox;
@@ -40,22 +43,16 @@ pub(crate) use self::simulation::_Simulation;
 pub(crate) use self::status::{GroupStatus, HostEvent, MemberStatus, MetricValues, Verification};
 pub(crate) use self::thread::_before_exit;
 use crate::errors::plain as plain_error;
-use crate::node::forks;
+use crate::fork::{self, ForkSafe, this_process};
 
-/// Fails in a process that was forked after the host was opened: another thread of the parent may
-/// have held any lock at that moment, so nothing here can be used.
-fn check_process(process: u64) -> PyResult<()> {
-    if process != forks() {
-        let text = "this host was opened before a fork and belongs to the parent process";
-        return Err(plain_error("ForkedError", text));
-    }
-    Ok(())
+/// Fails in a process that was forked after the host was opened.
+fn check_process(process: u32) -> PyResult<()> {
+    fork::check_process(process, "host")
 }
 
-/// Passes an event on to a function in Python.
+/// Passes an event on to a function in Python, unless that has ended.
 fn tell(function: &Py<PyAny>, event: &Event) {
-    let _inside = enter();
-    Python::try_attach(|py| {
+    let _ = call_back(|py| {
         if let Err(error) = function.call1(py, (HostEvent::from(event),)) {
             error.write_unraisable(py, None);
         }
@@ -66,7 +63,7 @@ fn tell(function: &Py<PyAny>, event: &Event) {
 /// while it closes.
 #[pyclass(frozen, module = "raftcore._raftcore")]
 pub(crate) struct _Host {
-    process: u64,
+    process: u32,
     /// `None` only while this is dropped.
     host: Option<Arc<Host>>,
     address: String,
@@ -96,11 +93,18 @@ impl _Host {
         let path = arguments::path("path", path)?;
         let mut all = Options::new(arguments::number("id", id)?, first_members(members)?);
         set_options(&mut all, options)?;
+        thread::admit_threads(py);
+        let on_event = ForkSafe::new(on_event);
         all.on_event = Some(Arc::new(move |event: &Event| tell(&on_event, event)));
         let opened = wait_for(py, move || Host::open(path, &all))?;
         let host = opened.map_err(|error| raise(py, &error, None))?;
         let address = host.address().to_owned();
-        Ok(Self { process: forks(), host: Some(Arc::new(host)), address, is_closed: false.into() })
+        Ok(Self {
+            process: this_process(),
+            host: Some(Arc::new(host)),
+            address,
+            is_closed: false.into(),
+        })
     }
 
     #[getter]
@@ -110,7 +114,7 @@ impl _Host {
 
     #[getter]
     fn is_closed(&self) -> bool {
-        self.process != forks() || self.is_closed.load(Ordering::Relaxed)
+        self.process != this_process() || self.is_closed.load(Ordering::Relaxed)
     }
 
     /// Prepares to open groups.
@@ -131,7 +135,7 @@ impl _Host {
 
     /// Closes the host. Every caller waits until it is closed, or until something hangs.
     fn close(&self, py: Python<'_>) -> PyResult<()> {
-        let Some(host) = self.host.as_ref().filter(|_| self.process == forks()) else {
+        let Some(host) = self.host.as_ref().filter(|_| self.process == this_process()) else {
             return Ok(());
         };
         check_may_wait()?;
@@ -145,7 +149,7 @@ impl _Host {
 impl Drop for _Host {
     fn drop(&mut self) {
         let host = self.host.take();
-        if self.process != forks() {
+        if self.process != this_process() {
             std::mem::forget(host);
             return;
         }

@@ -13,7 +13,8 @@ use super::group::Group;
 use super::machine::Machine;
 use super::mailbox::_Mailbox;
 use super::shared::Shared;
-use super::{arguments, options};
+use super::{arguments, check_process, options};
+use crate::fork::this_process;
 
 type Opened = Vec<raftcore_host::Group>;
 
@@ -31,6 +32,7 @@ struct State {
 /// One call that opens groups. It begins when somebody first waits for it.
 #[pyclass(frozen, module = "raftcore._raftcore")]
 pub(crate) struct _Opening {
+    process: u32,
     state: Arc<Mutex<State>>,
     /// For each group, in the order of the answer.
     shared: Arc<[Arc<Shared>]>,
@@ -51,7 +53,7 @@ impl _Opening {
             });
         }
         let state = State { unstarted: Some((host, groups)), ..State::default() };
-        Ok(Self { state: Arc::new(Mutex::new(state)), shared })
+        Ok(Self { process: this_process(), state: Arc::new(Mutex::new(state)), shared })
     }
 
     fn subscribe(&self, callback: Callback<Opened>) {
@@ -87,6 +89,7 @@ impl _Opening {
         owner: &Bound<'_, PyAny>,
         futures: Option<(Bound<'_, _Mailbox>, Py<PyAny>)>,
     ) -> Returned {
+        check_process(self.process)?;
         let (py, owner) = (owner.py(), owner.clone().unbind());
         let mut caller = Caller::new(Arc::default(), owner.clone_ref(py));
         if let Some((mailbox, create_future)) = futures {
@@ -106,16 +109,18 @@ impl _Opening {
 
     /// For each group, whether the call has failed without using its state machine.
     #[getter]
-    fn unused(&self) -> Vec<bool> {
+    fn unused(&self) -> PyResult<Vec<bool>> {
+        check_process(self.process)?;
         let state = lock(&self.state);
         let is_refused = state.unstarted.is_some()
             || matches!(&state.answer, Some(Err(error)) if error.kind == ErrorKind::Misuse);
-        self.shared.iter().map(|it| is_refused && !it.is_used.load(Ordering::Acquire)).collect()
+        Ok(self.shared.iter().map(|it| is_refused && !it.is_used.load(Ordering::Acquire)).collect())
     }
 
     /// Whether the groups have opened.
     #[getter]
-    fn has_succeeded(&self) -> bool {
-        matches!(lock(&self.state).answer, Some(Ok(_)))
+    fn has_succeeded(&self) -> PyResult<bool> {
+        check_process(self.process)?;
+        Ok(matches!(lock(&self.state).answer, Some(Ok(_))))
     }
 }

@@ -10,27 +10,29 @@ use std::sync::{Mutex, OnceLock};
 use pyo3::exceptions::PyBaseException;
 use pyo3::prelude::*;
 
-use super::calls::{enter, lock};
+use super::calls::lock;
+use super::context::call_back;
 use super::plain::{self, Values};
 use crate::errors::plain as plain_error;
+use crate::fork::ForkSafe;
 
 #[derive(Default)]
 pub(super) struct Shared {
-    pub(super) values: Values,
+    pub(super) values: ForkSafe<Values>,
     /// The state machine while the group is open. It may refer to a handle, and the garbage
     /// collector cannot see that cycle.
-    object: Mutex<Option<Py<PyAny>>>,
+    object: Mutex<Option<ForkSafe<Py<PyAny>>>>,
     /// The group's format version, which says what commands and snapshots may contain.
     format_version: AtomicU32,
     /// Whether the host has called a method of the state machine.
     pub(super) is_used: AtomicBool,
     /// The exception that stopped the state machine.
-    pub(super) failure: OnceLock<Py<PyBaseException>>,
+    pub(super) failure: ForkSafe<OnceLock<Py<PyBaseException>>>,
 }
 
 impl Shared {
     pub(super) fn set_object(&self, object: Option<Py<PyAny>>) {
-        let earlier = std::mem::replace(&mut *lock(&self.object), object);
+        let earlier = std::mem::replace(&mut *lock(&self.object), object.map(ForkSafe::new));
         drop(earlier);
     }
 
@@ -48,16 +50,13 @@ impl Shared {
     }
 
     /// Runs the function of a read. Its result is encoded before the next command can change it.
-    pub(super) fn read(&self, function: &Py<PyAny>) -> PyResult<Vec<u8>> {
-        let _inside = enter();
+    pub(super) fn read(&self, function: &Py<PyAny>) -> ForkSafe<PyResult<Vec<u8>>> {
         let read = |py: Python<'_>| {
             let object = lock(&self.object).as_ref().map(|object| object.clone_ref(py));
             let closed = || plain_error("StoppedError", "the group of this handle was closed");
             self.values.encode(&function.bind(py).call1((object.ok_or_else(closed)?,))?)
         };
-        plain::with_format_version(self.format_version(), || Python::try_attach(read))
-            .unwrap_or_else(
-                || Err(std::io::Error::other("the Python interpreter has ended").into()),
-            )
+        let result = plain::with_format_version(self.format_version(), || call_back(read));
+        ForkSafe::new(result.unwrap_or_else(|ended| Err(ended.into())))
     }
 }

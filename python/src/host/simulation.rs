@@ -8,20 +8,21 @@ use pyo3::types::PyBytes;
 use raftcore_host::testing::{Failure, Setup, Simulation, Start, Subject};
 use raftcore_host::{At, Error, StateMachine};
 
-use super::calls::{Caller, enter, lock, raise, wait_for};
+use super::calls::{Caller, lock, raise, wait_for};
+use super::context::call_back;
 use super::group::Group;
 use super::machine::Machine;
 use super::shared::Shared;
-use super::{arguments, check_process};
+use super::{arguments, check_process, thread};
 use crate::errors::plain as plain_error;
-use crate::node::forks;
+use crate::fork::{ForkSafe, this_process};
 
 type Native = Simulation<(raftcore_host::Group, Arc<Shared>)>;
 
 /// A state machine and its observer, which `raftcore/testing/_simulation.py` defines.
 struct Tested {
     machine: Machine,
-    observer: Py<PyAny>,
+    observer: ForkSafe<Py<PyAny>>,
     shared: Arc<Shared>,
 }
 
@@ -29,14 +30,16 @@ impl Tested {
     fn start(
         make: &Py<PyAny>,
         member: u64,
-    ) -> PyResult<Start<(raftcore_host::Group, Arc<Shared>)>> {
-        let _inside = enter();
-        Python::attach(|py| {
+    ) -> Result<Start<(raftcore_host::Group, Arc<Shared>)>, String> {
+        let start = |py: Python<'_>| -> PyResult<Start<_>> {
             let (observer, shared) = (make.call1(py, (member,))?, Arc::<Shared>::default());
             let machine = Machine::new(&observer.bind(py).getattr("machine")?, shared.clone())?;
-            let tested = Self { machine, observer, shared: shared.clone() };
+            let tested =
+                Self { machine, observer: ForkSafe::new(observer), shared: shared.clone() };
             Ok((Box::new(tested) as _, Box::new(|group| (group, shared)) as _))
-        })
+        };
+        let started = call_back(|py| start(py).map_err(|error| error.to_string()));
+        started.map_err(|error| error.to_string())?
     }
 
     /// Lets the observer make a text.
@@ -44,12 +47,10 @@ impl Tested {
         &self,
         ask: impl for<'py> FnOnce(&Bound<'py, PyAny>) -> PyResult<Bound<'py, PyAny>>,
     ) -> io::Result<Vec<u8>> {
-        let _inside = enter();
-        let text = Python::try_attach(|py| {
+        call_back(|py| {
             let text = ask(self.observer.bind(py)).and_then(|text| text.extract::<String>());
             text.map(String::into_bytes).map_err(|error| io::Error::other(error.to_string()))
-        });
-        text.ok_or_else(|| io::Error::other("the Python interpreter has ended"))?
+        })?
     }
 }
 
@@ -67,8 +68,7 @@ impl Subject for Tested {
     }
 
     fn prepare(&mut self, command: Option<&[u8]>, at: At) {
-        let _inside = enter();
-        Python::try_attach(|py| {
+        let _ = call_back(|py| {
             let command = command.map(|command| PyBytes::new(py, command));
             let arguments = (command, at.index, at.time.as_secs_f64(), self.machine.version);
             if let Err(error) = self.observer.call_method1(py, "prepare", arguments) {
@@ -102,7 +102,7 @@ impl Subject for Tested {
 /// The part of `raftcore.testing.Simulation` that is not Python.
 #[pyclass(frozen, module = "raftcore._raftcore")]
 pub(crate) struct _Simulation {
-    process: u64,
+    process: u32,
     /// `None` after `close`. It is locked only on threads that do not have the interpreter.
     native: Arc<Mutex<Option<Native>>>,
 }
@@ -144,10 +144,12 @@ impl _Simulation {
     fn new(make: Py<PyAny>, seed: &Bound<'_, PyAny>, members: &Bound<'_, PyAny>) -> PyResult<Self> {
         let mut setup = Setup::<()>::new(arguments::number("seed", seed)?);
         setup.members = arguments::number("members", members)?;
-        let start = move |member| Tested::start(&make, member).map_err(|error| error.to_string());
+        thread::admit_threads(seed.py());
+        let make = ForkSafe::new(make);
+        let start = move |member| Tested::start(&make, member);
         let made = wait_for(seed.py(), move || Simulation::of_subjects(&setup, start))?;
         let native = made.map_err(|error| raise(seed.py(), &error, None))?;
-        Ok(Self { process: forks(), native: Arc::new(Mutex::new(Some(native))) })
+        Ok(Self { process: this_process(), native: Arc::new(Mutex::new(Some(native))) })
     }
 
     /// The group keeps `owner`, so that the simulation is not forgotten while it is used.
@@ -191,7 +193,7 @@ impl _Simulation {
     }
 
     fn close(&self, py: Python<'_>) -> PyResult<()> {
-        if self.process != forks() {
+        if self.process != this_process() {
             return Ok(());
         }
         let native = Arc::clone(&self.native);
@@ -202,7 +204,7 @@ impl _Simulation {
 impl Drop for _Simulation {
     fn drop(&mut self) {
         let native = std::mem::take(&mut self.native);
-        if self.process != forks() {
+        if self.process != this_process() {
             std::mem::forget(native);
         } else if !native.try_lock().is_ok_and(|native| native.is_none()) {
             // Ending waits for a thread that may want the interpreter.

@@ -1,70 +1,147 @@
-//! The threads of the host that apply commands, as the interpreter sees them.
+//! How a thread of the host enters the interpreter: [`attach`] is the only way.
 //!
-//! The interpreter makes and destroys a thread state each time that a foreign thread attaches,
-//! which can cost more than to apply a batch of commands. So a thread of the pool keeps its state
-//! until the thread ends.
+//! To make and destroy a thread state can cost more than to apply a batch of commands. So a thread
+//! of the pool keeps its state until the thread ends.
+#![allow(unsafe_code, reason = "PyO3 has no safe functions for thread states")]
 
 use std::cell::OnceCell;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::time::{Duration, Instant};
+use std::io;
+use std::sync::atomic::{AtomicBool, AtomicPtr, Ordering};
 
 use pyo3::ffi;
 use pyo3::prelude::*;
 
+use super::calls::enter;
+use super::parking::ParkAtExit;
+use crate::fork::{this_process, wait_for_sections, without_fork};
+
 /// Only glibc promises to run Rust's thread-local destructors before it clears the pthread key by
 /// which the interpreter finds the thread state. On Windows they hold the loader's lock.
 const CAN_KEEP: bool = cfg!(all(target_os = "linux", target_env = "gnu"));
+const PYTHON_3_12: std::ffi::c_ulong = 0x030c_0000;
 
-/// Whether the interpreter is about to end. It then frees all thread states itself.
-static IS_ENDING: AtomicBool = AtomicBool::new(false);
-/// How many threads are releasing their state.
-static RELEASING: AtomicUsize = AtomicUsize::new(0);
+/// The interpreter that the threads enter. It is null before the first host, and from the exit on.
+static INTERPRETER: AtomicPtr<ffi::PyInterpreterState> = AtomicPtr::new(std::ptr::null_mut());
+/// Whether a fork has to wait while a thread state is made. Python 3.11 takes a lock for that which
+/// the child needs. Later versions reset that lock, and some hold it while they fork.
+static DELAYS_FORKS: AtomicBool = AtomicBool::new(false);
 
 thread_local! {
-    /// `None` on a thread that does not belong to the pool.
-    static KEPT: OnceCell<Option<Kept>> = const { OnceCell::new() };
+    static KEPT: OnceCell<Kept> = const { OnceCell::new() };
 }
 
+/// Lets threads attach. An exit handler may open a host after [`_before_exit`].
+pub(super) fn admit_threads(_: Python<'_>) {
+    // SAFETY: this thread is attached, and the version is a constant.
+    let (interpreter, version) = unsafe { (ffi::PyInterpreterState_Get(), ffi::Py_Version) };
+    DELAYS_FORKS.store(version < PYTHON_3_12, Ordering::SeqCst);
+    INTERPRETER.store(interpreter, Ordering::SeqCst);
+}
+
+/// Keeps the threads of hosts away from the interpreter, which is about to end. The objects in
+/// `immortal` are never freed.
+#[pyfunction]
+pub(crate) fn _before_exit(immortal: Bound<'_, PyAny>) {
+    INTERPRETER.store(std::ptr::null_mut(), Ordering::SeqCst);
+    immortal.py().detach(wait_for_sections);
+    std::mem::forget(immortal);
+}
+
+/// Runs Python on this thread, where calls that wait for a host fail meanwhile.
+///
+/// # Errors
+/// The interpreter has ended.
+pub(super) fn attach<T>(act: impl FnOnce(Python<'_>) -> T) -> io::Result<T> {
+    let ended = || io::Error::other("the Python interpreter has ended");
+    let _inside = enter();
+    // SAFETY: any thread may ask.
+    let has_state = unsafe { !ffi::PyGILState_GetThisThreadState().is_null() };
+    let is_kept = KEPT.try_with(|kept| kept.get().is_some()) == Ok(true);
+    if has_state && !is_kept {
+        // The thread is one of the program's, or is attached already.
+        return Python::try_attach(act).ok_or_else(ended);
+    }
+    if has_ended() {
+        return Err(ended());
+    }
+    let _parking = ParkAtExit::new();
+    let _attached = if has_state { None } else { Some(NewState::attach().ok_or_else(ended)?) };
+    let process = this_process();
+    let result = Python::try_attach(act);
+    if process != this_process() {
+        end_child();
+    }
+    result.ok_or_else(ended)
+}
+
+fn has_ended() -> bool {
+    INTERPRETER.load(Ordering::SeqCst).is_null()
+}
+
+/// Ends a child that a callback has forked and that returns from it. Its only thread would go on as
+/// a thread of the host, and wait for the others.
+fn end_child() {
+    // SAFETY: it ends the process without running any of its code.
+    #[cfg(unix)]
+    unsafe {
+        libc::_exit(1)
+    }
+}
+
+/// A thread state that this thread has made and is attached with.
+struct NewState;
+
+impl NewState {
+    /// `None` if the interpreter has ended. `PyGILState_Ensure` would also wait for the
+    /// interpreter's lock inside the section, which a thread that forks holds.
+    fn attach() -> Option<Self> {
+        let make = || {
+            let interpreter = INTERPRETER.load(Ordering::SeqCst);
+            // SAFETY: the interpreter lives, and this call needs no attached thread.
+            (!interpreter.is_null()).then(|| unsafe { ffi::PyThreadState_New(interpreter) })
+        };
+        let state = if DELAYS_FORKS.load(Ordering::SeqCst) { without_fork(make) } else { make() };
+        let state = state.filter(|state| !state.is_null())?;
+        // SAFETY: the state belongs to this thread, which is not attached.
+        unsafe { ffi::PyEval_RestoreThread(state) };
+        Some(Self)
+    }
+}
+
+impl Drop for NewState {
+    fn drop(&mut self) {
+        let is_of_pool = || std::thread::current().name() == Some("raftcore-host");
+        // SAFETY: this thread is attached.
+        let keep = |kept: &OnceCell<Kept>| _ = kept.set(Kept(unsafe { ffi::PyEval_SaveThread() }));
+        if !(CAN_KEEP && is_of_pool() && KEPT.try_with(keep).is_ok()) {
+            // SAFETY: this thread is attached with the state that it has made.
+            unsafe { delete_state() };
+        }
+    }
+}
+
+/// The thread state of a pool thread, between its calls.
 struct Kept(*mut ffi::PyThreadState);
 
-/// Keeps the thread state of a pool thread. It must not be attached, and the interpreter must run.
-#[allow(unsafe_code, reason = "PyO3 has no safe function for it")]
-pub(super) fn keep() {
-    let state = || {
-        let is_of_pool = std::thread::current().name() == Some("raftcore-host");
-        // SAFETY: the first call attaches this thread, so that the second one can detach it. The
-        // interpreter deletes its state when as many calls of `PyGILState_Release` have followed.
-        (CAN_KEEP && is_of_pool && !IS_ENDING.load(Ordering::SeqCst)).then(|| unsafe {
-            ffi::PyGILState_Ensure();
-            Kept(ffi::PyEval_SaveThread())
-        })
-    };
-    KEPT.with(|kept| _ = kept.get_or_init(state));
-}
-
 impl Drop for Kept {
-    #[allow(unsafe_code, reason = "PyO3 has no safe function for it")]
     fn drop(&mut self) {
-        RELEASING.fetch_add(1, Ordering::SeqCst);
-        if !IS_ENDING.load(Ordering::SeqCst) {
+        // An interpreter that ends frees all thread states itself.
+        if !has_ended() {
+            let _parking = ParkAtExit::new();
             // SAFETY: this is the thread of this state, and it is not attached because it ends.
-            // `_before_exit` waits for these calls, which undo those in `keep`.
             unsafe {
                 ffi::PyEval_RestoreThread(self.0);
-                ffi::PyGILState_Release(ffi::PyGILState_STATE::PyGILState_UNLOCKED);
+                delete_state();
             }
         }
-        RELEASING.fetch_sub(1, Ordering::SeqCst);
     }
 }
 
-/// Keeps threads that end from now on away from the interpreter.
-#[pyfunction]
-pub(crate) fn _before_exit(py: Python<'_>) {
-    IS_ENDING.store(true, Ordering::SeqCst);
-    // After a fork, the count can include a thread that does not exist here.
-    let end = Instant::now() + Duration::from_secs(5);
-    while RELEASING.load(Ordering::SeqCst) > 0 && Instant::now() < end {
-        py.detach(|| std::thread::sleep(Duration::from_millis(1)));
-    }
+/// Deletes this thread's state, and detaches. A new state counts as one `PyGILState_Ensure`.
+///
+/// # Safety
+/// The thread must be attached with a state from [`NewState::attach`], outside of all calls.
+unsafe fn delete_state() {
+    // SAFETY: the caller's promise.
+    unsafe { ffi::PyGILState_Release(ffi::PyGILState_STATE::PyGILState_UNLOCKED) };
 }

@@ -1,0 +1,72 @@
+"""What the code of a function says about its purpose. Where it does not, the answer is None."""
+
+from __future__ import annotations
+
+import dis
+from itertools import pairwise
+from types import CodeType, MethodType
+
+# typing takes longer to import than everything else here.
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from typing import Any
+
+
+def _code(function: Any) -> CodeType | None:
+    while hasattr(function, "__wrapped__"):
+        function = function.__wrapped__
+    code = getattr(function, "__code__", None)
+    return code if isinstance(code, CodeType) else None
+
+
+def names(function: object) -> tuple[str, ...]:
+    """Return the attributes and global variables that the body names."""
+    code = _code(function)
+    return code.co_names if code else ()
+
+
+def does_nothing(function: object) -> bool:
+    """Whether the body names nothing, as with `pass` or `return None`."""
+    code = _code(function)
+    return code is not None and not (code.co_names or code.co_freevars)
+
+
+def has_return(function: object) -> bool | None:
+    """Whether there is a `return` statement, even `return None`.
+
+    The return that the compiler adds has the source position of another instruction. A statement
+    has a position of its own, at least on a NOP that is left of it.
+    """
+    if (code := _code(function)) is None:
+        return None
+    instructions = list(dis.get_instructions(code))
+    returning: list[dis.Instruction] = []
+    for before, it in pairwise(instructions):
+        if it.opname == "RETURN_CONST" and it.argval is None:
+            returning.append(it)
+        elif it.opname.startswith("RETURN_"):
+            if it.is_jump_target or (before.opname, before.argval) != ("LOAD_CONST", None):
+                return True
+            returning += (before, it)
+    returning += (it for it in instructions if it.opname == "NOP")
+    if any(it.positions is None or it.positions.col_offset is None for it in returning):
+        return None
+    others = {it.positions for it in instructions if it not in returning}
+    return any(it.positions not in others for it in returning)
+
+
+def uses_argument(function: Any) -> bool | None:
+    """Whether a function or a bound method does more with its argument than compare it to None."""
+    place = int(isinstance(function, MethodType))
+    if (code := _code(function)) is None or code.co_argcount <= place:
+        return None
+    name = code.co_varnames[place]
+    if name in code.co_cellvars:
+        return True
+    for it, after in pairwise(dis.get_instructions(code)):
+        # From Python 3.13 on, one instruction can name two variables.
+        names: Any = it.argval if isinstance(it.argval, tuple) else (it.argval,)
+        is_compared = after.opname.endswith("_NONE") or after.argrepr == "None"
+        if "LOAD_FAST" in it.opname and name in names and not is_compared:
+            return True
+    return False

@@ -1,0 +1,144 @@
+"""Saves and restores a state machine, and refuses a snapshot that a mistake has left empty.
+
+The log is dropped once there is a snapshot, so an empty one loses the state. But None and no bytes
+are also valid states. A snapshot is therefore refused only if the code cannot be meant that way.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import io
+from types import AsyncGeneratorType, CoroutineType, GeneratorType
+
+# typing takes longer to import than everything else here.
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from typing import Any, BinaryIO
+
+    from typing_extensions import Buffer
+
+    from ._host_native import _SnapshotInput, _SnapshotOutput
+    from ._state_machine import StateMachine
+
+_BUFFER_BYTES = 1 << 18
+
+# The classes whose None has been reported.
+_reported: set[str] = set()
+
+
+def saved_state(machine: StateMachine) -> Any:
+    """Return what `save` returns. Raise TypeError if its `return` was forgotten."""
+    state = machine.save()
+    if state is not None:
+        return state
+    from ._bytecode import does_nothing, has_return, names, uses_argument  # noqa: PLC0415
+
+    name = type(machine).__qualname__
+    if uses_argument(machine.restore) is False:
+        return None
+    if has_return(machine.save) is False and not does_nothing(machine.save):
+        raise TypeError(
+            f"{name}.save returned None because it has no `return`, and `restore` needs the "
+            "state: return the state, or write `return None` if there is none"
+        )
+    unset = {key for key, value in vars(machine).items() if value is None}
+    may_be_state = len(unset) == len(vars(machine)) or not unset.isdisjoint(names(machine.save))
+    if not may_be_state and name not in _reported:
+        import logging  # noqa: PLC0415
+
+        _reported.add(name)
+        logging.getLogger("raftcore").warning(
+            "%s.save returned None, so its snapshot has none of its attributes: "
+            "if they are its state, a `return` is missing, and a restart loses them",
+            name,
+        )
+    return None
+
+
+def write_snapshot(write: Callable[[BinaryIO], object], native: _SnapshotOutput) -> None:
+    """Lend a file to `save_to`, or to the function that `freeze` has returned."""
+    raw = _Output(native)
+    file = io.BufferedWriter(raw, _BUFFER_BYTES)
+    try:
+        result = write(file)
+        # What it has in its buffer goes out.
+        file.close()
+    finally:
+        raw.close()
+    check_written(write, result, is_empty=raw.is_empty)
+
+
+def check_written(write: object, result: object, *, is_empty: bool) -> None:
+    """Raise TypeError if a function that has returned `result` has failed to write the state."""
+    name = getattr(write, "__qualname__", "the function that `freeze` returned")
+    check_has_run(name, result)
+    if not is_empty:
+        return
+    from ._bytecode import does_nothing, uses_argument  # noqa: PLC0415
+
+    is_state = isinstance(result, bytes | bytearray | str | list | tuple | dict | set)
+    if (is_state and result) or (uses_argument(write) is False and not does_nothing(write)):
+        raise TypeError(
+            f"{name} wrote nothing, and what it returns is not stored: write the state to the "
+            'file that it gets, or call `file.write(b"")` if there is none'
+        )
+
+
+def read_snapshot(machine: StateMachine, native: _SnapshotInput) -> None:
+    """Lend a file to `restore_from`."""
+    file = io.BufferedReader(_Input(native), _BUFFER_BYTES)
+    restore: Callable[[BinaryIO], object] = machine.restore_from
+    try:
+        check_has_run(f"{type(machine).__qualname__}.restore_from", restore(file))
+    finally:
+        # The program may have detached it.
+        with contextlib.suppress(ValueError):
+            file.close()
+
+
+def check_has_run(name: str, result: object) -> None:
+    """Raise TypeError if a function has only made a coroutine or a generator of its body."""
+    if isinstance(result, CoroutineType | GeneratorType | AsyncGeneratorType):
+        if isinstance(result, CoroutineType):
+            result.close()
+        raise TypeError(
+            f"{name} returned a {type(result).__name__}, which nothing runs: "
+            "use `def` without `async` and `yield`"
+        )
+
+
+class _Input(io.RawIOBase):
+    """A snapshot that is being read."""
+
+    def __init__(self, native: _SnapshotInput) -> None:
+        super().__init__()
+        self._native = native
+        self._rest = memoryview(b"")
+
+    def readable(self) -> bool:
+        return True
+
+    def readinto(self, buffer: Buffer, /) -> int:
+        if not self._rest:
+            self._rest = memoryview(self._native.read())
+        out = memoryview(buffer).cast("B")
+        part, self._rest = self._rest[: len(out)], self._rest[len(out) :]
+        out[: len(part)] = part
+        return len(part)
+
+
+class _Output(io.RawIOBase):
+    """A snapshot that is being written."""
+
+    def __init__(self, native: _SnapshotOutput) -> None:
+        super().__init__()
+        self._native = native
+        self.is_empty = True
+
+    def writable(self) -> bool:
+        return True
+
+    def write(self, data: Buffer, /) -> int:
+        self.is_empty = False
+        return self._native.write(data)

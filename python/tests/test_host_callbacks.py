@@ -1,0 +1,303 @@
+"""What a callback of the host finds, what it may keep, and what it must not forget."""
+
+import contextvars
+import decimal
+import functools
+import io
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from conftest import Jobs
+
+import raftcore as raft
+from raftcore.testing import Simulation, SimulationFailure
+
+MEMBERS = {1: "127.0.0.1:0"}
+LOCK = threading.Lock()
+VARIABLE = contextvars.ContextVar("variable", default="unset")
+
+
+def open_host(folder):
+    return raft.Host(folder, id=1, members=MEMBERS, election_timeout=0.1, timeout=60)
+
+
+@pytest.fixture
+def host(tmp_path):
+    with open_host(tmp_path) as host:
+        yield host
+
+
+# Contexts.
+
+UNTOUCHED = ("unset", 28)
+
+
+def look_and_change(*arguments):
+    found = (VARIABLE.get(), decimal.getcontext().prec)
+    VARIABLE.set("set")
+    decimal.getcontext().prec = 3
+    return found
+
+
+class Changer(Jobs):
+    def apply(self, command, at):
+        self.jobs.append(look_and_change())
+
+    def next_deadline(self):
+        assert look_and_change() == UNTOUCHED
+
+    def on_deadline(self, at):
+        pass
+
+
+def test_the_context_of_a_read_or_of_another_group_does_not_reach_a_command(host):
+    groups = host.groups({1: Changer(), 2: Changer()})
+    for group in [*groups.values()] * 5:
+        assert group.read(look_and_change) == UNTOUCHED
+        group.propose("job")
+    assert [it.read(Jobs.save) for it in groups.values()] == [[UNTOUCHED] * 5] * 2
+
+
+def test_the_context_of_a_command_does_not_reach_the_next_one_in_its_batch(tmp_path):
+    with open_host(tmp_path) as host:
+        group = host.group(Jobs())
+        for _ in range(5):
+            group.propose("job")
+    with open_host(tmp_path) as host:
+        assert host.group(Changer()).read(Jobs.save) == [UNTOUCHED] * 5
+
+
+def test_a_simulation_gives_each_call_its_own_context():
+    with Simulation(Changer) as simulation:
+        simulation.run(5, lambda group, _: group.propose("job"))
+        assert set(simulation.group(1).read(Jobs.save)) == {UNTOUCHED}
+
+
+# Files that are lent.
+
+
+class Keeper(Jobs):
+    fails = False
+
+    def save_to(self, file):
+        self.file = file
+        with ThreadPoolExecutor(1) as pool:
+            pool.submit(file.write, b"first and second").result()
+        if self.fails:
+            raise OSError("it fails")
+
+    def restore_from(self, file):
+        self.file = file
+        assert file.read(5) == b"first"
+
+
+@pytest.mark.parametrize("fails", [False, True])
+def test_a_file_that_is_kept_after_save_to_is_closed(host, fails):
+    machine = Keeper()
+    machine.fails = fails
+    group = host.group(machine)
+    group.propose("job")
+    if fails:
+        with pytest.raises(raft.RaftError, match="it fails"):
+            group.snapshot()
+    else:
+        group.snapshot()
+    with pytest.raises(ValueError, match="closed file"):
+        machine.file.write(b"late")
+
+
+def test_a_file_that_is_kept_after_restore_from_is_closed(host):
+    group = host.group(Keeper())
+    group.propose("job")
+    group.snapshot()
+    group.close()
+    host.group(machine := Keeper()).barrier()
+    with pytest.raises(ValueError, match="closed file"):
+        machine.file.read(1)
+
+
+def test_a_simulation_closes_the_file_that_it_lends():
+    with Simulation(Keeper, replay=False) as simulation:
+        simulation.group(1).propose("job")
+        with pytest.raises(ValueError, match="closed file"):
+            simulation.machine(1).file.write(b"late")
+
+
+# Snapshots that a mistake leaves empty.
+
+
+def decorated(method):
+    @functools.wraps(method)
+    def call(*arguments):
+        return method(*arguments)
+
+    return call
+
+
+class NoReturn(Jobs):
+    def save(self):
+        list(self.jobs)
+
+
+class NoReturnUnderLock(Jobs):
+    @decorated
+    def save(self):
+        with LOCK:
+            state = []
+            for job in self.jobs:
+                state.append(job)
+
+
+class ReturnsInsteadOfWriting(Jobs):
+    def save_to(self, file):
+        return repr(self.jobs).encode()
+
+
+class WritesElsewhere(Jobs):
+    def save_to(self, file):
+        io.BytesIO().write(repr(self.jobs).encode())
+
+
+class YieldsInsteadOfWriting(Jobs):
+    def save_to(self, file):
+        yield file.write(b"state")
+
+
+class FrozenReturns(Jobs):
+    def freeze(self):
+        copy = list(self.jobs)
+        return lambda file: copy
+
+
+class FrozenIsAsync(Jobs):
+    def freeze(self):
+        async def write(file):
+            file.write(b"state")
+
+        return write
+
+
+MISTAKES = {
+    NoReturn: "NoReturn.save returned None because it has no `return`",
+    NoReturnUnderLock: "has no `return`",
+    ReturnsInsteadOfWriting: "save_to wrote nothing",
+    WritesElsewhere: "save_to wrote nothing",
+    YieldsInsteadOfWriting: "save_to returned a generator",
+    FrozenReturns: "<lambda> wrote nothing",
+    FrozenIsAsync: "write returned a coroutine",
+}
+
+
+@pytest.mark.parametrize("machine", MISTAKES)
+def test_a_snapshot_that_a_mistake_leaves_empty_fails_and_the_log_is_kept(host, machine):
+    group = host.group(machine())
+    group.propose("job")
+    with pytest.raises(raft.RaftError, match=MISTAKES[machine]):
+        group.snapshot()
+    group.close()
+    assert host.group(Jobs()).read(Jobs.save) == ["job"]
+
+
+@pytest.mark.parametrize("machine", [NoReturn, ReturnsInsteadOfWriting, FrozenReturns])
+def test_a_simulation_finds_a_snapshot_that_a_mistake_leaves_empty(machine):
+    with (
+        Simulation(machine, replay=False) as simulation,
+        pytest.raises(SimulationFailure, match=MISTAKES[machine]),
+    ):
+        simulation.run(5, lambda group, _: group.propose("job"))
+
+
+class Register(raft.StateMachine):
+    def __init__(self):
+        self.value = None
+
+    def apply(self, command, at):
+        self.value = command
+
+    def save(self):
+        return self.value
+
+    def restore(self, snapshot):
+        self.value = snapshot
+
+
+class ReturnsNone(Register):
+    def save(self):
+        print(self.value)
+        return None
+
+
+class ReturnsUnderLock(Register):
+    def save(self):
+        with LOCK:
+            print(self.value)
+            return
+
+
+class Passes(Register):
+    def save(self):
+        pass
+
+
+class NeedsNoSnapshot(Register):
+    def save(self):
+        print(self.value)
+
+    def restore(self, snapshot):
+        if snapshot is not None:
+            raise ValueError("there is no state")
+
+
+class WritesNoLines(Register):
+    def save_to(self, file):
+        file.writelines(self.value or [])
+
+    def restore_from(self, file):
+        self.value = file.readlines() or None
+
+
+@pytest.mark.parametrize(
+    "machine", [Register, ReturnsNone, ReturnsUnderLock, Passes, NeedsNoSnapshot, WritesNoLines]
+)
+def test_a_state_that_is_none_or_empty_is_saved_without_a_warning(host, machine, caplog):
+    group = host.group(machine())
+    group.propose(None)
+    assert group.snapshot() == 1
+    group.close()
+    assert host.group(machine()).read(lambda it: it.value) is None
+    assert "None" not in caplog.text
+
+
+def test_a_save_that_passes_on_none_for_its_attributes_causes_a_warning(host, caplog):
+    class Sorted(Jobs):
+        def save(self):
+            return self.jobs.sort()
+
+    group = host.group(Sorted())
+    group.propose("job")
+    group.snapshot()
+    assert "Sorted.save returned None" in caplog.text
+
+
+@pytest.mark.parametrize("name", ["apply", "restore", "restore_from", "persist"])
+def test_a_method_that_is_a_generator_is_refused(host, name):
+    def method(*arguments):
+        yield
+
+    with pytest.raises(TypeError, match=f"Lazy.{name} contains `yield`"):
+        host.group(type("Lazy", (Jobs,), {name: method})())
+
+
+def test_a_restore_that_only_makes_a_coroutine_stops_the_member(host):
+    class Lazy(Jobs):
+        @decorated
+        async def restore(self, snapshot):
+            self.jobs = snapshot
+
+    group = host.group(Jobs())
+    group.propose("job")
+    group.snapshot()
+    group.close()
+    with pytest.raises(raft.StoppedError, match="restore returned a coroutine"):
+        host.group(Lazy()).barrier()
