@@ -202,17 +202,21 @@ fn repetition(
     let is_same = last.others == digest(others.iter())
         && given.is_none_or(|given| *given == before || given == now)
         && last.starts == now.starts;
-    let is_repaired = |(group, member): (&u64, &Survivor)| {
-        member.snapshot < Snapshot::Superseded
-            && now
-                .groups
-                .get(group)
-                .is_some_and(|now| now.seat == member.seat && now.snapshot > member.snapshot)
-    };
     let needs_more = now.is_old_copy
-        || before.groups.iter().any(is_repaired)
+        || is_repaired_or_lost(&before, now)
         || of_host(folder, Unfinished::read)?.is_some();
     Ok((is_same && !needs_more).then_some((before, last)))
+}
+
+/// Whether a seat that has stayed has got an intact snapshot, or has lost its file.
+fn is_repaired_or_lost(before: &Survey, now: &Survey) -> bool {
+    before.groups.iter().any(|(group, member)| {
+        let now = now.groups.get(group).filter(|now| now.seat == member.seat);
+        now.is_some_and(|now| {
+            let (before, now) = (member.snapshot, now.snapshot);
+            before < Snapshot::Superseded && now > before || now == Snapshot::Lost && now < before
+        })
+    })
 }
 
 /// What the other machines take this folder to be. They cannot know of damage since its report.
@@ -235,6 +239,9 @@ fn own_survey(
     }
     let last = of_host(folder, LastRecovery::read)?.filter(|last| last.starts == now.starts);
     let cause = match last.map(|last| last.set_aside) {
+        Some(_) if is_repaired_or_lost(&given, now) => {
+            format!("a snapshot was put back or is gone since, so {INSPECT_AGAIN}")
+        }
         Some(Some(copy)) => format!(
             "this folder was recovered with other reports. To use these, first put its subfolder \
              {copy} in its place"

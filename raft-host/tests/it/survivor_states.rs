@@ -469,3 +469,40 @@ fn the_report_of_an_earlier_recovery_is_refused_once_the_host_has_run() {
     let error = engines.recover(1, &report).unwrap_err();
     assert!(error.reason.contains("outdated"), "{error}");
 }
+
+#[test]
+fn a_group_that_was_left_out_is_given_up_after_its_damaged_snapshot_was_moved_away() {
+    for has_report in [false, true] {
+        let (mut engines, snapshot) = two_of_four();
+        engines.disks[&2].flip_bit(&snapshot, 9, 1);
+        let recover = |engines: &Engines| {
+            let report = engines.report(2);
+            let reports = if has_report { &[&report[..]][..] } else { &[] };
+            recover_survivor_on(&engines.survivor(2).unwrap(), reports, Some(&mut random_and_time))
+        };
+        assert_eq!(actions(&recover(&engines).unwrap()), [LeaveOut, Continue]);
+        engines.disks[&2].remove(&snapshot).unwrap();
+        let plan = recover(&engines).unwrap();
+        assert!(!plan.is_repetition && plan.set_aside.is_some(), "{plan:?}");
+        assert!(recover(&engines).unwrap().is_repetition);
+        engines.start(2);
+        let write = engines.ask_in(2, 2, Ask::Propose(CommandKind::Plain, "c".into()));
+        engines.wait(write).unwrap();
+        assert_eq!(engines.status(2).member, 0);
+    }
+}
+
+#[test]
+fn the_old_report_of_a_folder_whose_snapshot_was_replaced_or_moved_asks_for_new_ones() {
+    let cures: [fn(&SimDisk, &str); 2] =
+        [|disk, name| disk.flip_bit(name, 9, 1), |disk, name| disk.remove(name).unwrap()];
+    for cure in cures {
+        let (engines, snapshot) = two_of_four();
+        engines.disks[&2].flip_bit(&snapshot, 9, 1);
+        let report = engines.report(2);
+        engines.recover(2, &report).unwrap();
+        cure(&engines.disks[&2], &snapshot);
+        let error = engines.recover(2, &report).unwrap_err();
+        assert!(error.reason.contains("inspect each of them again"), "{error}");
+    }
+}
