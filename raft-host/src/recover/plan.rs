@@ -110,8 +110,7 @@ impl RecoveryPlan {
         }
         for (group, records) in stored_groups(folder)? {
             // A group that the folder has left for good needs no word.
-            let is_gone = !records.tombstones.is_empty() && !records.is_restoring;
-            if !own.groups.contains_key(&group) && records.seat.is_none() && !is_gone {
+            if !own.groups.contains_key(&group) && records.seat.is_none() && !records.is_gone() {
                 let cause = if records.is_restoring {
                     "its restore was interrupted. Restore the backup again"
                 } else {

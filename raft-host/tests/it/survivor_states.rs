@@ -506,3 +506,24 @@ fn the_old_report_of_a_folder_whose_snapshot_was_replaced_or_moved_asks_for_new_
         assert!(error.reason.contains("inspect each of them again"), "{error}");
     }
 }
+
+#[test]
+fn a_removed_host_that_was_invited_again_is_left_out_by_name() {
+    let mut engines = Engines::founded(3);
+    let call = engines.ask(1, Ask::Propose(CommandKind::RemoveMember, 3u64.to_le_bytes().into()));
+    engines.wait(call).unwrap();
+    engines.run_until(|engines| engines.status(3).stopped.is_some());
+    engines.stop(3);
+    let plan = |engines: &Engines| RecoveryPlan::of(&engines.survivor(3).unwrap(), &[]).unwrap();
+    assert_eq!(actions(&plan(&engines)), []);
+
+    engines.controls.remove(&3);
+    engines.start(3);
+    // The leader has the answer, but no majority to bind the folder.
+    engines.add_member(1, 3);
+    engines.hold(2, 1, true);
+    let last = engines.status(1).last;
+    engines.run_until(|engines| engines.status(1).last > last);
+    engines.lose_all_but(&[3]);
+    assert_eq!(actions(&plan(&engines)), [LeaveOut]);
+}
