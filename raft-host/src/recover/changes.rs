@@ -117,7 +117,7 @@ impl<'a> Changes<'a> {
             return Ok(());
         }
         for group in &self.leaving {
-            GroupRecords::leave(self.folder, GroupId(*group))?;
+            GroupRecords::give_up(self.folder, GroupId(*group))?;
         }
         for group in &self.started {
             GroupRecords::forbid_founding(&open_group(self.folder, GroupId(*group))?.0)?;

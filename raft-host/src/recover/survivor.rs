@@ -298,7 +298,7 @@ fn check_others(folder: &Folder, reports: &[Survey]) -> Result<(), Error> {
     let Some(report) = reports.iter().find(has_run_since) else { return Ok(()) };
     let cause = format!(
         "that host has run since, so {INSPECT_AGAIN}. If its folder is an older copy, leave the \
-         report out and empty that folder"
+         report out and move that folder away"
     );
     Err(outdated(report, &cause))
 }

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use raftcore::Storage;
-use raftcore_host::engine::{Ask, CommandKind, Engine, OperationKind, add_member};
+use raftcore_host::engine::{Ask, CommandKind, Engine, OperationKind, add_member, stored_groups};
 use raftcore_host::{
     Error, RecoveryAction, RecoveryPlan, inspect_survivor_on, recover_lost_quorum_on,
     recover_survivor_on,
@@ -196,6 +196,19 @@ fn a_lost_host_is_also_added_to_the_groups_that_kept_their_quorum() {
     assert_eq!(rejoining(&engines), [], "nothing says that host 3 is lost");
     engines.disks[&2].flip_bit(&snapshot, 9, 1);
     assert_eq!(rejoining(&engines), [(1, 2), (1, 3), (2, 3)]);
+}
+
+#[test]
+fn a_backup_needs_a_group_that_a_recovery_has_taken_from_the_folder_until_it_is_deleted() {
+    let (mut engines, _) = two_of_four();
+    let reports = engines.report(1) + &engines.report(2);
+    assert_eq!(actions(&engines.recover(1, &reports).unwrap()), [Leave, Leave]);
+    assert_eq!(stored_groups(&engines.survivor(1).unwrap()), [1, 2]);
+    engines.start(1);
+    let call = engines.operate(1, OperationKind::Close { deletes: true });
+    engines.wait(call).unwrap();
+    engines.stop(1);
+    assert_eq!(stored_groups(&engines.survivor(1).unwrap()), [2]);
 }
 
 #[test]

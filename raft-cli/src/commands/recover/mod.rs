@@ -79,7 +79,9 @@ fn outcome(plan: &RecoveryPlan, folder: &Path, next: Vec<String>) -> Vec<String>
     let [continued, left] = [RecoveryAction::Continue, RecoveryAction::Leave]
         .map(|action| named("group", &groups_with(plan, action)));
     lines.push(format!("This host continues {continued} alone."));
-    lines.push(format!("It has given up {left}."));
+    if !groups_with(plan, RecoveryAction::Leave).is_empty() {
+        lines.push(format!("It has given up {left}."));
+    }
     if let Some(copy) = &plan.set_aside {
         lines
             .push(format!("The folder as it was is set aside in {}.", folder.join(copy).display()));

@@ -33,6 +33,7 @@ const OBJECTION: u64 = 5;
 pub(super) const SKIPPED: u64 = 6;
 pub(super) const FAILED: u64 = 7;
 const CLAIMS: u64 = 24;
+const IS_GIVEN_UP: u64 = 25;
 
 /// One run of a process on a folder, and the folder's epoch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -244,6 +245,9 @@ pub(crate) struct GroupRecords {
     pub(crate) tombstones: Vec<Seat>,
     /// Whether the restore of a backup has begun and not ended. `write` leaves it as it is.
     pub(crate) is_restoring: bool,
+    /// Whether a recovery has taken the group from this folder, which is to be added again. `write`
+    /// leaves it as it is.
+    pub(crate) is_given_up: bool,
     pub(crate) objection: Option<StoredObjection>,
 }
 
@@ -261,6 +265,7 @@ impl GroupRecords {
                 CLAIMS => records.claims = std::iter::from_fn(|| Seat::take(&mut from)).collect(),
                 IS_NEW => is_new = true,
                 IS_RESTORING => records.is_restoring = true,
+                IS_GIVEN_UP => records.is_given_up = true,
                 OBJECTION => {
                     let fields = from.u64().zip(from.text());
                     records.objection = fields
@@ -305,7 +310,7 @@ impl GroupRecords {
 
     /// Whether the folder has left or deleted the group, and is not on its way back into it.
     pub(crate) const fn is_gone(&self) -> bool {
-        let is_returning = !self.claims.is_empty() || self.is_restoring;
+        let is_returning = !self.claims.is_empty() || self.is_restoring || self.is_given_up;
         self.seat.is_none() && !self.tombstones.is_empty() && !is_returning
     }
 
@@ -336,6 +341,16 @@ impl GroupRecords {
     /// before the notice of its removal arrived.
     pub(crate) fn leave_after_removal(folder: &Folder, group: GroupId) -> Result<(), Error> {
         Self::delete(folder, group, Self::read(&folder.group(group.0)?)?.claims)
+    }
+
+    /// As [`leave`](Self::leave), for a recovery. A backup of the folder still needs the group.
+    pub(crate) fn give_up(folder: &Folder, group: GroupId) -> Result<(), Error> {
+        let was_gone = Self::read(&folder.group(group.0)?)?.is_gone();
+        Self::leave(folder, group)?;
+        match folder.group(group.0) {
+            Ok(storage) if !was_gone => storage.write_records(&[(IS_GIVEN_UP, &[1])]),
+            _ => Ok(()),
+        }
     }
 
     fn delete(folder: &Folder, group: GroupId, claims: Vec<Seat>) -> Result<(), Error> {
