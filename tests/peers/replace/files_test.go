@@ -135,3 +135,25 @@ func TestACommittedFolderHasAllItsFiles(t *testing.T) {
 	expect(t, "ignored files", "", p.run("git", "ls-files", "--others", "--ignored",
 		"--exclude-standard", replacement, "vendor/"+upstream))
 }
+
+func TestAVendoredProjectRefusesAFolderWithASpace(t *testing.T) {
+	p := newProgram(t, "v3.7.0").withoutCompiling()
+	p.run("go", "mod", "vendor")
+	p.expectRefusal("has a space", replacer, "-o", "third party/raft")
+}
+
+func TestAProjectThatDoesNotBuildAfterwardsStaysAsItWas(t *testing.T) {
+	for _, isVendored := range []bool{false, true} {
+		p := newProgram(t, "v3.7.0")
+		p.write("broken/broken.go", "package broken\n\nvar _ = missing\n")
+		if isVendored {
+			p.run("go", "mod", "vendor")
+			p.write("vendor/edited.txt", "by hand")
+		}
+		before := p.digests()
+		said, err := p.command(replacer).CombinedOutput()
+		expect(t, "it fails", true, err != nil)
+		expectText(t, "undefined: missing", string(said))
+		p.expectFiles(before)
+	}
+}

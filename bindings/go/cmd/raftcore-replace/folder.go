@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"unicode"
 )
 
 // The go command refuses a package with cgo flags whose folder has one of these in its path.
@@ -34,6 +35,9 @@ func (p *project) checkFolder(folder string, last *record) error {
 	}
 	if at := strings.IndexAny(filepath.ToSlash(folder), refusedByCgo); at >= 0 {
 		return refuse(fmt.Sprintf("has the character %c, which cgo refuses", folder[at]))
+	}
+	if p.isVendored() && strings.ContainsFunc(p.relative(folder), unicode.IsSpace) {
+		return refuse("has a space, which Go cannot record in vendor/modules.txt")
 	}
 	if isWithin(folder, filepath.Join(p.root, "vendor")) {
 		return refuse("is in the vendor folder, which Go overwrites")

@@ -106,7 +106,7 @@ func undo(p *project, last *record) error {
 	if err := p.resolve(); err != nil {
 		return err
 	}
-	if err := p.vendor(); err != nil {
+	if err := p.vendor(func() error { return nil }); err != nil {
 		return err
 	}
 	fmt.Printf("%s is no longer replaced by raftcore.\n", upstreamPath)

@@ -137,7 +137,7 @@ func (p *project) relative(folder string) string {
 	return filepath.ToSlash(path)
 }
 
-// use makes the project use the replacement, and checks that it compiles.
+// use makes the project use the replacement, and checks that both compile.
 func (p *project) use(r *record) error {
 	own, err := p.replaceLines()
 	if err != nil {
@@ -156,13 +156,24 @@ func (p *project) use(r *record) error {
 	if err := p.resolve(); err != nil {
 		return err
 	}
-	if r.After, err = p.digest(); err != nil {
-		return err
+	return p.vendor(func() error {
+		if err := p.build(); err != nil {
+			return err
+		}
+		if r.After, err = p.digest(); err != nil {
+			return err
+		}
+		return r.write()
+	})
+}
+
+// build compiles all packages of the project as its own builds do, and discards the result.
+func (p *project) build() error {
+	if err := p.run("build", "-buildvcs=false", "-o", os.DevNull, "work"); err != nil {
+		return fmt.Errorf("the project does not build with the replacement, so it stays as it "+
+			"was: correct these errors, and run the command again\n%w", err)
 	}
-	if err := r.write(); err != nil {
-		return err
-	}
-	return p.vendor()
+	return nil
 }
 
 // resolve adds the requirements and checksums that a changed replace line needs.
@@ -172,16 +183,6 @@ func (p *project) resolve() error {
 	}
 	// The replacement may raise the version of protobuf, which other packages import too.
 	return p.run("list", p.modFlag, "-e", "-deps", "-test", "./...")
-}
-
-// vendor writes the vendor folder again, if the project uses one. Go ignores a module's vendor
-// folder in a workspace, and a workspace's outside it.
-func (p *project) vendor() error {
-	list, err := os.ReadFile(filepath.Join(p.root, "vendor", "modules.txt"))
-	if err != nil || bytes.HasPrefix(list, []byte("## workspace")) != (p.kind == "work") {
-		return nil
-	}
-	return p.run(p.kind, "vendor")
 }
 
 // contents has the text of the files that this command changes. An absent file has no key.
