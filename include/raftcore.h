@@ -386,7 +386,8 @@ typedef int32_t raftcore_status;
  * Every call that can fail takes a raftcore_error last, which may be NULL. The call writes the
  * text into memory of the caller: it needs no free, and it is still right when a goroutine or a
  * coroutine continues on another thread. A program that stays on one thread can pass NULL and call
- * raftcore_last_error afterwards.
+ * raftcore_last_error afterwards. That also has the whole of a text that is too long for the
+ * struct.
  * --------------------------------------------------------------------------------------------- */
 
 /// The length of the text in a raftcore_error in bytes, the NUL at its end included.
@@ -405,7 +406,8 @@ typedef struct raftcore_error {
     /// More about it: a RAFTCORE_REFUSAL_, RAFTCORE_DROP_, RAFTCORE_MISUSE_ or RAFTCORE_CONFIG_
     /// number or an errno, as the status says; otherwise zero.
     int32_t detail;
-    /// A sentence for a log, in UTF-8, cut to fit and ended by NUL. Its wording may change.
+    /// A sentence for a log, in UTF-8 and ended by NUL. Its wording may change. One that does not
+    /// fit is cut between two characters and ends with "[...]": raftcore_last_error has all of it.
     char message[RAFTCORE_ERROR_MESSAGE_SIZE];
 } raftcore_error;
 
@@ -413,10 +415,15 @@ typedef struct raftcore_error {
 /// number gives "unknown status".
 const char *raftcore_status_text(raftcore_status status);
 
-/// The text of the last call that failed on this thread, or "" if none did. The error argument of
-/// each call is more reliable. The text is valid until another call fails on this thread or the
-/// thread ends; it is not to be freed.
+/// The whole text of the last call that failed on this thread, or "" if none did. It can have any
+/// length. It is valid until another call fails on this thread, raftcore_error_set_message is
+/// called on it, or the thread ends; it is not to be freed.
 const char *raftcore_last_error(void);
+
+/// Gives the error of a storage callback a text of any length, which is copied. The call that
+/// needed the callback then fails with all of it. The text also becomes that of
+/// raftcore_last_error. Does nothing if an argument is NULL.
+void raftcore_error_set_message(raftcore_error *error, const char *text);
 
 /* ------------------------------------------------------------------------------------------------
  * Bytes.
@@ -1136,7 +1143,7 @@ typedef void (*raftcore_finalizer_fn)(void *user_data);
 /// RAFTCORE_OK, RAFTCORE_ERR_COMPACTED, RAFTCORE_ERR_UNAVAILABLE,
 /// RAFTCORE_ERR_TEMPORARILY_UNAVAILABLE or RAFTCORE_ERR_SNAPSHOT_UNAVAILABLE; anything else counts
 /// as RAFTCORE_ERR_STORAGE, and its number and what the function left in error->message are in the
-/// text of the call's error.
+/// text of the call's error. raftcore_error_set_message leaves a longer text there.
 ///
 /// Outputs are never NULL, and come empty: numbers are zero, arrays have no elements. A struct's
 /// struct_size says how much of it the library has room for: fill its fields and write nothing

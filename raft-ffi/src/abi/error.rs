@@ -3,17 +3,17 @@
 //! Every call that can fail takes a raftcore_error last, which may be NULL. The call writes the
 //! text into memory of the caller: it needs no free, and it is still right when a goroutine or a
 //! coroutine continues on another thread. A program that stays on one thread can pass NULL and call
-//! raftcore_last_error afterwards.
+//! raftcore_last_error afterwards. That also has the whole of a text that is too long for the
+//! struct.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 
-use std::cell::UnsafeCell;
-use std::ffi::{CStr, c_char};
-use std::fmt::Write as _;
+use std::cell::{Cell, RefCell};
+use std::ffi::{CStr, CString, c_char};
 
 use crate::abi::failure::Failure;
 use crate::abi::status::{self, raftcore_status};
-use crate::abi::text::{TEXT_SIZE, Text};
+use crate::abi::text::{self, TEXT_SIZE};
 use crate::abi::{guard, sized};
 
 /// Runs the body of an export.
@@ -53,7 +53,8 @@ pub struct raftcore_error {
     /// More about it: a RAFTCORE_REFUSAL_, RAFTCORE_DROP_, RAFTCORE_MISUSE_ or RAFTCORE_CONFIG_
     /// number or an errno, as the status says; otherwise zero.
     pub detail: i32,
-    /// A sentence for a log, in UTF-8, cut to fit and ended by NUL. Its wording may change.
+    /// A sentence for a log, in UTF-8 and ended by NUL. Its wording may change. One that does not
+    /// fit is cut between two characters and ends with "[...]": raftcore_last_error has all of it.
     pub message: [c_char; RAFTCORE_ERROR_MESSAGE_SIZE],
 }
 
@@ -66,24 +67,57 @@ pub extern "C" fn raftcore_status_text(status: raftcore_status) -> *const c_char
     guard!(else UNKNOWN.as_ptr(), { status::text(status).unwrap_or(UNKNOWN).as_ptr() })
 }
 
-/// The text of the last call that failed on this thread, or "" if none did. The error argument of
-/// each call is more reliable. The text is valid until another call fails on this thread or the
-/// thread ends; it is not to be freed.
+/// The whole text of the last call that failed on this thread, or "" if none did. It can have any
+/// length. It is valid until another call fails on this thread, raftcore_error_set_message is
+/// called on it, or the thread ends; it is not to be freed.
 #[unsafe(no_mangle)]
 pub extern "C" fn raftcore_last_error() -> *const c_char {
-    guard!(else UNKNOWN.as_ptr(), { LAST.with(|last| last.0.get().cast_const().cast()) })
+    guard!(else UNKNOWN.as_ptr(), {
+        let long = LONG.try_with(|long| long.borrow().as_deref().map(CStr::as_ptr));
+        long.ok().flatten().unwrap_or_else(|| LAST.with(|last| last.as_ptr().cast_const().cast()))
+    })
+}
+
+/// Gives the error of a storage callback a text of any length, which is copied. The call that
+/// needed the callback then fails with all of it. The text also becomes that of
+/// raftcore_last_error. Does nothing if an argument is NULL.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_error_set_message(
+    error: *mut raftcore_error,
+    text: *const c_char,
+) {
+    guard!(else (), {
+        // SAFETY: the caller's promise for `error`.
+        if !error.is_null() && !text.is_null() && unsafe { check_argument(error) }.is_ok() {
+            // SAFETY: the caller's promise for `text`. It is copied, as it may be the last error.
+            let text = unsafe { CStr::from_ptr(text) }.to_string_lossy().into_owned();
+            // SAFETY: its size was checked.
+            unsafe { (*error).message = remember(&text) };
+        }
+    });
 }
 
 const UNKNOWN: &CStr = c"unknown status";
 
 type Message = [c_char; RAFTCORE_ERROR_MESSAGE_SIZE];
 
-/// The text of the last failure on this thread. It has no destructor, so that it can be read
-/// whatever else the thread is just tearing down.
-struct Last(UnsafeCell<Message>);
-
 thread_local! {
-    static LAST: Last = const { Last(UnsafeCell::new([0; RAFTCORE_ERROR_MESSAGE_SIZE])) };
+    /// The text of the last failure on this thread, cut to fit. It has no destructor, so that it
+    /// can be read whatever else the thread is just tearing down.
+    static LAST: Cell<Message> = const { Cell::new([0; RAFTCORE_ERROR_MESSAGE_SIZE]) };
+    /// The whole of that text, if it was cut.
+    static LONG: RefCell<Option<CString>> = const { RefCell::new(None) };
+}
+
+/// Makes a text this thread's last error, and returns what fits into a `raftcore_error`.
+fn remember(text: &str) -> Message {
+    let text = text::without_nul(text);
+    let long = (text.len() >= TEXT_SIZE).then(|| CString::new(&*text).unwrap_or_default());
+    // A thread that is ending keeps only what fits.
+    let _ = LONG.try_with(|kept| kept.replace(long));
+    let message = text::fitted(&text);
+    LAST.set(message);
+    message
 }
 
 /// Runs `body` and reports its failure.
@@ -124,12 +158,7 @@ pub(crate) unsafe fn check_argument(error: *const raftcore_error) -> Result<(), 
 /// # Safety
 /// As for [`check_argument`].
 pub(crate) unsafe fn deliver(error: *mut raftcore_error, failure: &Failure) {
-    let mut text = Text::new();
-    // Cut when it is too long.
-    let _ = text.write_str(failure.text());
-    let message = text.to_chars();
-    // SAFETY: the cell belongs to this thread and no reference into it is kept.
-    LAST.with(|last| unsafe { last.0.get().write(message) });
+    let message = remember(failure.text());
     // SAFETY: as promised by the caller.
     let error = unsafe { sized::optional_out(error, "error") };
     // One whose size is wrong is not written.
@@ -147,8 +176,13 @@ impl raftcore_error {
         Self { struct_size, status: 0, detail: 0, message: [0; RAFTCORE_ERROR_MESSAGE_SIZE] }
     }
 
-    /// The text, up to its NUL.
+    /// The text, up to its NUL; all of it if this thread has just cut it.
     pub(crate) fn text(&self) -> String {
+        if self.message == LAST.get()
+            && let Ok(Some(long)) = LONG.try_with(|long| long.borrow().clone())
+        {
+            return long.to_string_lossy().into_owned();
+        }
         let bytes: Vec<u8> =
             self.message.iter().map(|c| *c as u8).take_while(|byte| *byte != 0).collect();
         String::from_utf8_lossy(&bytes).into_owned()

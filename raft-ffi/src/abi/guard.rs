@@ -2,14 +2,12 @@
 //!
 //! The node of a call that panicked is faulted by `locked_node`, which holds it at that moment.
 
-use std::cell::{Cell, UnsafeCell};
-use std::fmt::Write as _;
+use std::cell::Cell;
 use std::panic::{self, AssertUnwindSafe};
 use std::sync::Once;
 
 #[cfg(feature = "planted-panics")]
 use crate::abi::planted_panics;
-use crate::abi::text::Text;
 
 /// Runs `body`; `None` if it panicked.
 #[inline]
@@ -29,14 +27,16 @@ pub(crate) fn run<T>(body: impl FnOnce() -> T) -> Option<T> {
 
 /// What the last panic of this thread inside an export said.
 pub(crate) fn panic_text() -> String {
-    PANIC_TEXT.with(PanicText::read)
+    PANIC_TEXT.try_with(Cell::take).unwrap_or_else(|_| BUG.to_owned())
 }
+
+const BUG: &str = "a bug in raftcore, please report it";
 
 thread_local! {
     /// Whether this thread is inside an export.
     static INSIDE: Cell<bool> = const { Cell::new(false) };
     /// What the last panic inside an export said.
-    static PANIC_TEXT: PanicText = const { PanicText(UnsafeCell::new(Text::new())) };
+    static PANIC_TEXT: Cell<String> = const { Cell::new(String::new()) };
 }
 
 /// A panic inside an export becomes a status with a text: nothing is printed. All other panics,
@@ -48,7 +48,7 @@ fn quieten() {
         let before = panic::take_hook();
         panic::set_hook(Box::new(move |info| {
             if INSIDE.get() {
-                PANIC_TEXT.with(|text| text.write(info));
+                let _ = PANIC_TEXT.try_with(|text| text.set(describe(info)));
             } else {
                 before(info);
             }
@@ -56,30 +56,12 @@ fn quieten() {
     });
 }
 
-struct PanicText(UnsafeCell<Text>);
-
-impl PanicText {
-    fn write(&self, info: &panic::PanicHookInfo<'_>) {
-        // SAFETY: the cell belongs to this thread, and neither this function nor `read` calls
-        // anything that could come back here while the reference lives, except a panic while
-        // formatting the panic, which aborts the process before its hook runs.
-        let text = unsafe { &mut *self.0.get() };
-        text.clear();
-        let payload = info.payload();
-        let message = payload.downcast_ref::<&str>().copied();
-        let message = message.or_else(|| payload.downcast_ref::<String>().map(String::as_str));
-        let message = message.unwrap_or("no text");
-        let _ = write!(text, "a bug in raftcore, please report it: {message}");
-        if let Some(place) = info.location() {
-            let _ = write!(text, " ({}:{})", place.file(), place.line());
-        }
-    }
-
-    fn read(&self) -> String {
-        // SAFETY: as in `write`.
-        let text = unsafe { &*self.0.get() };
-        text.as_str().to_owned()
-    }
+fn describe(info: &panic::PanicHookInfo<'_>) -> String {
+    let payload = info.payload();
+    let message = payload.downcast_ref::<&str>().copied();
+    let message = message.or_else(|| payload.downcast_ref::<String>().map(String::as_str));
+    let place = info.location().map(|place| format!(" ({}:{})", place.file(), place.line()));
+    format!("{BUG}: {}{}", message.unwrap_or("no text"), place.unwrap_or_default())
 }
 
 #[cfg(test)]

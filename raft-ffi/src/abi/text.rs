@@ -1,61 +1,48 @@
-//! Text in a fixed buffer, for errors and panics.
+//! The text of an error in a fixed buffer.
 
+use std::borrow::Cow;
 use std::ffi::c_char;
-use std::fmt;
 
 /// The size of the buffer in bytes, the NUL at its end included.
 pub(crate) const TEXT_SIZE: usize = 256;
 
-/// Text in a fixed buffer, cut to fit between two characters and always ended by NUL.
-pub(crate) struct Text {
-    bytes: [u8; TEXT_SIZE],
-    len: usize,
+/// Ends a text that was cut. The bindings look for it.
+const MARK: &str = "[...]";
+
+/// Replaces each NUL, where a program in C would stop reading.
+pub(crate) fn without_nul(text: &str) -> Cow<'_, str> {
+    if text.contains('\0') { text.replace('\0', "\\x00").into() } else { text.into() }
 }
 
-impl Text {
-    pub(crate) const fn new() -> Self {
-        Self { bytes: [0; TEXT_SIZE], len: 0 }
-    }
-
-    pub(crate) fn clear(&mut self) {
-        *self = Self::new();
-    }
-
-    pub(crate) fn as_str(&self) -> &str {
-        self.bytes.get(..self.len).and_then(|text| std::str::from_utf8(text).ok()).unwrap_or("")
-    }
-
-    pub(crate) fn to_chars(&self) -> [c_char; TEXT_SIZE] {
-        self.bytes.map(|byte| byte as c_char)
-    }
-}
-
-impl fmt::Write for Text {
-    fn write_str(&mut self, text: &str) -> fmt::Result {
-        let room = self.bytes.len().saturating_sub(self.len).saturating_sub(1);
-        let mut cut = room.min(text.len());
-        while !text.is_char_boundary(cut) {
-            cut = cut.saturating_sub(1);
+/// Returns a text that is ended by NUL. One that is too long is cut between two characters.
+pub(crate) fn fitted(text: &str) -> [c_char; TEXT_SIZE] {
+    let (mut kept, mut mark) = (text.len(), "");
+    if kept >= TEXT_SIZE {
+        (kept, mark) = (TEXT_SIZE - 1 - MARK.len(), MARK);
+        while !text.is_char_boundary(kept) {
+            kept -= 1;
         }
-        if let Some(space) = self.bytes.get_mut(self.len..self.len.saturating_add(cut)) {
-            space.copy_from_slice(text.as_bytes().get(..cut).unwrap_or_default());
-            self.len = self.len.saturating_add(cut);
-        }
-        if cut < text.len() { Err(fmt::Error) } else { Ok(()) }
     }
+    let mut buffer = [0; TEXT_SIZE];
+    for (to, byte) in buffer.iter_mut().zip(text.bytes().take(kept).chain(mark.bytes())) {
+        *to = byte as c_char;
+    }
+    buffer
 }
 
 #[cfg(test)]
 mod tests {
-    use std::fmt::Write as _;
-
     use super::*;
 
+    fn shown(text: &str) -> String {
+        let bytes = fitted(text).into_iter().take_while(|c| *c != 0).map(|c| c as u8);
+        String::from_utf8(bytes.collect()).unwrap()
+    }
+
     #[test]
-    fn a_text_that_is_too_long_is_cut_between_two_characters() {
-        let mut text = Text::new();
-        assert!(write!(text, "{}", "ä".repeat(200)).is_err());
-        assert_eq!(text.as_str().len(), 254);
-        assert_eq!(text.bytes[255], 0);
+    fn a_text_that_is_too_long_is_cut_between_two_characters_and_marked() {
+        assert_eq!(shown(&"x".repeat(255)), "x".repeat(255));
+        assert_eq!(shown(&"x".repeat(256)), "x".repeat(250) + MARK);
+        assert_eq!(shown(&"€".repeat(200)), "€".repeat(83) + MARK);
     }
 }

@@ -24,6 +24,7 @@ use crate::abi::status::{
     RAFTCORE_ERR_OUTCOME_UNKNOWN, RAFTCORE_ERR_REJECTED, RAFTCORE_MISUSE_OTHER,
     RAFTCORE_MISUSE_REQUEST_ID_REUSED, RAFTCORE_OK, raftcore_status,
 };
+use crate::abi::text::without_nul;
 use crate::host::failures::unpack_read;
 use crate::host::threads::call_back;
 
@@ -136,9 +137,9 @@ fn give_bytes(data: Vec<u8>, out: Out<raftcore_buffer>) {
     }
 }
 
-/// A text for C, up to its first NUL.
+/// A whole text for C.
 pub(super) fn to_c(text: &str) -> CString {
-    CString::new(text.split('\0').next().unwrap_or_default()).unwrap_or_default()
+    CString::new(&*without_nul(text)).unwrap_or_default()
 }
 
 /// What a function of the program's wants to be called with.

@@ -82,7 +82,7 @@ pub type raftcore_finalizer_fn = Option<unsafe extern "C-unwind" fn(user_data: *
 /// RAFTCORE_OK, RAFTCORE_ERR_COMPACTED, RAFTCORE_ERR_UNAVAILABLE,
 /// RAFTCORE_ERR_TEMPORARILY_UNAVAILABLE or RAFTCORE_ERR_SNAPSHOT_UNAVAILABLE; anything else counts
 /// as RAFTCORE_ERR_STORAGE, and its number and what the function left in error->message are in the
-/// text of the call's error.
+/// text of the call's error. raftcore_error_set_message leaves a longer text there.
 ///
 /// Outputs are never NULL, and come empty: numbers are zero, arrays have no elements. A struct's
 /// struct_size says how much of it the library has room for: fill its fields and write nothing

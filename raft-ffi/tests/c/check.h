@@ -36,6 +36,15 @@ static inline void check_eq(long long got, long long expected, const char *what,
     }
 }
 
+/* Whether an error has the thread's last error, or its beginning and the mark of a cut. */
+static inline int has_last_error(const raftcore_error *error)
+{
+    const char *last = raftcore_last_error();
+    if (strlen(last) < sizeof error->message) return strcmp(error->message, last) == 0;
+    size_t kept = strlen(error->message) - strlen("[...]");
+    return strncmp(error->message, last, kept) == 0 && strcmp(error->message + kept, "[...]") == 0;
+}
+
 /* A failure must say the same in its status, its error argument and the thread's last error. */
 static inline void check_status(raftcore_status got, raftcore_status expected,
                                 const raftcore_error *error, const char *what, const char *file,
@@ -43,8 +52,7 @@ static inline void check_status(raftcore_status got, raftcore_status expected,
 {
     int ok = got == expected;
     if (ok && got != RAFTCORE_OK)
-        ok = error->status == got && error->message[0] != '\0' &&
-             strcmp(error->message, raftcore_last_error()) == 0;
+        ok = error->status == got && error->message[0] != '\0' && has_last_error(error);
     if (!ok) {
         fprintf(stderr, "%s:%d: %s\n  got %d (%s): %s\n  expected %d (%s)\n", file, line, what, got,
                 raftcore_status_text(got), error->message, expected,

@@ -155,8 +155,25 @@ static void nodes(void)
     cluster_stop(&cluster);
 }
 
+static void a_long_error_is_marked_and_the_last_error_has_all_of_it(void)
+{
+    raftcore_error error = RAFTCORE_ERROR_INIT;
+    raftcore_storage *storage;
+    char path[1000] = "/dev/null/";
+    memset(path + strlen(path), 'x', 900);
+    CHECK(raftcore_storage_open(path, NULL, NULL, &storage, &error) != RAFTCORE_OK);
+    CHECK(strstr(raftcore_last_error(), path) != NULL && has_last_error(&error));
+    raftcore_error_set_message(&error, raftcore_last_error() + 1);
+    raftcore_error_set_message(&error, NULL);
+    raftcore_error_set_message(NULL, "ignored");
+    CHECK(strlen(raftcore_last_error()) > 900 && has_last_error(&error));
+    raftcore_error_set_message(&error, "short");
+    CHECK(strcmp(error.message, "short") == 0 && has_last_error(&error));
+}
+
 int main(void)
 {
+    a_long_error_is_marked_and_the_last_error_has_all_of_it();
     entries_and_hard_states();
     messages();
     memberships_and_snapshots();
