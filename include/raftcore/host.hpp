@@ -3,20 +3,40 @@
 #define RAFTCORE_HOST_CLASS_HPP
 
 #include <raftcore/group.hpp>
+#include <raftcore/machine_checks.hpp>
 
 #include <map>
 #include <vector>
 
 namespace raftcore {
 
-/// Something that an operator should know; valid during the call.
-using event = raftcore_event;
+/// Something that an operator should know. It owns its text and its lists, so a copy can be kept.
+struct event : raftcore_event {
+    event() noexcept : raftcore_event() {}
+    event(const raftcore_event &raw) : raftcore_event(raw)
+    {
+        const auto own = std::make_shared<contents>();
+        if (text != nullptr) text = own->text.assign(text).c_str();
+        own->hosts.assign(hosts.items, hosts.items + hosts.count);
+        own->learners.assign(learners.items, learners.items + learners.count);
+        hosts.items = own->hosts.data();
+        learners.items = own->learners.data();
+        contents_ = own;
+    }
+
+private:
+    struct contents {
+        std::string text;
+        std::vector<uint64_t> hosts, learners;
+    };
+    std::shared_ptr<const contents> contents_;
+};
 /// Receives events, on a thread of the host. An exception that leaves it is written to standard
 /// error.
 using event_function = std::function<void(const event &)>;
 
 namespace detail {
-inline void call_event(void *it, const event *happened) noexcept
+inline void call_event(void *it, const raftcore_event *happened) noexcept
 {
     notify("on_event", [=] { (*static_cast<event_function *>(it))(*happened); });
 }
@@ -139,11 +159,19 @@ public:
     {
         if (raw() == nullptr) return error(RAFTCORE_ERR_NULL, "the host is closed");
         if (machine == nullptr) return error(RAFTCORE_ERR_NULL);
-        auto adapter = std::make_unique<detail::machine_adapter>(std::move(machine));
+        auto adapter = std::make_unique<detail::machine_adapter>(machine);
         const raftcore_state_machine table = detail::machine_adapter::table(adapter.get());
         // C frees it, also when opening fails.
         static_cast<void>(adapter.release());
-        return detail::make<raftcore_group_open, group>(raw(), id, &table);
+        result<group> opened = detail::make<raftcore_group_open, group>(raw(), id, &table);
+        if (opened) detail::claim(*machine, id);
+        return opened;
+    }
+    /// The same, and warns on standard error of a function of Machine that overrides none.
+    template <class Machine> result<group> open_group(uint64_t id, std::shared_ptr<Machine> machine)
+    {
+        detail::check_functions<Machine>();
+        return open_group(id, std::shared_ptr<state_machine>(std::move(machine)));
     }
 
     /// Opens many groups, all or none, and returns them in the same order. They share their syncs.
@@ -173,6 +201,7 @@ public:
         const raftcore_new_groups list{items.data(), count, sizeof(raftcore_new_group)};
         const result<> opened = detail::act<raftcore_group_open_many>(raw(), &list, handles.data());
         if (!opened) return opened.error();
+        for (const new_group &it : wanted) detail::claim(*it.machine, it.id);
         for (const group::pointer handle : handles) groups.emplace_back(handle);
         return result<std::vector<group>>(std::move(groups));
     }

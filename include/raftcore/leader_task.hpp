@@ -28,7 +28,7 @@ public:
     bool wait_for(std::chrono::milliseconds time) const
     {
         std::unique_lock lock(mutex_);
-        return changed_.wait_for(lock, time, [this] { return is_set_; });
+        return changed_.wait_for(lock, detail::for_clock(time), [this] { return is_set_; });
     }
     /// Gives the signal. The leader's work gets a const object, so it cannot call this.
     void request_stop()

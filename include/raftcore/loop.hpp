@@ -72,6 +72,7 @@ public:
     result<> run(std::chrono::milliseconds tick)
     {
         using clock = std::chrono::steady_clock;
+        tick = detail::for_clock(tick);
         auto due = clock::now() + tick;
         while (!stopped_.load()) {
             if (clock::now() >= due) {

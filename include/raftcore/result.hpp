@@ -4,10 +4,14 @@
 
 #include <raftcore.h>
 
+#include <chrono>
 #include <cstdlib>
 #include <cstring>
 #include <exception>
+#include <memory>
+#include <new>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <variant>
@@ -29,14 +33,25 @@ public:
         raw_.struct_size = sizeof raw_;
         raw_.status = number;
         raw_.detail = more;
-        write(raw_, text.empty() ? std::string_view(raftcore_status_text(number)) : text);
+        if (text.empty()) text = raftcore_status_text(number);
+        write(raw_, text);
+        if (text.size() >= sizeof raw_.message) keep(text);
     }
-    explicit error(const raftcore_error &raw) noexcept : raw_(raw) {}
+    /// The error of the call of C that has just failed on this thread.
+    explicit error(const raftcore_error &raw) noexcept : raw_(raw)
+    {
+        const std::string_view cut = raw_.message;
+        const size_t kept = cut.rfind(cut_mark);
+        if (kept == cut.npos || kept + cut_mark.size() != cut.size()) return;
+        const std::string_view whole = raftcore_last_error();
+        if (whole.size() > cut.size() && whole.substr(0, kept) == cut.substr(0, kept)) keep(whole);
+    }
 
     raftcore::status status() const noexcept { return raw_.status; }
     /// A RAFTCORE_REFUSAL_, RAFTCORE_DROP_, RAFTCORE_MISUSE_ or RAFTCORE_CONFIG_ number, or errno.
     int32_t detail() const noexcept { return raw_.detail; }
-    const char *message() const noexcept { return raw_.message; }
+    /// The whole text, of any length.
+    const char *message() const noexcept { return whole_ ? whole_->c_str() : raw_.message; }
 
     /// A message of a peer's was not taken: drop it.
     bool is_refused() const noexcept { return group() == 1; }
@@ -51,21 +66,40 @@ public:
     /// The operating system refused something.
     bool is_os() const noexcept { return group() == 6; }
 
-    /// Puts a text into an error of C's, cut between two characters where it is too long.
+    /// Puts a text into an error of C's. One that is too long is cut between two characters, and
+    /// ends with "[...]".
     static void write(raftcore_error &to, std::string_view text) noexcept
     {
         size_t size = text.size();
-        if (size >= sizeof to.message) {
-            size = sizeof to.message - 1;
+        const bool is_cut = size >= sizeof to.message;
+        if (is_cut) {
+            size = sizeof to.message - 1 - cut_mark.size();
             while (size > 0 && (static_cast<unsigned char>(text[size]) & 0xc0) == 0x80) --size;
         }
         if (size > 0) std::memcpy(to.message, text.data(), size);
+        if (is_cut) size += cut_mark.copy(to.message + size, cut_mark.size());
         to.message[size] = '\0';
     }
 
 private:
+    static constexpr std::string_view cut_mark = "[...]";
+
+    /// Without memory, the text stays cut.
+    void keep(std::string_view whole) noexcept
+    {
+#ifdef RAFTCORE_NO_EXCEPTIONS
+        whole_ = std::make_shared<const std::string>(whole);
+#else
+        try {
+            whole_ = std::make_shared<const std::string>(whole);
+        } catch (const std::bad_alloc &) {
+        }
+#endif
+    }
     int group() const noexcept { return -raw_.status / 100; }
     raftcore_error raw_;
+    /// The text, if `raw_` has only its beginning. It is shared, so that a copy cannot throw.
+    std::shared_ptr<const std::string> whole_;
 };
 
 #ifndef RAFTCORE_NO_EXCEPTIONS
@@ -173,6 +207,13 @@ template <auto F, class Owner, class... A> result<Owner> make(A... arguments)
     typename Owner::pointer out = nullptr;
     if (F(arguments..., &out, &why) == RAFTCORE_OK) return Owner(out);
     return error(why);
+}
+
+/// Limits a time to a century. A clock counts nanoseconds, and would overflow at `max()`.
+inline std::chrono::milliseconds for_clock(std::chrono::milliseconds time) noexcept
+{
+    const std::chrono::milliseconds century = std::chrono::hours(100 * 365 * 24);
+    return time > century ? century : time < -century ? -century : time;
 }
 
 /// Frees what C made.

@@ -123,6 +123,8 @@ private:
         detail::notify("the factory of a simulation", [&] {
             const std::shared_ptr<Machine> machine = self.make(id);
             if (machine == nullptr) return;
+            detail::check_functions<Machine>();
+            detail::claim(*machine, 1);
             self.machines[id] = machine;
             self.table = detail::machine_adapter::table(new adapter(machine, self));
             self.table.finalizer = [](void *done) noexcept { delete adapter::from(done); };

@@ -5,6 +5,7 @@
 #include <raftcore/views.hpp>
 #include <raftcore_host.h>
 
+#include <atomic>
 #include <chrono>
 #include <cstdio>
 #include <functional>
@@ -50,7 +51,18 @@ private:
     std::string data_;
 };
 
+class state_machine;
+
 namespace detail {
+/// Says that a group has or has had a state machine. It belongs to the object, not to its value.
+struct use_mark {
+    use_mark() = default;
+    use_mark(const use_mark &) noexcept {}
+    use_mark &operator=(const use_mark &) noexcept { return *this; }
+    std::atomic<bool> is_set{false};
+};
+inline void claim(state_machine &machine, uint64_t group) noexcept;
+
 /// Runs a function of the program. The text of an exception goes to `report`.
 template <class Act, class Report>
 void catching(Act act, [[maybe_unused]] Report report) noexcept
@@ -77,6 +89,9 @@ void catching(Act act, [[maybe_unused]] Report report) noexcept
 /// RAFTCORE_ERR_REJECTED. After one from `save`, `freeze` or its function, the snapshot is tried
 /// again later. After one from `state_digest`, this member gives no digest. Any other exception
 /// stops this member.
+///
+/// Views and streams that a function gets are valid until it returns. Each opening of a group needs
+/// a new state machine: one that is used again gets a warning on standard error.
 class state_machine {
 public:
     virtual ~state_machine() = default;
@@ -131,6 +146,10 @@ public:
     /// Bytes that are equal for equal states, for group::verify. Without them the host hashes what
     /// `save` writes, which is wrong for a state with an unordered container.
     virtual std::optional<std::string> state_digest() const { return {}; }
+
+private:
+    friend void detail::claim(state_machine &, uint64_t) noexcept;
+    detail::use_mark raftcore_use_;
 };
 
 namespace detail {

@@ -88,9 +88,9 @@ private:
         }
 #endif
     }
-    static status fail(raftcore_error *out, status why, std::string_view text) noexcept
+    static status fail(raftcore_error *out, status why, const char *text) noexcept
     {
-        if (out != nullptr) error::write(*out, text);
+        raftcore_error_set_message(out, text);
         return why;
     }
 

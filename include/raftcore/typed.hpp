@@ -28,9 +28,14 @@ public:
     applied apply(std::string_view bytes, position at) final
     {
         Command command{};
-        if (!Codec::decode(bytes, command))
-            return applied::failed("the codec cannot decode command " + std::to_string(at.index) +
-                                   ": upgrade the program of this member");
+        bool is_decoded = false;
+        std::string reason;
+        detail::catching([&] { is_decoded = Codec::decode(bytes, command); },
+                         [&](const char *why) { reason = std::string(": ") + why; });
+        // At these words the host advises another program, and not a skip.
+        if (!is_decoded)
+            return applied::failed("command " + std::to_string(at.index) + " cannot be decoded" +
+                                   reason + "; run a program that knows this command");
         const result<Result> done = execute(command, at);
         if (!done && done.error().status() == RAFTCORE_ERR_REJECTED)
             return applied::rejected(done.error().message());
@@ -66,6 +71,7 @@ public:
     static result<std::vector<typed_group>>
     open_many(host &on, const std::vector<basic_new_group<Machine>> &wanted)
     {
+        detail::check_functions<Machine>();
         std::vector<new_group> untyped;
         for (const auto &it : wanted) untyped.push_back({it.id, lend(it.machine), it.members});
         result<std::vector<group>> opened = on.open_groups(untyped);

@@ -6,6 +6,7 @@
 #include <raftcore_host.hpp>
 #include <sstream>
 #include <thread>
+#include <unistd.h>
 
 using namespace std::chrono_literals;
 using raftcore::applied;
@@ -459,6 +460,80 @@ static void a_simulation_reports_a_field_that_restore_changes()
     CHECK(simulation.report().value().text().find("restores=1") != std::string_view::npos);
 }
 
+static void a_long_reason_arrives_whole_and_an_event_can_be_kept(const temporary &root)
+{
+    struct talkative : list {
+        applied apply(std::string_view command, raftcore::position) override
+        {
+            return applied::failed(std::string(command));
+        }
+    };
+    const std::string reason = std::string(900, 'x') + " and the cure";
+    std::promise<raftcore::event> stopped;
+    raftcore::host_options options = alone();
+    options.on_event = [&](const raftcore::event &it) {
+        if (it.kind == RAFTCORE_EVENT_STOPPED) stopped.set_value(it);
+    };
+    host all = host::open(root / "long", options).value();
+    group jobs = all.open_group(1, std::make_shared<talkative>()).value();
+    const auto has_reason = [&](const char *text) { return std::strstr(text, reason.c_str()); };
+    CHECK(has_reason(jobs.propose_async(reason).get().error().message()));
+    CHECK(has_reason(jobs.propose("later").error().message()));
+    const raftcore::event kept = stopped.get_future().get();
+    OK(all.close());
+    CHECK(has_reason(kept.text));
+}
+
+/// Returns what `act` writes to standard error.
+template <class Act> static std::string warnings_of(Act act)
+{
+    FILE *file = std::tmpfile();
+    const int before = dup(STDERR_FILENO);
+    dup2(fileno(file), STDERR_FILENO);
+    act();
+    dup2(before, STDERR_FILENO);
+    close(before);
+    std::rewind(file);
+    std::string text(4096, '\0');
+    text.resize(std::fread(text.data(), 1, text.size(), file));
+    std::fclose(file);
+    return text;
+}
+
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Woverloaded-virtual"
+struct mistaken : list {
+    uint32_t machine_version() { return 2; } // It lacks `const`.
+    void persist(std::string_view) noexcept override {}
+};
+#pragma GCC diagnostic pop
+
+static void a_state_machine_with_a_mistake_gets_a_warning(const temporary &root)
+{
+    raftcore::host_options options = alone();
+    options.on_event = [](const raftcore_event &) {};
+    host all = host::open(root / "warned", options).value();
+    const auto opening = [&](uint64_t id, auto machine) {
+        return warnings_of([&] { all.open_group(id, machine).ignore(); });
+    };
+    const auto machine = std::make_shared<list>();
+    CHECK(opening(0, machine).empty() && opening(1, machine).empty());
+    CHECK(opening(2, machine).find("make a new state machine") != std::string::npos);
+    const std::string said = opening(3, std::make_shared<mistaken>());
+    CHECK(said.find("machine_version is ignored") != std::string::npos);
+    CHECK(said.find("persist is never called: override is_durable") != std::string::npos);
+}
+
+static void the_longest_wait_for_a_stop_signal_lasts_until_the_signal()
+{
+    raftcore::stop_signal stop;
+    auto waiter = std::async(std::launch::async,
+                             [&] { return stop.wait_for(std::chrono::milliseconds::max()); });
+    CHECK(waiter.wait_for(50ms) == std::future_status::timeout);
+    stop.request_stop();
+    CHECK(waiter.get());
+}
+
 int main()
 {
     a_simulation_accepts_a_correct_state_machine();
@@ -478,6 +553,9 @@ int main()
     a_refused_close_keeps_the_host(root);
     a_backup_becomes_a_new_cluster_unless_a_stream_fails(root);
     the_failed_command_of_a_batch_is_named(root);
+    a_long_reason_arrives_whole_and_an_event_can_be_kept(root);
+    a_state_machine_with_a_mistake_gets_a_warning(root);
+    the_longest_wait_for_a_stop_signal_lasts_until_the_signal();
 #ifndef RAFTCORE_NO_EXCEPTIONS
     an_exception_in_a_read_or_a_receiver_ends_only_that(root);
     the_text_of_an_exception_around_snapshots_arrives(root);

@@ -30,12 +30,38 @@ static void an_error_says_whose_fault_it_was()
           std::string(raftcore_status_text(RAFTCORE_ERR_NULL)));
 }
 
-static void a_long_text_is_cut_between_characters()
+static void a_long_text_stays_whole_and_is_cut_between_characters_for_c()
 {
-    std::string text(RAFTCORE_ERROR_MESSAGE_SIZE - 2, 'x');
-    text += "\xc3\xa9"; // two bytes, of which one would fit
-    const raftcore::error cut(RAFTCORE_ERR_STORAGE, text);
-    CHECK(cut.message() == std::string(RAFTCORE_ERROR_MESSAGE_SIZE - 2, 'x'));
+    const std::string beginning(RAFTCORE_ERROR_MESSAGE_SIZE - 7, 'x');
+    const std::string text = beginning + "\xc3\xa9 and the cure"; // one of the two bytes would fit
+    CHECK(raftcore::error(RAFTCORE_ERR_STORAGE, text).message() == text);
+    raftcore_error raw{};
+    raftcore::error::write(raw, text);
+    CHECK(raw.message == beginning + "[...]");
+}
+
+/// A log that cannot start, and says why at length.
+struct talkative_log : raftcore::stored_log {
+    const raftcore::error why{RAFTCORE_ERR_STORAGE, std::string(900, 'x') + " and the cure"};
+
+    raftcore::result<raftcore::stored_state> initial_state() override { return why; }
+    raftcore::result<std::vector<raftcore::stored_entry>> entries(uint64_t, uint64_t,
+                                                                  uint64_t) override
+    {
+        return why;
+    }
+    raftcore::result<uint64_t> term(uint64_t) override { return why; }
+    raftcore::result<uint64_t> first_index() override { return why; }
+    raftcore::result<uint64_t> last_index() override { return why; }
+    raftcore::result<raftcore::stored_snapshot> latest_snapshot() override { return why; }
+};
+
+static void a_long_text_passes_through_c_in_both_directions()
+{
+    const auto log = raftcore::storage::own(std::make_shared<talkative_log>()).value();
+    const auto failed = log.first_index();
+    CHECK(!failed && !raftcore::storage(nullptr).first_index());
+    CHECK(std::strstr(failed.error().message(), "x and the cure") != nullptr);
 }
 
 static void a_result_holds_a_value_or_an_error()
@@ -154,7 +180,8 @@ static void a_view_of_nothing_is_empty()
 int main()
 {
     an_error_says_whose_fault_it_was();
-    a_long_text_is_cut_between_characters();
+    a_long_text_stays_whole_and_is_cut_between_characters_for_c();
+    a_long_text_passes_through_c_in_both_directions();
     a_result_holds_a_value_or_an_error();
 #ifdef RAFTCORE_NO_EXCEPTIONS
     the_value_of_a_failure_ends_the_process();

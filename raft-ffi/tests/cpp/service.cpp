@@ -117,7 +117,7 @@ static void a_command_that_cannot_be_decoded_is_refused_or_stops_the_member(host
     CHECK(group.barrier().value() == 0);
     CHECK(!group.group::propose("from a newer program"));
     wait_until([&] { return group.state().value()->stopped != nullptr; });
-    CHECK(std::strstr(group.state().value()->stopped, "cannot decode command 1") != nullptr);
+    CHECK(std::strstr(group.state().value()->stopped, "command 1 cannot be decoded") != nullptr);
 }
 
 static void a_read_releases_its_captures_also_when_it_never_runs(host &all)

@@ -1,0 +1,94 @@
+/// Warnings about state machines that compile, but do not work as their program expects. Part of
+/// raftcore_host.hpp.
+#ifndef RAFTCORE_MACHINE_CHECKS_HPP
+#define RAFTCORE_MACHINE_CHECKS_HPP
+
+#include <raftcore/state_machine.hpp>
+
+#include <type_traits>
+
+namespace raftcore::detail {
+
+/// What a class has under the name of an optional function of state_machine.
+enum class function_kind { inherited, overriding, hiding, unknown };
+
+/// Whether two pointers to members of any classes have one signature, apart from `noexcept`.
+template <class Found, class Wanted> inline constexpr bool has_signature = false;
+template <class Found, class Class, class Wanted>
+inline constexpr bool has_signature<Found Class::*, Wanted state_machine::*> =
+    std::is_convertible_v<Found Class::*, Wanted Class::*>;
+
+/// Compares the member that `find` takes from a Machine with that of state_machine. A member that
+/// is private, overloaded or no function is unknown.
+template <class Machine, class Find> constexpr function_kind kind_of(Find)
+{
+    if constexpr (std::is_invocable_v<Find, Machine *>) {
+        using found = std::invoke_result_t<Find, Machine *>;
+        using wanted = std::invoke_result_t<Find, state_machine *>;
+        if constexpr (std::is_same_v<found, wanted>)
+            return function_kind::inherited;
+        else if constexpr (std::is_member_function_pointer_v<found>)
+            return has_signature<found, wanted> ? function_kind::overriding : function_kind::hiding;
+    }
+    return function_kind::unknown;
+}
+
+inline void warn_of_hiding(const char *name, function_kind kind) noexcept
+{
+    if (kind != function_kind::hiding) return;
+    std::fprintf(stderr,
+                 "raftcore: the state machine's %s is ignored, because its signature is not that "
+                 "of state_machine::%s: correct it, and mark it `override`\n",
+                 name, name);
+}
+
+/// Warns of a function that the host calls only if the state machine has another one as well.
+inline void warn_of_unpaired(const char *name, function_kind kind, const char *other,
+                             function_kind other_kind) noexcept
+{
+    if (kind != function_kind::overriding || other_kind != function_kind::inherited) return;
+    std::fprintf(stderr, "raftcore: the state machine's %s is never called: override %s too\n",
+                 name, other);
+}
+
+#define RAFTCORE_CHECK_FUNCTION(name) \
+    const function_kind name = kind_of<Machine>( \
+        [](auto *it) -> decltype(&std::remove_pointer_t<decltype(it)>::name) { return {}; }); \
+    warn_of_hiding(#name, name)
+
+/// Warns once of the functions of a Machine that the host never calls.
+template <class Machine> void check_functions() noexcept
+{
+    static std::atomic<bool> is_checked{false};
+    if (is_checked.exchange(true)) return;
+    RAFTCORE_CHECK_FUNCTION(apply_many);
+    RAFTCORE_CHECK_FUNCTION(read);
+    RAFTCORE_CHECK_FUNCTION(freeze);
+    RAFTCORE_CHECK_FUNCTION(next_deadline);
+    RAFTCORE_CHECK_FUNCTION(on_deadline);
+    RAFTCORE_CHECK_FUNCTION(is_durable);
+    RAFTCORE_CHECK_FUNCTION(persist);
+    RAFTCORE_CHECK_FUNCTION(persisted);
+    RAFTCORE_CHECK_FUNCTION(machine_version);
+    RAFTCORE_CHECK_FUNCTION(on_version);
+    RAFTCORE_CHECK_FUNCTION(state_digest);
+    warn_of_unpaired("on_deadline", on_deadline, "next_deadline", next_deadline);
+    warn_of_unpaired("persist", persist, "is_durable", is_durable);
+}
+
+#undef RAFTCORE_CHECK_FUNCTION
+
+/// Notes that a group has got a state machine, and warns if one had it before.
+inline void claim(state_machine &machine, uint64_t group) noexcept
+{
+    if (!machine.raftcore_use_.is_set.exchange(true)) return;
+    std::fprintf(stderr,
+                 "raftcore: group %llu: this state machine was given to a group that is open "
+                 "already or was before, so commands can reach it twice: make a new state "
+                 "machine for each opening\n",
+                 static_cast<unsigned long long>(group));
+}
+
+} // namespace raftcore::detail
+
+#endif
