@@ -154,3 +154,21 @@ func TestReplacedSnapshotIsUnknown(t *testing.T) {
 		t.Error("plain data is a reference")
 	}
 }
+
+func TestTheBufferOfASnapshotMayLieBesidePointers(t *testing.T) {
+	holder := &struct {
+		other  *int
+		buffer [5]byte
+	}{new(int), [5]byte([]byte("state"))}
+	leader := newLoner(t, openStorage(t, t.TempDir()))
+	leader.propose(t, "one")
+	about := &pb.Snapshot{Metadata: &pb.SnapshotMetadata{Index: ref(leader.BasicStatus().Applied)}}
+	// A bytes.Reader passes its own slice to Write.
+	snap := stream(t, leader.storage, about, bytes.NewReader(holder.buffer[:]))
+	must(t, leader.storage.StoreSnapshot(snap))
+	reader, err := leader.storage.OpenSnapshot(snap)
+	must(t, err)
+	defer reader.Close()
+	_, err = io.ReadFull(reader, holder.buffer[:])
+	must(t, err)
+}

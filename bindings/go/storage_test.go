@@ -3,6 +3,7 @@ package raft
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -311,5 +312,22 @@ func TestEntriesAreEqualToUpstreamsBytes(t *testing.T) {
 		if !proto.Equal(e, want) {
 			t.Errorf("%v, not %v", e, want)
 		}
+	}
+}
+
+// talkative is a storage that cannot start, and says why at length.
+type talkative struct{ Storage }
+
+var longReason = strings.Repeat("é", 400) + " and the cure"
+
+func (talkative) InitialState() (*pb.HardState, *pb.ConfState, error) {
+	return nil, nil, errors.New(longReason)
+}
+
+func TestTheLongErrorOfAStorageArrivesWhole(t *testing.T) {
+	_, err := NewRawNode(&Config{ID: 1, ElectionTick: 10, HeartbeatTick: 1, MaxInflightMsgs: 1,
+		Storage: talkative{NewMemoryStorage()}, Logger: discard})
+	if err == nil || !strings.Contains(err.Error(), longReason) {
+		t.Error(err)
 	}
 }

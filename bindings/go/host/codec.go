@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"reflect"
 )
 
 // Codec encodes the commands and results of a [TypedMachine]. Both methods get a pointer to the
@@ -17,7 +18,8 @@ type Codec interface {
 }
 
 // CodecChooser is a [TypedMachine] with its own codec. The default is JSON that refuses unknown
-// fields: a member that ignored a field of a newer program would diverge from the others.
+// fields: a member that ignored a field of a newer program would diverge from the others. It
+// leaves out the fields of a command that are zero, so a new field stops nobody until it is used.
 type CodecChooser interface {
 	// Codec is called once, before the group is opened.
 	Codec() Codec
@@ -26,6 +28,18 @@ type CodecChooser interface {
 type strictJSON struct{}
 
 func (strictJSON) Marshal(value any) ([]byte, error) { return json.Marshal(value) }
+
+// commandJSON is strictJSON without the fields that are zero. Results keep them: members compare
+// their bytes.
+type commandJSON struct{ strictJSON }
+
+func (commandJSON) Marshal(value any) ([]byte, error) {
+	data, err := json.Marshal(value)
+	if err != nil {
+		return nil, err
+	}
+	return appendWithoutZeros(make([]byte, 0, len(data)), data, reflect.ValueOf(value)), nil
+}
 
 func (strictJSON) Unmarshal(data []byte, value any) error {
 	decoder := json.NewDecoder(bytes.NewReader(data))

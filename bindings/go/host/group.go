@@ -32,6 +32,9 @@ type NewGroup struct {
 
 // Group opens a group with its state machine; id is above zero. The state is restored first, so
 // this takes as long as that does; whether the group has a leader is another matter.
+//
+// Each opening needs a new state machine, because the log is applied to it. One that a group has or
+// has had is logged as a warning.
 func (h *Host) Group(id uint64, machine StateMachine) (*Group, error) {
 	groups, err := h.Groups(NewGroup{ID: id, Machine: machine})
 	if err != nil {
@@ -61,10 +64,7 @@ func (h *Host) Groups(groups ...NewGroup) ([]*Group, error) {
 		if _, ok := (adapter{group.Machine}).program().(Querier); !ok {
 			opened[i].noQuerier = &queryWarning{logger: h.logger, group: group.ID}
 		}
-		if (adapter{group.Machine}).lacksOnVersion() {
-			h.logger.Warn("MachineVersion is ignored, because the state machine is no "+
-				"host.Versioned: give it the method OnVersion(uint32) error", "group", group.ID)
-		}
+		h.inspector.inspect(group.ID, group.Machine)
 	}
 	return opened, nil
 }

@@ -27,7 +27,8 @@ import (
 	"github.com/raftcore/raftcore/bindings/go/host/internal/capi"
 )
 
-// Options says how a host is set up. What is zero has the default.
+// Options says how a host is set up. What is zero has the default. Timeout, ElectionTimeout and
+// PersistInterval count as 49.7 days if they are longer.
 type Options struct {
 	// ID is the number of this process, above zero. No other host of its groups has it.
 	ID uint64
@@ -128,8 +129,9 @@ type TLS struct {
 // Host is a process of a replicated service: one folder, one address, any number of groups. Its
 // methods, and those of its groups, may be called from any goroutine.
 type Host struct {
-	host   *capi.Host
-	logger *slog.Logger
+	host      *capi.Host
+	logger    *slog.Logger
+	inspector *inspector
 }
 
 // Open opens a host on a folder, which is created if it does not exist.
@@ -172,7 +174,7 @@ func Open(path string, options Options) (*Host, error) {
 	if err != nil {
 		return nil, translate(err)
 	}
-	return &Host{opened, logger}, nil
+	return &Host{opened, logger, &inspector{logger: logger}}, nil
 }
 
 // warnOfDuration reports a duration that the library cannot take. Earlier releases accepted it.

@@ -16,8 +16,9 @@ import (
 // The host calls its methods one at a time. In them, calls on the host fail with [ErrMisuse],
 // except those that return a [Pending]. A panic counts as an error, and the text of an error is
 // reported. A state machine may also be a [Querier], a [Batcher], a [Freezer], a [Durable], a
-// [Timed], a [Versioned] and a [Digester]. The state machines of different groups can run at the
-// same time.
+// [Timed], a [Versioned] and a [Digester]. A method of those that is ignored, because of its
+// signature or its receiver, is logged as a warning. The state machines of different groups can run
+// at the same time.
 //
 // The methods run on threads of the host, where [runtime.Goexit] ends the whole process. So a test
 // must not call t.Fatal, t.FailNow or t.Skip in them: use t.Error, or return an error.
@@ -27,10 +28,11 @@ type StateMachine interface {
 	// changed. Any other error stops this member.
 	Apply(command []byte, at At) ([]byte, error)
 	// Save writes the whole state, for members that are behind and for a restart. After an error it
-	// is tried again later.
+	// is tried again later. The writer fails once Save has returned.
 	Save(io.Writer) error
 	// Restore replaces the whole state by one that Save wrote, on this member or another. An error
-	// stops this member.
+	// stops this member. Once Restore has returned, the reader gives what it has buffered, and then
+	// fails.
 	Restore(io.Reader) error
 }
 
@@ -263,13 +265,6 @@ func (a adapter) MachineVersion() uint32 {
 		return versioned.MachineVersion()
 	}
 	return 1
-}
-
-// lacksOnVersion says whether the state machine has a version, but is no [Versioned].
-func (a adapter) lacksOnVersion() bool {
-	_, hasVersion := a.program().(interface{ MachineVersion() uint32 })
-	_, isVersioned := a.program().(Versioned)
-	return hasVersion && !isVersioned
 }
 
 func (a adapter) OnVersion(version uint32) error {

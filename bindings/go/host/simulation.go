@@ -89,9 +89,11 @@ func simulate[M, G any](t TB, options SimulationOptions[M], newMachine func(uint
 	adapt func(M) (StateMachine, func(*Group) G)) *Simulation[G] {
 	t.Helper()
 	s := &Simulation[G]{t: t, wraps: map[uint64]func(*Group) G{}, groups: map[uint64]G{}}
+	inspector := &inspector{logger: slog.Default()}
 	start := func(member uint64) capi.Tested {
 		machine := newMachine(member)
 		plain, wrap := adapt(machine)
+		inspector.inspect(1, plain)
 		delete(s.groups, member)
 		s.wraps[member] = func(group *Group) G {
 			if _, ok := (adapter{plain}).program().(Querier); !ok {

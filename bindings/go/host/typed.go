@@ -3,6 +3,7 @@ package host
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 
@@ -85,7 +86,20 @@ func (g *TypedGroup[M, C, R]) ProposeAsync(ctx context.Context, command C) *Pend
 
 // ProposeOnce is [Group.ProposeOnce] with the program's types.
 func (g *TypedGroup[M, C, R]) ProposeOnce(ctx context.Context, id string, command C) (R, error) {
-	return wait(ctx, g.host, func() *Pending[R] { return g.ProposeOnceAsync(ctx, id, command) })
+	result, err := wait(ctx, g.host, func() *Pending[R] {
+		return g.ProposeOnceAsync(ctx, id, command)
+	})
+	_, isJSON := g.values.commands.(commandJSON)
+	if !isJSON || !errors.Is(err, ErrRequestIDReused) {
+		return result, err
+	}
+	// A member with an earlier release may have sent the same command with its zero fields.
+	earlier := &values[C, R]{g.values.codec, g.values.codec}
+	return wait(ctx, g.host, func() *Pending[R] {
+		return earlier.send(command, func(data []byte) *capi.Call {
+			return g.group.ProposeOnce(ctx, id, data)
+		})
+	})
 }
 
 // ProposeOnceAsync is [TypedGroup.ProposeOnce] without waiting.
@@ -122,10 +136,10 @@ func Untyped[C, R any](machine TypedMachine[C, R]) StateMachine {
 	if machine == nil {
 		return nil
 	}
-	values := &values[C, R]{codec: strictJSON{}}
+	values := &values[C, R]{codec: strictJSON{}, commands: commandJSON{}}
 	if chooser, ok := machine.(CodecChooser); ok {
 		if codec := chooser.Codec(); codec != nil {
-			values.codec = codec
+			values.codec, values.commands = codec, codec
 		}
 	}
 	return untyped[C, R]{machine, values}
@@ -145,7 +159,8 @@ const unencodable = "\xffraftcore: the result cannot be encoded: "
 func (u untyped[C, R]) Apply(data []byte, at At) ([]byte, error) {
 	var command C
 	if err := u.values.codec.Unmarshal(data, &command); err != nil {
-		// The error is not wrapped: it must stop this member even if it is a Rejection.
+		// The error is not wrapped: it must stop this member even if it is a Rejection. At its
+		// first words the host advises another program, and not a skip.
 		return nil, fmt.Errorf("command %d cannot be decoded as %T: %v; "+
 			"run a program that knows this command", at.Index, command, err)
 	}
@@ -161,11 +176,15 @@ func (u untyped[C, R]) Apply(data []byte, at At) ([]byte, error) {
 }
 
 // values converts the commands and results of callers.
-type values[C, R any] struct{ codec Codec }
+type values[C, R any] struct {
+	codec Codec
+	// commands encodes commands, for codec to decode.
+	commands Codec
+}
 
 // send encodes a command, and begins its call if that succeeds.
 func (v *values[C, R]) send(command C, begin func(data []byte) *capi.Call) *Pending[R] {
-	data, err := encodeCommand(v.codec, command)
+	data, err := encodeCommand(v.commands, command)
 	if err != nil {
 		return refused[R](err.Error())
 	}

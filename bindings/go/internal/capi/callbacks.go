@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime/cgo"
+	"strings"
 	"sync/atomic"
 	"unsafe"
 
@@ -75,10 +76,9 @@ func callStorage(handle C.uint64_t, e *C.raftcore_error,
 // describe writes an error's text to e and returns the status for the error.
 func describe(e *C.raftcore_error, err error) C.int32_t {
 	if e != nil {
-		text := err.Error()
-		room := min(len(text), len(e.message)-1)
-		copy(unsafe.Slice((*byte)(unsafe.Pointer(&e.message[0])), room), text)
-		e.message[room] = 0
+		text := C.CString(strings.ReplaceAll(err.Error(), "\x00", `\x00`))
+		defer C.free(unsafe.Pointer(text))
+		C.raftcore_error_set_message(e, text)
 	}
 	switch {
 	case errors.Is(err, raft.ErrCompacted):

@@ -24,6 +24,8 @@ import "C"
 
 import (
 	"errors"
+	"runtime"
+	"strings"
 	"unsafe"
 )
 
@@ -92,7 +94,8 @@ var ErrClosed = errors.New("raft: closed")
 // Version returns the version of the linked library.
 func Version() string { return C.GoString(C.raftcore_version()) }
 
-// failure returns the error that a call reported, or nil.
+// failure returns the error that a call reported, or nil. The goroutine must have been locked to
+// its thread since that call.
 func failure(status C.int32_t, e *C.raftcore_error) error {
 	if status == C.RAFTCORE_OK {
 		return nil
@@ -102,10 +105,31 @@ func failure(status C.int32_t, e *C.raftcore_error) error {
 	if e.status == status {
 		detail = int32(e.detail)
 		if e.message[0] != 0 {
-			text = C.GoString(&e.message[0])
+			text = message(e)
 		}
 	}
 	return &Error{Status: int32(status), Detail: detail, Text: text}
+}
+
+// message returns the whole text of an error. If the struct has only its beginning, the library
+// keeps it for the thread of the call.
+func message(e *C.raftcore_error) string {
+	text := C.GoString(&e.message[0])
+	if beginning, isCut := strings.CutSuffix(text, "[...]"); isCut {
+		if whole := C.GoString(C.raftcore_last_error()); strings.HasPrefix(whole, beginning) {
+			return whole
+		}
+	}
+	return text
+}
+
+// do calls C with an error to fill.
+func do(act func(e *C.raftcore_error) C.int32_t) error {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	var e C.raftcore_error
+	e.struct_size = C.size_t(unsafe.Sizeof(e))
+	return failure(act(&e), &e)
 }
 
 // bytes returns the address of the first byte. It is valid for one call.

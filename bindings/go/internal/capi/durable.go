@@ -125,18 +125,16 @@ func (n *Node) toDisk(w Work, isWhole bool, act func(ref C.rc_node, ready *C.raf
 	}
 	ready := n.find(&w)
 	if ready == nil {
-		n.mu.Unlock()
+		n.leave()
 		return false, nil
 	}
 	ref := n.ref
 	n.disk.RLock() // Close waits for it.
-	n.mu.Unlock()
-	var e C.raftcore_error
-	e.struct_size = C.size_t(unsafe.Sizeof(e))
-	err := failure(act(ref, ready, &e), &e)
+	n.leave()
+	err := do(func(e *C.raftcore_error) C.int32_t { return act(ref, ready, e) })
 	n.disk.RUnlock()
 	if err == nil && n.async && isWhole && n.enter() == nil {
-		defer n.mu.Unlock()
+		defer n.leave()
 		n.release(func(h *handed) bool { return h.ready == ready })
 	}
 	return true, err

@@ -37,9 +37,7 @@ func openWith(path string, options FolderOptions,
 		reserve_bytes: C.uint64_t(options.ReserveBytes),
 		memory_bytes:  C.uint64_t(options.MemoryBytes), log: C.uint64_t(handle),
 	}
-	var e C.raftcore_error
-	e.struct_size = C.size_t(unsafe.Sizeof(e))
-	err := failure(open(name, &c, &e), &e)
+	err := do(func(e *C.raftcore_error) C.int32_t { return open(name, &c, e) })
 	if err != nil {
 		handle.Delete()
 	}

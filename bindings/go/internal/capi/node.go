@@ -59,6 +59,8 @@ type Node struct {
 
 // NewNode makes a node. It keeps the C storage alive by itself.
 func NewNode(config Config, storage *Storage, logger LogFunc, level int32) (*Node, error) {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
 	ref := C.rc_node_new()
 	if ref == 0 {
 		return nil, outOfMemory()
@@ -159,7 +161,7 @@ func (n *Node) Close() {
 	if n.enter() != nil {
 		return
 	}
-	defer n.mu.Unlock()
+	defer n.leave()
 	n.disk.Lock()
 	defer n.disk.Unlock()
 	n.cleanup.Stop()
@@ -170,7 +172,7 @@ func (n *Node) Close() {
 	n.unstored = nil
 }
 
-// enter locks the node for a call.
+// enter locks the node for a call, until leave. The goroutine stays on its thread, for [failure].
 func (n *Node) enter() error {
 	if n.inside.isCurrent() {
 		return errReentry
@@ -180,7 +182,13 @@ func (n *Node) enter() error {
 		n.mu.Unlock()
 		return ErrClosed
 	}
+	runtime.LockOSThread()
 	return nil
+}
+
+func (n *Node) leave() {
+	runtime.UnlockOSThread()
+	n.mu.Unlock()
 }
 
 var errReentry = &Error{
@@ -193,7 +201,7 @@ func (n *Node) call(act func(node C.rc_node) C.int32_t) error {
 	if err := n.enter(); err != nil {
 		return err
 	}
-	defer n.mu.Unlock()
+	defer n.leave()
 	return failure(act(n.ref), &n.box.error)
 }
 
@@ -243,7 +251,7 @@ func (n *Node) ReadIndex(context []byte) error {
 	if err := n.enter(); err != nil {
 		return err
 	}
-	defer n.mu.Unlock()
+	defer n.leave()
 	return failure(C.rc_read_index(n.ref, bytes(context), C.size_t(len(context))), &n.box.error)
 }
 
@@ -266,7 +274,7 @@ func (n *Node) Step(m *pb.Message) error {
 	if err := n.enter(); err != nil {
 		return err
 	}
-	defer n.mu.Unlock()
+	defer n.leave()
 	return n.step(m)
 }
 
@@ -320,7 +328,7 @@ func (n *Node) StepMany(messages []*pb.Message) ([]error, error) {
 	if err := n.enter(); err != nil {
 		return nil, err
 	}
-	defer n.mu.Unlock()
+	defer n.leave()
 	var results []error
 	fail := func(i int, err error) {
 		if err != nil && results == nil {
@@ -416,7 +424,7 @@ func (n *Node) Propose(data []byte) (Proposed, error) {
 	if err := n.enter(); err != nil {
 		return Proposed{}, err
 	}
-	defer n.mu.Unlock()
+	defer n.leave()
 	one := [1][]byte{data}
 	if proposed, done, err := n.proposeKept(one[:]); done {
 		return proposed, err
@@ -429,7 +437,7 @@ func (n *Node) ProposeMany(payloads [][]byte) (Proposed, error) {
 	if err := n.enter(); err != nil {
 		return Proposed{}, err
 	}
-	defer n.mu.Unlock()
+	defer n.leave()
 	if proposed, done, err := n.proposeKept(payloads); done {
 		return proposed, err
 	}
@@ -455,7 +463,7 @@ func (n *Node) ProposeConfChange(kind pb.EntryType, data []byte) (Proposed, erro
 	if err := n.enter(); err != nil {
 		return Proposed{}, err
 	}
-	defer n.mu.Unlock()
+	defer n.leave()
 	status := C.rc_propose_conf_change(n.ref, C.int32_t(kind), bytes(data), C.size_t(len(data)))
 	return n.proposed(status)
 }
@@ -466,7 +474,7 @@ func (n *Node) ApplyConfChange(kind pb.EntryType, data []byte) (*pb.ConfState, e
 	if err := n.enter(); err != nil {
 		return nil, err
 	}
-	defer n.mu.Unlock()
+	defer n.leave()
 	var state *C.raftcore_conf_state
 	status := C.rc_apply_conf_change(n.ref, C.int32_t(kind), bytes(data), C.size_t(len(data)),
 		&state)
@@ -479,7 +487,7 @@ func (n *Node) ApplyEntry(e *pb.Entry) (*pb.ConfState, error) {
 	if err := n.enter(); err != nil {
 		return nil, err
 	}
-	defer n.mu.Unlock()
+	defer n.leave()
 	var state *C.raftcore_conf_state
 	status := C.rc_apply_entry(n.ref, C.uint64_t(e.GetTerm()), C.uint64_t(e.GetIndex()),
 		C.int32_t(e.GetType()), bytes(e.GetData()), C.size_t(len(e.GetData())), &state)
@@ -507,7 +515,7 @@ func (n *Node) State() (State, error) {
 	if err := n.enter(); err != nil {
 		return State{}, err
 	}
-	defer n.mu.Unlock()
+	defer n.leave()
 	C.rc_state(n.ref)
 	s := &n.box.state
 	return State{
@@ -539,7 +547,7 @@ func (n *Node) Details() (*pb.ConfState, []Progress, error) {
 	if err := n.enter(); err != nil {
 		return nil, nil, err
 	}
-	defer n.mu.Unlock()
+	defer n.leave()
 	var details *C.raftcore_details
 	if err := failure(C.rc_details(n.ref, &details), &n.box.error); err != nil {
 		return nil, nil, err
@@ -583,7 +591,7 @@ func (n *Node) StepEncoded(data []byte) error {
 	if err := n.enter(); err != nil {
 		return err
 	}
-	defer n.mu.Unlock()
+	defer n.leave()
 	n.entries.doubted = true
 	return failure(C.rc_step(n.ref, bytes(data), C.size_t(len(data))), &n.box.error)
 }

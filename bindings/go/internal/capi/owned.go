@@ -10,7 +10,6 @@ import "C"
 import (
 	"runtime"
 	"sync"
-	"unsafe"
 )
 
 // owned is a C object that Go frees: by Close, or by a cleanup.
@@ -63,7 +62,5 @@ func (o *owned[P]) call(act func(pointer P, e *C.raftcore_error) C.int32_t) erro
 		return err
 	}
 	defer o.mu.RUnlock()
-	var e C.raftcore_error
-	e.struct_size = C.size_t(unsafe.Sizeof(e))
-	return failure(act(o.pointer, &e), &e)
+	return do(func(e *C.raftcore_error) C.int32_t { return act(o.pointer, e) })
 }

@@ -28,7 +28,7 @@ func (n *Node) Ready(rd *Ready) (bool, error) {
 	if err := n.enter(); err != nil {
 		return false, err
 	}
-	defer n.mu.Unlock()
+	defer n.leave()
 	if status := C.rc_ready(n.ref); status != C.RAFTCORE_OK {
 		return false, failure(status, &n.box.error)
 	}
@@ -55,7 +55,7 @@ func (n *Node) Respond(number uint64) error {
 	if err := n.enter(); err != nil {
 		return err
 	}
-	defer n.mu.Unlock()
+	defer n.leave()
 	n.releaseAnswered(number)
 	return failure(C.rc_storage_response(n.ref, C.uint64_t(number)), &n.box.error)
 }
@@ -111,7 +111,7 @@ func (n *Node) store(part C.uint32_t, isHanded bool) bool {
 		n.box.stored |= part
 		isHanded = n.mirrored(part)
 	}
-	n.mu.Unlock()
+	n.leave()
 	return isHanded
 }
 
@@ -145,7 +145,7 @@ func (n *Node) Flush() error {
 	if err := n.enter(); err != nil {
 		return err
 	}
-	defer n.mu.Unlock()
+	defer n.leave()
 	if n.box.stored == 0 {
 		return nil
 	}
@@ -157,7 +157,7 @@ func (n *Node) Advance() error {
 	if err := n.enter(); err != nil {
 		return err
 	}
-	defer n.mu.Unlock()
+	defer n.leave()
 	if n.box.ready == nil {
 		return nil
 	}

@@ -51,11 +51,12 @@ func (s *Storage) WriteSnapshot(snap *pb.Snapshot) (*SnapshotWriter, error) {
 	return &SnapshotWriter{own(out, destroy, destroy)}, nil
 }
 
-// Write writes the next piece.
+// Write writes the next piece. The slice expression, here and in Read, keeps cgo from checking the
+// whole object around the bytes: it would panic if that has pointers.
 func (w *SnapshotWriter) Write(data []byte) error {
 	return w.call(func(pointer *C.raftcore_snapshot_writer, e *C.raftcore_error) C.int32_t {
-		return C.raftcore_snapshot_writer_write(pointer, unsafe.Pointer(unsafe.SliceData(data)),
-			C.size_t(len(data)), e)
+		return C.raftcore_snapshot_writer_write(pointer,
+			unsafe.Pointer(unsafe.SliceData(data[:])), C.size_t(len(data)), e)
 	})
 }
 
@@ -104,8 +105,8 @@ func (s *Storage) OpenSnapshot(snap *pb.Snapshot) (*SnapshotReader, error) {
 func (r *SnapshotReader) Read(data []byte) (int, error) {
 	var length C.size_t
 	err := r.call(func(pointer *C.raftcore_snapshot_reader, e *C.raftcore_error) C.int32_t {
-		return C.raftcore_snapshot_reader_read(pointer, unsafe.Pointer(unsafe.SliceData(data)),
-			C.size_t(len(data)), &length, e)
+		return C.raftcore_snapshot_reader_read(pointer,
+			unsafe.Pointer(unsafe.SliceData(data[:])), C.size_t(len(data)), &length, e)
 	})
 	return int(length), err
 }

@@ -9,8 +9,7 @@ type Answer struct {
 	Number uint64
 	// Silent has the hosts that gave no digest for a comparison.
 	Silent []uint64
-	// Session is the session that the call has opened. Until the call is done, the host's lock
-	// guards it.
+	// Session is the session that the call has opened.
 	Session *Session
 	Err     error
 }
@@ -25,7 +24,9 @@ type Call struct {
 	// group is nil unless the call can be cancelled. number is the library's name for the call.
 	group  *Group
 	number uint64
-	// Whether nobody will take the session. The host's lock guards it.
+	// The session that the call has opened, and whether nobody will take it. The host's lock guards
+	// them, unlike the answer, which nobody may read before the call is done.
+	session     *Session
 	isAbandoned bool
 	// onAnswer, if any, runs before the call is done.
 	onAnswer func(*Answer)
@@ -129,7 +130,7 @@ func (c *Call) WaitAsOwner(cancel <-chan struct{}) bool {
 func (c *Call) Recycle() {
 	c.mu.Lock()
 	c.answer, c.converter, c.isReadOnly, c.onAnswer = Answer{}, nil, false, nil
-	c.isDone, c.hasWaiter, c.group = false, false, nil
+	c.isDone, c.hasWaiter, c.group, c.session = false, false, nil, nil
 	c.mu.Unlock()
 	unusedCalls.Put(c)
 }

@@ -8,8 +8,6 @@ package capi
 import "C"
 
 import (
-	"bufio"
-	"errors"
 	"fmt"
 	"io"
 	"runtime/cgo"
@@ -162,38 +160,8 @@ func fail(reason string) C.int32_t {
 	return C.RAFTCORE_ERR_STORAGE
 }
 
-// output writes to a raftcore_output.
-type output struct{ to *C.raftcore_output }
-
-func (o output) Write(data []byte) (int, error) {
-	var e C.raftcore_error
-	e.struct_size = C.size_t(unsafe.Sizeof(e))
-	status := C.rh_output_write(o.to, bytes(data), C.size_t(len(data)), &e)
-	if err := failure(status, &e); err != nil {
-		return 0, err
-	}
-	return len(data), nil
-}
-
-// input reads from a raftcore_input.
-type input struct{ from *C.raftcore_input }
-
-func (i input) Read(data []byte) (int, error) {
-	var e C.raftcore_error
-	var length C.size_t
-	e.struct_size = C.size_t(unsafe.Sizeof(e))
-	err := failure(C.rh_input_read(i.from, bytes(data), C.size_t(len(data)), &length, &e), &e)
-	if err == nil && length == 0 && len(data) > 0 {
-		err = io.EOF
-	}
-	return int(length), err
-}
-
 func save(to *C.raftcore_output, save func(io.Writer) error) C.int32_t {
-	return run(func() error {
-		writer := bufio.NewWriterSize(output{to}, 64<<10)
-		return errors.Join(save(writer), writer.Flush())
-	})
+	return run(func() error { return withWriter(to, save) })
 }
 
 //export raftcoreHostQuery
@@ -201,8 +169,7 @@ func raftcoreHostQuery(machine C.uint64_t, query *C.uint8_t, length C.size_t,
 	answer *C.raftcore_output) {
 	run(func() error {
 		text := C.GoBytes(unsafe.Pointer(query), C.int(length))
-		_, err := output{answer}.Write(replicaOf(machine).Query(text))
-		return err
+		return write(answer, replicaOf(machine).Query(text))
 	})
 }
 
@@ -213,9 +180,7 @@ func raftcoreHostSave(machine C.uint64_t, to *C.raftcore_output) C.int32_t {
 
 //export raftcoreHostRestore
 func raftcoreHostRestore(machine C.uint64_t, from *C.raftcore_input) C.int32_t {
-	return run(func() error {
-		return replicaOf(machine).Restore(bufio.NewReaderSize(input{from}, 64<<10))
-	})
+	return run(func() error { return withReader(from, replicaOf(machine).Restore) })
 }
 
 //export raftcoreHostFreeze
@@ -248,8 +213,7 @@ func raftcoreHostPersisted(machine C.uint64_t, mark *C.raftcore_output) C.int32_
 		if err != nil {
 			return err
 		}
-		_, err = output{mark}.Write(last)
-		return err
+		return write(mark, last)
 	})
 }
 
@@ -288,8 +252,7 @@ func raftcoreHostStateDigest(machine C.uint64_t, to *C.raftcore_output) C.int32_
 		if err != nil {
 			return err
 		}
-		_, err = output{to}.Write(digest)
-		return err
+		return write(to, digest)
 	})
 }
 

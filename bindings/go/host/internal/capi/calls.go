@@ -8,6 +8,7 @@ import "C"
 
 import (
 	"context"
+	"runtime"
 	"sync"
 	"time"
 	"unsafe"
@@ -85,6 +86,9 @@ func (h *Host) start(ctx context.Context, then func(*Answer),
 	call := unusedCalls.Get().(*Call)
 	call.onAnswer = then
 	slot := h.slots.take(call)
+	// The library keeps the whole text of an error, and the number of a call, for the thread.
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
 	if err := failure(begin(slot), &slot.error); err != nil {
 		h.slots.mu.Lock()
 		defer h.slots.mu.Unlock()
@@ -100,8 +104,7 @@ func milliseconds(ctx context.Context) C.uint32_t {
 	if !ok {
 		return 0
 	}
-	left := roundedUp(time.Until(deadline))
-	return C.uint32_t(min(max(left, 1), 1<<31))
+	return saturated(max(time.Until(deadline), time.Millisecond))
 }
 
 // answered is a call with its answer, and the session that it has opened, if any.

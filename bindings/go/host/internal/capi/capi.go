@@ -15,6 +15,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
+	"runtime"
 	"runtime/cgo"
 	"strings"
 	"sync"
@@ -52,19 +53,35 @@ func (e *Error) Error() string { return e.Text }
 // ErrClosed is returned by calls on a closed host.
 var ErrClosed = errors.New("the host is closed")
 
+// failure returns the error that a call reported, or nil. The goroutine must have been locked to
+// its thread since that call.
 func failure(status C.int32_t, e *C.raftcore_error) error {
 	if status == C.RAFTCORE_OK {
 		return nil
 	}
 	text := C.GoString(C.raftcore_status_text(status))
 	if e.status == status && e.message[0] != 0 {
-		text = C.GoString(&e.message[0])
+		text = message(e)
 	}
 	return &Error{Status: int32(status), Text: text}
 }
 
+// message returns the whole text of an error. If the struct has only its beginning, the library
+// keeps it for the thread of the call.
+func message(e *C.raftcore_error) string {
+	text := C.GoString(&e.message[0])
+	if beginning, isCut := strings.CutSuffix(text, "[...]"); isCut {
+		if whole := C.GoString(C.raftcore_last_error()); strings.HasPrefix(whole, beginning) {
+			return whole
+		}
+	}
+	return text
+}
+
 // do calls C with an error to fill.
 func do(act func(e *C.raftcore_error) C.int32_t) error {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
 	var e C.raftcore_error
 	e.struct_size = C.size_t(unsafe.Sizeof(e))
 	return failure(act(&e), &e)
@@ -120,6 +137,19 @@ func roundedUp(duration time.Duration) int64 {
 		return duration.Milliseconds() + 1
 	}
 	return duration.Milliseconds()
+}
+
+// saturated returns the milliseconds of a duration that is not negative: 49.7 days at most.
+func saturated(duration time.Duration) C.uint32_t {
+	return C.uint32_t(min(roundedUp(duration), math.MaxUint32))
+}
+
+// timeoutOption returns the default for less than a millisecond: that is a number without a unit.
+func timeoutOption(duration time.Duration) C.uint32_t {
+	if duration < time.Millisecond {
+		return 0
+	}
+	return saturated(duration)
 }
 
 // arena has C copies of arguments until it is freed.
@@ -234,8 +264,8 @@ func Open(path string, o Options) (*Host, error) {
 		member_count: C.size_t(len(o.Members)),
 		first_start:  C.raftcore_first_start(o.FirstStart), cluster: memory.text(o.Cluster),
 		listen: memory.text(o.Listen), address: memory.text(o.Address),
-		timeout_ms:                C.uint32_t(o.Timeout.Milliseconds()),
-		election_timeout_ms:       C.uint32_t(o.ElectionTimeout.Milliseconds()),
+		timeout_ms:                timeoutOption(o.Timeout),
+		election_timeout_ms:       timeoutOption(o.ElectionTimeout),
 		snapshot_bytes:            C.uint64_t(o.SnapshotBytes),
 		snapshot_entries:          C.uint64_t(o.SnapshotEntries),
 		snapshot_bytes_per_second: C.uint64_t(o.SnapshotBytesPerSecond),
@@ -251,7 +281,7 @@ func Open(path string, o Options) (*Host, error) {
 		disable_control:           flag(o.DisableControl),
 		single_thread:             2 * flag(o.SingleThread), // the callbacks are those of shim.c
 		metadata:                  memory.slice(o.Metadata),
-		persist_interval_ms:       C.uint32_t(min(roundedUp(o.PersistInterval), math.MaxUint32)),
+		persist_interval_ms:       saturated(o.PersistInterval),
 		request_window_ms:         C.uint64_t(roundedUp(o.RequestWindow)),
 		max_request_bytes:         C.uint64_t(o.MaxRequestBytes),
 	}

@@ -14,7 +14,6 @@ import "C"
 
 import (
 	"context"
-	"runtime"
 	"runtime/cgo"
 	"unsafe"
 )
@@ -127,9 +126,6 @@ func (g *Group) startCancellable(ctx context.Context, begin func(*C.rh_slot) C.i
 	}
 	var number C.uint64_t
 	call := g.start(ctx, func(slot *C.rh_slot) C.int32_t {
-		// The library keeps the number for the thread that has begun the call.
-		runtime.LockOSThread()
-		defer runtime.UnlockOSThread()
 		status := begin(slot)
 		number = C.raftcore_binding_take_call()
 		return status

@@ -27,8 +27,9 @@ func (h *Host) adopt(call *Call, pointer *C.raftcore_session) {
 		call.answer.Err = ErrClosed
 		return
 	}
-	call.answer.Session = &Session{host: h, pointer: pointer}
-	h.sessions[call.answer.Session] = struct{}{}
+	call.session = &Session{host: h, pointer: pointer}
+	call.answer.Session = call.session
+	h.sessions[call.session] = struct{}{}
 }
 
 // AbandonSession frees the session that a call of OpenSession has opened or will open.
@@ -36,8 +37,8 @@ func (g *Group) AbandonSession(call *Call) {
 	g.host.mu.Lock()
 	defer g.host.mu.Unlock()
 	call.isAbandoned = true
-	if call.answer.Session != nil {
-		call.answer.Session.free()
+	if call.session != nil {
+		call.session.free()
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"runtime/cgo"
 	"runtime/debug"
+	"sync"
 	"time"
 )
 
@@ -26,10 +27,12 @@ type Tested struct {
 	Digest func() []byte
 }
 
-// Simulation is a raftcore_simulation. One goroutine at a time may use it.
+// Simulation is a raftcore_simulation. It refuses a call during another one.
 type Simulation struct {
 	// Host has no raftcore_host. It delivers the answers of all members, and owns their handles.
-	Host    *Host
+	Host *Host
+	// mu is held while C uses pointer.
+	mu      sync.Mutex
 	pointer *C.raftcore_simulation
 	handle  cgo.Handle
 	make    func(member uint64) Tested
@@ -59,6 +62,8 @@ func Simulate(o SimulationOptions) (*Simulation, error) {
 }
 
 func (s *Simulation) free() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	C.raftcore_simulation_destroy(s.pointer)
 	s.pointer = nil
 	s.table.free()
@@ -74,6 +79,11 @@ func (s *Simulation) explain(err error) error {
 }
 
 func (s *Simulation) call(act func(e *C.raftcore_error) C.int32_t) error {
+	if !s.mu.TryLock() {
+		return &Error{Status: StatusMisuse, Text: "the simulation is in another call: use it " +
+			"from the test's goroutine only, and not in a state machine"}
+	}
+	defer s.mu.Unlock()
 	if s.pointer == nil {
 		return ErrClosed
 	}
@@ -95,10 +105,7 @@ func raftcoreHostMakeMachine(simulation, member C.uint64_t) *C.raftcore_state_ma
 
 //export raftcoreHostDigest
 func raftcoreHostDigest(machine C.uint64_t, to *C.raftcore_output) C.int32_t {
-	return run(func() error {
-		_, err := output{to}.Write(replicaOf(machine).Machine.(Tested).Digest())
-		return err
-	})
+	return run(func() error { return write(to, replicaOf(machine).Machine.(Tested).Digest()) })
 }
 
 // Group makes a handle of the group on a member.
@@ -184,8 +191,11 @@ func (s *Simulation) Check() error {
 func (s *Simulation) Report() (uint64, string) {
 	var index C.uint64_t
 	var report C.raftcore_buffer
-	if s.panicked == "" {
-		C.raftcore_simulation_report(s.pointer, &index, &report, nil)
-	}
+	_ = s.call(func(*C.raftcore_error) C.int32_t {
+		if s.panicked == "" {
+			C.raftcore_simulation_report(s.pointer, &index, &report, nil)
+		}
+		return C.RAFTCORE_OK
+	})
 	return uint64(index), text(&report)
 }

@@ -1,0 +1,133 @@
+package host
+
+// This file warns of state machines that compile, but do not work as their program expects. They
+// are not refused: a method can have such a name by chance, and an object may keep no state.
+
+import (
+	"fmt"
+	"log/slog"
+	"reflect"
+	"runtime"
+	"strings"
+	"sync"
+	"weak"
+)
+
+// inspector warns of the mistakes in the state machines of a host or a simulation.
+type inspector struct {
+	logger *slog.Logger
+	// seen has the types whose methods were checked.
+	seen sync.Map
+}
+
+// inspect checks a state machine that a group has got.
+func (i *inspector) inspect(group uint64, machine StateMachine) {
+	program := adapter{machine}.program()
+	if _, wasSeen := i.seen.LoadOrStore(reflect.TypeOf(program), true); !wasSeen {
+		for _, text := range ignoredMethods(machine) {
+			i.logger.Warn(text, "group", group)
+		}
+	}
+	if !claim(reflect.ValueOf(program)) {
+		i.logger.Warn(fmt.Sprintf("this %T was given to a group that is open already or was "+
+			"before, so commands can reach it twice: make a new state machine for each "+
+			"opening", program), "group", group)
+	}
+}
+
+// optional lists the interfaces that a state machine may have.
+var optional = []struct {
+	kind    reflect.Type
+	methods []string
+}{
+	{reflect.TypeFor[Querier](), []string{"Query([]byte) []byte"}},
+	{reflect.TypeFor[Batcher](), []string{"ApplyMany([]host.Command, []host.Result) error"}},
+	{reflect.TypeFor[Freezer](), []string{"Freeze() func(io.Writer) error"}},
+	{reflect.TypeFor[Durable](), []string{"Persist([]byte) error", "Persisted() ([]byte, error)"}},
+	{reflect.TypeFor[Timed](), []string{"NextDeadline() time.Time", "OnDeadline(host.At) error"}},
+	{reflect.TypeFor[Versioned](), []string{"MachineVersion() uint32", "OnVersion(uint32) error"}},
+	{reflect.TypeFor[Digester](), []string{"StateDigest() ([]byte, error)"}},
+	{reflect.TypeFor[CodecChooser](), []string{"Codec() host.Codec"}},
+}
+
+// addOptionalNames notes which of those methods a type has by name. The names are constants,
+// because otherwise the linker keeps every exported method of the whole program.
+func addOptionalNames(names map[string]bool, t reflect.Type) {
+	add := func(method reflect.Method, isThere bool) { names[method.Name] = isThere }
+	add(t.MethodByName("Query"))
+	add(t.MethodByName("ApplyMany"))
+	add(t.MethodByName("Freeze"))
+	add(t.MethodByName("Persist"))
+	add(t.MethodByName("Persisted"))
+	add(t.MethodByName("NextDeadline"))
+	add(t.MethodByName("OnDeadline"))
+	add(t.MethodByName("MachineVersion"))
+	add(t.MethodByName("OnVersion"))
+	add(t.MethodByName("StateDigest"))
+	add(t.MethodByName("Codec"))
+}
+
+// ignoredMethods returns a warning for each optional interface that a state machine has in part.
+func ignoredMethods(machine StateMachine) (warnings []string) {
+	t, names := reflect.TypeOf(adapter{machine}.program()), map[string]bool{}
+	addOptionalNames(names, t)
+	addOptionalNames(names, reflect.PointerTo(t))
+	isTyped := t != reflect.TypeOf(machine)
+	for _, one := range optional {
+		var found []string
+		for _, method := range one.methods {
+			if name, _, _ := strings.Cut(method, "("); names[name] {
+				found = append(found, name)
+			}
+		}
+		reason := fmt.Sprintf("%v is no %v: ", t, one.kind)
+		switch {
+		case found == nil, !isTyped && one.kind == reflect.TypeFor[CodecChooser]():
+			continue
+		case isTyped && one.kind == reflect.TypeFor[Batcher]():
+			reason = "a typed state machine gets its commands one by one: use Apply"
+		case t.Implements(one.kind):
+			continue
+		case reflect.PointerTo(t).Implements(one.kind):
+			reason += "pass a pointer to it"
+		default:
+			reason += "give it " + strings.Join(one.methods, " and ")
+		}
+		for _, name := range found {
+			warnings = append(warnings, name+" is ignored, because "+reason)
+		}
+	}
+	return warnings
+}
+
+// identity names an object without keeping it alive. A struct has the address of its first field.
+type identity struct {
+	address weak.Pointer[byte]
+	kind    reflect.Type
+}
+
+// used has the identity of each state machine that a group of any host has or has had.
+var used sync.Map
+
+// claim says whether a state machine is new. One without an identity or without a state always is.
+func claim(machine reflect.Value) (isNew bool) {
+	switch kind := machine.Kind(); {
+	case kind == reflect.Struct && machine.NumField() == 1 && machine.Type().Field(0).Anonymous:
+		return claim(machine.Field(0))
+	case kind == reflect.Interface:
+		return claim(machine.Elem())
+	case kind == reflect.Map, kind == reflect.Pointer && machine.Type().Elem().Size() > 0:
+	default:
+		return true
+	}
+	defer func() { isNew = recover() != nil || isNew }()
+	address := (*byte)(machine.UnsafePointer())
+	// This panics for nil and for memory that is not Go's, where weak.Make would end the process.
+	runtime.AddCleanup(address, func(struct{}) {}, struct{}{}).Stop()
+	key := identity{weak.Make(address), machine.Type()}
+	_, wasUsed := used.LoadOrStore(key, true)
+	if !wasUsed {
+		runtime.AddCleanup(address, func(key identity) { used.Delete(key) }, key)
+	}
+	return !wasUsed
+}

@@ -1,0 +1,125 @@
+package host
+
+import (
+	"context"
+	"io"
+	"math"
+	"strings"
+	"testing"
+	"time"
+)
+
+type stateless struct{}
+
+func (stateless) Apply([]byte, At) ([]byte, error) { return nil, nil }
+func (stateless) Save(io.Writer) error             { return nil }
+func (stateless) Restore(io.Reader) error          { return nil }
+
+// mistaken has each optional method with a wrong signature, or without its partner.
+type mistaken struct{ stateless }
+
+func (mistaken) Query(string) string     { return "" }
+func (mistaken) ApplyMany([]Command)     {}
+func (mistaken) Freeze() func(io.Writer) { return nil }
+func (mistaken) Persist([]byte) error    { return nil }
+func (mistaken) NextDeadline() time.Time { return time.Time{} }
+func (mistaken) OnDeadline(At)           {}
+func (mistaken) MachineVersion() uint32  { return 2 }
+func (mistaken) StateDigest() []byte     { return nil }
+
+type byPointer struct{ stateless }
+
+func (*byPointer) StateDigest() ([]byte, error) { return nil, nil }
+
+type mistakenBank struct{ *bank }
+
+func (mistakenBank) Codec() gobCodec                     { return gobCodec{} }
+func (mistakenBank) ApplyMany([]Command, []Result) error { return nil }
+
+// logOfOpening opens a group for each state machine, and returns the log of their host.
+func logOfOpening(t *testing.T, machines ...StateMachine) *journal {
+	t.Helper()
+	options, log := logged()
+	h, _ := open(t, t.TempDir(), options, machines[0])
+	for i, machine := range machines[1:] {
+		if _, err := h.Group(uint64(i+2), machine); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return log
+}
+
+func TestAnOptionalMethodThatIsIgnoredIsLoggedWithItsCure(t *testing.T) {
+	t.Parallel()
+	log := logOfOpening(t, mistaken{}, byPointer{}, Untyped(mistakenBank{newBank()}))
+	for _, wanted := range []string{
+		"Query is ignored", "Freeze is ignored", "Persist is ignored", "MachineVersion is ignored",
+		"ApplyMany is ignored, because host.mistaken is no",
+		"give it StateDigest() ([]byte, error)",
+		"OnDeadline is ignored, because host.mistaken is no host.Timed: give it NextDeadline() " +
+			"time.Time and OnDeadline(host.At) error",
+		"host.byPointer is no host.Digester: pass a pointer",
+		"give it Codec() host.Codec", "ApplyMany is ignored, because a typed",
+	} {
+		if !log.has(wanted) {
+			t.Errorf("the log lacks %q", wanted)
+		}
+	}
+}
+
+var globalList list
+
+func TestAStateMachineThatIsUsedTwiceIsLogged(t *testing.T) {
+	t.Parallel()
+	plain, typed := &list{}, newBank()
+	first := logOfOpening(t, plain, Untyped(typed), &list{}, &byPointer{}, &byPointer{},
+		stateless{})
+	if first.has("was given to a group") || first.has("is ignored") {
+		t.Error("a new and correct state machine is logged")
+	}
+	logOfOpening(t, &globalList)
+	for _, again := range []StateMachine{plain, Untyped(gobBank{typed}), &globalList} {
+		if !logOfOpening(t, again).has("make a new state machine for each opening") {
+			t.Errorf("%T is not logged", again)
+		}
+	}
+}
+
+func TestTimeoutsOfManyDaysDoNotWrap(t *testing.T) {
+	t.Parallel()
+	options := alone()
+	options.Timeout = (math.MaxUint32 + 2) * time.Millisecond
+	_, group := open(t, t.TempDir(), options, &list{})
+	watch := group.WaitForNewerAsync(t.Context(), 1)
+	propose(t, group, "a", "0")
+	// The host has seen the time pass when this call fails.
+	short, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+	defer cancel()
+	_, _ = group.WaitForNewerAsync(short, 1).Wait(t.Context())
+	propose(t, group, "b", "1")
+	returns(t, uint64(2))(watch.Wait(t.Context()))
+}
+
+// The race detector checks that giving up a session shares nothing with its answer.
+func TestASessionMayBeGivenUpWhileItOpens(t *testing.T) {
+	t.Parallel()
+	_, group := open(t, t.TempDir(), alone(), &list{})
+	propose(t, group, "a", "0")
+	for range 10 {
+		pending := group.SessionAsync(t.Context())
+		group.group.AbandonSession(pending.call())
+		// Another call into C before the answer would hide a race from the detector.
+		<-pending.Done()
+	}
+	propose(t, group, "b", "1")
+}
+
+func TestALongErrorTextArrivesWhole(t *testing.T) {
+	t.Parallel()
+	reason := strings.Repeat("é", 400) + " and the cure"
+	folder := saved(t, func(io.Writer) error { return nil })
+	_, _, err := Start(folder, alone(), streaming{restore: func(io.Reader) error {
+		return Rejection(reason)
+	}})
+	fails(t, err, ErrCannotContinue, reason)
+}

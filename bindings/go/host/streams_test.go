@@ -1,0 +1,114 @@
+package host
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"io"
+	"strings"
+	"testing"
+)
+
+// streaming is a state machine whose Save and Restore are functions of a test.
+type streaming struct {
+	save    func(io.Writer) error
+	restore func(io.Reader) error
+}
+
+func (streaming) Apply([]byte, At) ([]byte, error) { return nil, nil }
+func (s streaming) Save(w io.Writer) error         { return s.save(w) }
+func (s streaming) Restore(r io.Reader) error      { return s.restore(r) }
+
+// saved returns the folder of a closed host with the snapshot that save has written.
+func saved(t *testing.T, save func(io.Writer) error) string {
+	t.Helper()
+	folder := t.TempDir()
+	h, group := open(t, folder, alone(), streaming{save: save})
+	propose(t, group, "", "")
+	_, err := group.Snapshot(t.Context())
+	if err := errors.Join(err, h.Close()); err != nil {
+		t.Fatal(err)
+	}
+	return folder
+}
+
+func wantEnded(t *testing.T, err error) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), "after Save or Restore had returned") {
+		t.Errorf("%v", err)
+	}
+}
+
+func TestAWriteAfterSaveFails(t *testing.T) {
+	t.Parallel()
+	var kept io.Writer
+	saved(t, func(w io.Writer) error { kept = w; return nil })
+	for _, size := range []int{1, 1 << 17} {
+		_, err := kept.Write(make([]byte, size))
+		wantEnded(t, err)
+	}
+}
+
+func TestAGoroutineThatWritesWhileSaveReturnsGetsAnError(t *testing.T) {
+	t.Parallel()
+	for _, size := range []int{100, 1 << 17} {
+		ended := make(chan error, 1)
+		saved(t, func(w io.Writer) error {
+			begun := make(chan struct{})
+			go func() {
+				block := make([]byte, size)
+				_, err := w.Write(block)
+				for close(begun); err == nil; {
+					_, err = w.Write(block)
+				}
+				ended <- err
+			}()
+			<-begun
+			return nil
+		})
+		wantEnded(t, <-ended)
+	}
+}
+
+func TestAGoroutineThatReadsWhileRestoreReturnsGetsAnError(t *testing.T) {
+	t.Parallel()
+	folder := saved(t, func(w io.Writer) error {
+		_, err := w.Write(make([]byte, 4<<20))
+		return err
+	})
+	ended := make(chan error, 1)
+	_, _, err := Start(folder, alone(), streaming{restore: func(r io.Reader) error {
+		begun := make(chan struct{})
+		go func() {
+			block := make([]byte, 4096)
+			_, err := r.Read(block)
+			for close(begun); err == nil || err == io.EOF; {
+				_, err = r.Read(block)
+			}
+			ended <- err
+		}()
+		<-begun
+		return errors.New("no room")
+	}})
+	fails(t, err, ErrCannotContinue, "no room")
+	wantEnded(t, <-ended)
+}
+
+func TestAProgramThatWrapsTheStreamsInBuffersLosesNothing(t *testing.T) {
+	t.Parallel()
+	state := bytes.Repeat([]byte("state"), 30_000)
+	folder := saved(t, func(w io.Writer) error {
+		for _, b := range state {
+			_ = bufio.NewWriter(w).WriteByte(b) // It never flushes.
+		}
+		return nil
+	})
+	var restored []byte
+	open(t, folder, alone(), streaming{restore: func(r io.Reader) error {
+		first, _ := bufio.NewReader(r).ReadByte()
+		rest, err := io.ReadAll(bufio.NewReader(r))
+		restored = append([]byte{first}, rest...)
+		return err
+	}})
+	returns(t, true)(bytes.Equal(restored, state), nil)
+}

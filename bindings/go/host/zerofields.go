@@ -1,0 +1,166 @@
+package host
+
+// This file removes the fields that are zero from the JSON of a command. They decode to zero
+// anyway, and a member with an older program then accepts a command whose new field is not used.
+
+import (
+	"bytes"
+	"encoding"
+	"encoding/json"
+	"math"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// shape says how the JSON of a type maps to its parts.
+type shape struct {
+	// isOpaque says that the type has methods that encode or decode it.
+	isOpaque bool
+	// hasFields says whether a value can contain fields to remove.
+	hasFields bool
+	// fields has the index of each field by its quoted name; nil if it must stay.
+	fields map[string][]int
+}
+
+var shapes sync.Map
+
+var jsonMethods = []reflect.Type{
+	reflect.TypeFor[json.Marshaler](), reflect.TypeFor[json.Unmarshaler](),
+	reflect.TypeFor[encoding.TextMarshaler](), reflect.TypeFor[encoding.TextUnmarshaler](),
+}
+
+var containers = []reflect.Kind{reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map}
+
+func shapeOf(t reflect.Type) *shape {
+	if known, ok := shapes.Load(t); ok {
+		return known.(*shape)
+	}
+	s := &shape{isOpaque: slices.ContainsFunc(jsonMethods, reflect.PointerTo(t).Implements)}
+	inner := t
+	for steps := 0; steps < maxPathSteps && slices.Contains(containers, inner.Kind()); steps++ {
+		inner = inner.Elem()
+	}
+	s.hasFields = !s.isOpaque && inner.Kind() == reflect.Struct
+	if t.Kind() == reflect.Struct {
+		s.fields = map[string][]int{}
+		s.addFields(t, nil, nil)
+	}
+	shapes.Store(t, s)
+	return s
+}
+
+// addFields adds the fields of a struct that is embedded at index, behind these pointers.
+func (s *shape) addFields(t reflect.Type, index []int, pointers []reflect.Type) {
+	for field := range t.Fields() {
+		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		at, inner := slices.Concat(index, field.Index), field.Type
+		switch isPromoted := field.Anonymous && name == ""; {
+		case isPromoted && inner.Kind() == reflect.Struct:
+			s.addFields(inner, at, pointers)
+		case isPromoted && inner.Kind() == reflect.Pointer && inner.Elem().Kind() == reflect.Struct:
+			if !slices.Contains(pointers, inner) {
+				s.addFields(inner.Elem(), at, append(slices.Clip(pointers), inner))
+			}
+		case field.IsExported() || field.Anonymous:
+			if name == "" {
+				name = field.Name
+			}
+			// An embedded pointer is decoded as nil if none of its fields is there.
+			if _, isAmbiguous := s.fields[`"`+name+`"`]; isAmbiguous || pointers != nil {
+				at = nil
+			}
+			s.fields[`"`+name+`"`] = at
+		}
+	}
+}
+
+// appendWithoutZeros appends data, which json.Marshal has made of value, without the zero fields.
+func appendWithoutZeros(out, data []byte, value reflect.Value) []byte {
+	s := shapeOf(value.Type())
+	if !s.hasFields || data[0] != '{' && data[0] != '[' {
+		return append(out, data...)
+	}
+	if value.Kind() == reflect.Pointer {
+		return appendWithoutZeros(out, data, value.Elem())
+	}
+	out = append(out, data[0])
+	first := len(out)
+	for i, rest := 0, data[1:]; len(rest) > 1; i++ {
+		start := len(out)
+		if start > first {
+			out = append(out, ',')
+		}
+		var key, text []byte
+		if data[0] == '{' {
+			key, rest = cutValue(rest)
+			out = append(append(out, key...), ':')
+		}
+		text, rest = cutValue(rest)
+		part, at := s.part(value, i, key), len(out)
+		if !part.IsValid() {
+			out = append(out, text...)
+			continue
+		}
+		out = appendWithoutZeros(out, text, part)
+		if value.Kind() == reflect.Struct && mayBeAbsent(part, out[at:]) {
+			out = out[:start]
+		}
+	}
+	return append(out, data[len(data)-1])
+}
+
+// cutValue returns the first value of JSON without spaces, and what follows its delimiter.
+func cutValue(data []byte) (value, rest []byte) {
+	for i, depth, isInString := 0, 0, false; ; i++ {
+		switch c := data[i]; {
+		case c == '\\':
+			i++
+		case c == '"':
+			isInString = !isInString
+		case isInString:
+		case c == '{' || c == '[':
+			depth++
+		case depth == 0 && (c == ',' || c == ':' || c == '}' || c == ']'):
+			return data[:i], data[i+1:]
+		case c == '}' || c == ']':
+			depth--
+		}
+	}
+}
+
+// part returns the element i of a list, or the field or the element of a map with this key.
+func (s *shape) part(value reflect.Value, i int, key []byte) (none reflect.Value) {
+	switch value.Kind() {
+	case reflect.Struct:
+		if index := s.fields[string(key)]; index != nil {
+			return value.FieldByIndex(index)
+		}
+	case reflect.Map:
+		keys := reflect.New(reflect.MapOf(value.Type().Key(), reflect.TypeFor[int]()))
+		if json.Unmarshal(slices.Concat([]byte("{"), key, []byte(":0}")), keys.Interface()) == nil {
+			return value.MapIndex(keys.Elem().MapKeys()[0])
+		}
+	default:
+		return value.Index(i)
+	}
+	return none
+}
+
+// mayBeAbsent says whether a field with this JSON decodes to the same value as a missing one.
+func mayBeAbsent(field reflect.Value, text []byte) bool {
+	switch {
+	case !field.IsZero():
+		return false
+	case field.Kind() == reflect.Array && bytes.Contains(text, []byte("-0")):
+		return false
+	case field.Kind() == reflect.Array || shapeOf(field.Type()).isOpaque:
+		decoded := reflect.New(field.Type())
+		return json.Unmarshal(text, decoded.Interface()) == nil && decoded.Elem().IsZero()
+	case field.Kind() == reflect.Struct:
+		return string(text) == "{}"
+	}
+	// Minus zero counts as zero.
+	return !field.CanFloat() || !math.Signbit(field.Float())
+}
