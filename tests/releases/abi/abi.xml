@@ -18,6 +18,7 @@
     <elf-symbol name='raftcore_entries_describe' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_entries_destroy' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_entry_encode' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
+    <elf-symbol name='raftcore_error_set_message' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_folder_create_group' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_folder_delete_group' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_folder_destroy' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
@@ -1704,6 +1705,11 @@
     </function-decl>
     <function-decl name='raftcore_last_error' mangled-name='raftcore_last_error' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_last_error'>
       <return type-id='type-id-10'/>
+    </function-decl>
+    <function-decl name='raftcore_error_set_message' mangled-name='raftcore_error_set_message' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_error_set_message'>
+      <parameter type-id='type-id-314'/>
+      <parameter type-id='type-id-10'/>
+      <return type-id='type-id-385'/>
     </function-decl>
     <function-decl name='raftcore_buffer_free' mangled-name='raftcore_buffer_free' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_buffer_free'>
       <parameter type-id='type-id-303'/>
