@@ -234,3 +234,17 @@ def test_a_program_ends_cleanly_with_an_open_simulation(tmp_path):
         cwd=tmp_path,
     )
     assert (done.returncode, done.stdout.strip(), done.stderr) == (0, b"0", b"")
+
+
+def test_a_read_that_changes_the_state_is_named(simulate):
+    def next_worker(workers):
+        return workers.take()
+
+    simulation = simulate(Workers)
+    simulation.group(1).propose("ada")
+    simulation.group(2).read(next_worker)
+    simulation.group(2).propose("bob")
+    with pytest.raises(SimulationFailure, match="a read has changed the state of member 2") as it:
+        simulation.check()
+    assert "next_worker" in it.value.reason
+    assert "`apply`" not in it.value.reason

@@ -95,3 +95,11 @@ def reorder_sets(machine: StateMachine, member: int) -> None:
         # Objects of libraries, such as loggers, lead to sets that other threads use.
         if kind.__module__.partition(".")[0] == package:
             pending += getattr(value, "__dict__", {}).values()
+
+
+def describe_function(function: object) -> str:
+    """Return the name of a function, and its place in the source if it has one."""
+    function = getattr(function, "func", function)  # Of a functools.partial.
+    name: str = getattr(function, "__qualname__", type(function).__qualname__)
+    code = getattr(function, "__code__", None)
+    return name if code is None else f"{name} ({code.co_filename}:{code.co_firstlineno})"

@@ -101,8 +101,8 @@ pub(super) fn wait_for<T: Send + 'static>(
     check_may_wait()?;
     let waiter = Waiter::new();
     let giver = waiter.clone();
-    let thread = std::thread::Builder::new().name("raftcore-call".to_owned());
-    thread.spawn(move || giver.give(act()))?;
+    // A simulation makes its state machines there.
+    binding::thread_for_program("raftcore-call").spawn(move || giver.give(act()))?;
     waiter.wait(py)
 }
 

@@ -1,29 +1,22 @@
 //! A state machine written in Python, as the host sees it.
 //!
-//! The interpreter's lock is taken once for commands that were committed together. Snapshots are
-//! streams: Python writes and reads them in a thread of its own, a few chunks ahead of the disk.
+//! The interpreter's lock is taken once for commands that were committed together.
 
 use std::io::{self, Read, Write};
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use pyo3::exceptions::{PyOSError, PyTypeError, PyValueError};
+use pyo3::exceptions::PyTypeError;
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;
 use raftcore_host::{ApplyError, At as Place, Frozen, StateMachine};
 
-use super::calls::lock;
 use super::context::{call_back, in_new_context};
 use super::shared::Shared;
-use super::{check_process, plain, thread};
-use crate::buffer::payload;
-use crate::fork::{ForkSafe, this_process};
-
-/// So many chunks of a snapshot wait for the disk, or for Python.
-const CHUNKS: usize = 4;
-const CHUNK_BYTES: usize = 1 << 18;
+use super::streams::{_SnapshotInput, _SnapshotOutput};
+use super::{plain, thread, wrong_thread};
+use crate::fork::ForkSafe;
 
 /// The place of a command in the history of its group, equal on all members.
 #[pyclass(frozen, get_all, module = "raftcore")]
@@ -106,8 +99,7 @@ impl Machine {
 
     /// Keeps an exception for those who ask why the group has stopped, and describes it.
     fn failed(&self, py: Python<'_>, error: PyErr) -> String {
-        let text = error.to_string();
-        log_failure(py, self.group, &error);
+        let text = report(py, self.group, &error);
         // The first one is the cause.
         let _ = self.shared.failure.set(error.into_value(py));
         text
@@ -191,6 +183,13 @@ fn attached<T>(
 
 impl Drop for Machine {
     fn drop(&mut self) {
+        // Without the interpreter's lock, the next thread that takes it would run `__del__`.
+        if thread::is_single() {
+            let _ = call_back(|py| {
+                self.shared.set_object(None);
+                (self.object, self.apply) = (ForkSafe::new(py.None()), ForkSafe::new(py.None()));
+            });
+        }
         self.shared.set_object(None);
     }
 }
@@ -246,25 +245,11 @@ impl StateMachine for Machine {
     }
 
     fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
-        let (sender, chunks) = sync_channel(CHUNKS);
-        self.deadline = std::thread::scope(|scope| {
-            let this = &*self;
-            let restoring = scope.spawn(move || {
-                let chunks = Mutex::new(Some(chunks));
-                this.call(|py, object| {
-                    let native = Py::new(py, _SnapshotInput { process: this_process(), chunks })?;
-                    let saving = py.import("raftcore._saving");
-                    let restored =
-                        saving.and_then(|it| it.call_method1("read_snapshot", (object, &native)));
-                    // An exception may keep the file. The other side must not wait for it.
-                    let chunks = &native.get().chunks;
-                    py.detach(|| lock(chunks).take());
-                    restored.and_then(|_| this.ask_deadline(py))
-                })
-            });
-            let read = send_chunks(from, sender);
-            // After an error of the disk Python sees too few bytes, which is not the cause.
-            read.and(restoring.join().unwrap_or_else(|_| Err(panicked())))
+        self.deadline = _SnapshotInput::lend(from, |file| {
+            self.call(|py, object| {
+                py.import("raftcore._saving")?.call_method1("read_snapshot", (object, file))?;
+                self.ask_deadline(py)
+            })
         })?;
         Ok(())
     }
@@ -275,7 +260,7 @@ impl StateMachine for Machine {
             Ok(frozen) => Ok((!frozen.is_none(py)).then(|| ForkSafe::new(frozen))),
             // The member goes on, and `save` writes the snapshot.
             Err(error) => {
-                log_failure(py, self.group, &error);
+                report(py, self.group, &error);
                 Ok(None)
             }
         });
@@ -315,10 +300,9 @@ impl StateMachine for Machine {
             let module = py.import("raftcore._digest");
             let digest = module.and_then(|it| it.call_method1("digest_of", (&*self.object,)));
             // The member goes on, so this is not the cause of a later stop.
-            digest.and_then(|digest| digest.extract()).map_err(|error| {
-                log_failure(py, self.group, &error);
-                io::Error::other(error.to_string())
-            })
+            digest
+                .and_then(|digest| digest.extract())
+                .map_err(|error| io::Error::other(report(py, self.group, &error)))
         })
     }
 
@@ -327,55 +311,21 @@ impl StateMachine for Machine {
     }
 }
 
-fn panicked() -> io::Error {
-    io::Error::other("a bug in raftcore, please report it: a snapshot's thread panicked")
-}
-
-/// Passes a snapshot on to Python, until Python has enough.
-fn send_chunks(from: &mut dyn Read, chunks: SyncSender<Vec<u8>>) -> io::Result<()> {
-    loop {
-        let mut chunk = Vec::with_capacity(CHUNK_BYTES);
-        let len = from.take(CHUNK_BYTES as u64).read_to_end(&mut chunk)?;
-        if len == 0 || chunks.send(chunk).is_err() {
-            return Ok(());
-        }
-    }
-}
-
 /// Writes what a function in Python writes to a file object. `write` returns that function.
 fn write_from(
     out: &mut dyn Write,
     group: Option<u64>,
     format_version: u32,
-    write: impl Send + FnOnce(Python<'_>) -> PyResult<Bound<'_, PyAny>>,
+    write: impl FnOnce(Python<'_>) -> PyResult<Bound<'_, PyAny>>,
 ) -> io::Result<()> {
-    let (sender, chunks) = sync_channel::<Vec<u8>>(CHUNKS);
-    std::thread::scope(|scope| {
-        let writing = scope.spawn(move || {
-            attached(format_version, |py| {
-                let written = write(py).and_then(|write| write_in_python(sender, &write));
-                written.map_err(|error| {
-                    log_failure(py, group, &error);
-                    io::Error::other(error.to_string())
-                })
-            })
-        });
-        let received = chunks.iter().try_for_each(|chunk| out.write_all(&chunk));
-        // Python must not wait for a disk that has failed.
-        drop(chunks);
-        let written = writing.join().unwrap_or_else(|_| Err(panicked()));
-        received.and(written)
+    _SnapshotOutput::lend(out, |file| {
+        attached(format_version, |py| {
+            let written = write(py).and_then(|write| {
+                py.import("raftcore._saving")?.call_method1("write_snapshot", (write, file))
+            });
+            written.map(drop).map_err(|error| io::Error::other(report(py, group, &error)))
+        })
     })
-}
-
-fn write_in_python(chunks: SyncSender<Vec<u8>>, write: &Bound<'_, PyAny>) -> PyResult<()> {
-    let (py, chunks) = (write.py(), Mutex::new(Some(chunks)));
-    let native = Py::new(py, _SnapshotOutput { process: this_process(), chunks })?;
-    let saving = py.import("raftcore._saving");
-    let written =
-        saving.and_then(|it| it.call_method1("write_snapshot", (write, &native))).map(drop);
-    lock(&native.get().chunks).take();
-    written
 }
 
 /// Calls a function of `raftcore/_state_machine.py`.
@@ -387,54 +337,14 @@ fn in_python<'py>(
     py.import("raftcore._state_machine")?.getattr(function)?.call1((argument,))
 }
 
-fn log_failure(py: Python<'_>, group: Option<u64>, error: &PyErr) {
+/// Logs an exception of the state machine, and returns its text.
+fn report(py: Python<'_>, group: Option<u64>, error: &PyErr) -> String {
+    let text = wrong_thread::describe(py, error);
     let prefix = group.map(|group| format!("group {group}: ")).unwrap_or_default();
     let arguments = (error.clone_ref(py).into_value(py), prefix + "the state machine failed");
     let module = py.import("raftcore._state_machine");
     if let Err(error) = module.and_then(|module| module.call_method1("log_failure", arguments)) {
         error.write_unraisable(py, None);
     }
-}
-
-fn file_has_ended() -> PyErr {
-    PyValueError::new_err("the file of a snapshot is closed once the function that got it returns")
-}
-
-/// The native part of the file that a state machine writes its snapshot to.
-#[pyclass(frozen, module = "raftcore._raftcore")]
-pub(crate) struct _SnapshotOutput {
-    process: u32,
-    /// `None` after the end.
-    chunks: Mutex<Option<SyncSender<Vec<u8>>>>,
-}
-
-#[pymethods]
-impl _SnapshotOutput {
-    fn write(&self, py: Python<'_>, data: &Bound<'_, PyAny>) -> PyResult<usize> {
-        let data = payload(data)?;
-        check_process(self.process)?;
-        let chunks = lock(&self.chunks).clone().ok_or_else(file_has_ended)?;
-        let len = data.len();
-        let sent = py.detach(|| chunks.send(data.to_vec()));
-        sent.map_err(|_| PyOSError::new_err("the snapshot could not be written"))?;
-        Ok(len)
-    }
-}
-
-/// The native part of the file that a state machine reads its snapshot from.
-#[pyclass(frozen, module = "raftcore._raftcore")]
-pub(crate) struct _SnapshotInput {
-    process: u32,
-    /// `None` after the end.
-    chunks: Mutex<Option<Receiver<Vec<u8>>>>,
-}
-
-#[pymethods]
-impl _SnapshotInput {
-    /// The next bytes; none at the end.
-    fn read<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyBytes>> {
-        check_process(self.process)?;
-        let receive = || lock(&self.chunks).as_ref().map(|it| it.recv().unwrap_or_default());
-        Ok(PyBytes::new(py, &py.detach(receive).ok_or_else(file_has_ended)?))
-    }
+    text
 }

@@ -16,20 +16,22 @@ mod recover;
 mod shared;
 mod simulation;
 mod status;
+mod streams;
 mod thread;
+mod wrong_thread;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use pyo3::prelude::*;
 use pyo3::types::PyDict;
-use raftcore_host::{Event, Host, Options};
+use raftcore_host::{Event, Host, Options, binding};
 
 pub(crate) use self::backups::{_restore_backup, Restored};
 use self::calls::{check_may_wait, raise, wait_for};
 use self::context::call_back;
 pub(crate) use self::group::{Group, Session};
-pub(crate) use self::machine::{_SnapshotInput, _SnapshotOutput, At};
+pub(crate) use self::machine::At;
 pub(crate) use self::mailbox::_Mailbox;
 pub(crate) use self::opening::_Opening;
 use self::opening::Wanted;
@@ -41,6 +43,7 @@ pub(crate) use self::recover::{
 };
 pub(crate) use self::simulation::_Simulation;
 pub(crate) use self::status::{GroupStatus, HostEvent, MemberStatus, MetricValues, Verification};
+pub(crate) use self::streams::{_SnapshotInput, _SnapshotOutput};
 pub(crate) use self::thread::_before_exit;
 use crate::errors::plain as plain_error;
 use crate::fork::{self, ForkSafe, this_process};
@@ -93,6 +96,9 @@ impl _Host {
         let path = arguments::path("path", path)?;
         let mut all = Options::new(arguments::number("id", id)?, first_members(members)?);
         set_options(&mut all, options)?;
+        binding::use_own_callbacks(&mut all);
+        binding::wrap_single_thread(&mut all, thread::run_single);
+        thread::adopt_stack_size(py)?;
         thread::admit_threads(py);
         let on_event = ForkSafe::new(on_event);
         all.on_event = Some(Arc::new(move |event: &Event| tell(&on_event, event)));

@@ -13,6 +13,7 @@ use pyo3::prelude::*;
 use super::calls::lock;
 use super::context::call_back;
 use super::plain::{self, Values};
+use super::wrong_thread;
 use crate::errors::plain as plain_error;
 use crate::fork::ForkSafe;
 
@@ -28,9 +29,19 @@ pub(super) struct Shared {
     pub(super) is_used: AtomicBool,
     /// The exception that stopped the state machine.
     pub(super) failure: ForkSafe<OnceLock<Py<PyBaseException>>>,
+    /// In a simulation: the name of the last read's function.
+    last_read: Option<Mutex<String>>,
 }
 
 impl Shared {
+    pub(super) fn simulated() -> Self {
+        Self { last_read: Some(Mutex::default()), ..Self::default() }
+    }
+
+    pub(super) fn last_read(&self) -> String {
+        self.last_read.as_ref().map(|name| lock(name).clone()).unwrap_or_default()
+    }
+
     pub(super) fn set_object(&self, object: Option<Py<PyAny>>) {
         let earlier = std::mem::replace(&mut *lock(&self.object), object.map(ForkSafe::new));
         drop(earlier);
@@ -54,7 +65,13 @@ impl Shared {
         let read = |py: Python<'_>| {
             let object = lock(&self.object).as_ref().map(|object| object.clone_ref(py));
             let closed = || plain_error("StoppedError", "the group of this handle was closed");
-            self.values.encode(&function.bind(py).call1((object.ok_or_else(closed)?,))?)
+            if let Some(last_read) = &self.last_read {
+                let states = py.import("raftcore.testing._states")?;
+                let name = states.call_method1("describe_function", (function,))?.extract()?;
+                *lock(last_read) = name;
+            }
+            let result = function.bind(py).call1((object.ok_or_else(closed)?,));
+            self.values.encode(&result.inspect_err(|error| _ = wrong_thread::advise(py, error))?)
         };
         let result = plain::with_format_version(self.format_version(), || call_back(read));
         ForkSafe::new(result.unwrap_or_else(|ended| Err(ended.into())))

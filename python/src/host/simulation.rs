@@ -32,7 +32,7 @@ impl Tested {
         member: u64,
     ) -> Result<Start<(raftcore_host::Group, Arc<Shared>)>, String> {
         let start = |py: Python<'_>| -> PyResult<Start<_>> {
-            let (observer, shared) = (make.call1(py, (member,))?, Arc::<Shared>::default());
+            let (observer, shared) = (make.call1(py, (member,))?, Arc::new(Shared::simulated()));
             let machine = Machine::new(&observer.bind(py).getattr("machine")?, shared.clone())?;
             let tested =
                 Self { machine, observer: ForkSafe::new(observer), shared: shared.clone() };
@@ -83,6 +83,10 @@ impl Subject for Tested {
             it.call_method1("show", (values.decode_command(it.py(), command, version)?,))
         })
         .unwrap_or_else(|_| command.to_vec())
+    }
+
+    fn show_read_function(&self) -> Vec<u8> {
+        self.shared.last_read().into_bytes()
     }
 
     fn show_result(&self, result: &[u8], is_rejection: bool) -> Vec<u8> {
@@ -144,6 +148,7 @@ impl _Simulation {
     fn new(make: Py<PyAny>, seed: &Bound<'_, PyAny>, members: &Bound<'_, PyAny>) -> PyResult<Self> {
         let mut setup = Setup::<()>::new(arguments::number("seed", seed)?);
         setup.members = arguments::number("members", members)?;
+        thread::adopt_stack_size(seed.py())?;
         thread::admit_threads(seed.py());
         let make = ForkSafe::new(make);
         let start = move |member| Tested::start(&make, member);

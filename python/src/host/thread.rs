@@ -1,15 +1,17 @@
 //! How a thread of the host enters the interpreter: [`attach`] is the only way.
 //!
 //! To make and destroy a thread state can cost more than to apply a batch of commands. So a thread
-//! of the pool keeps its state until the thread ends.
+//! of the pool keeps its state until the thread ends. The thread of the option `single_thread` does
+//! so on every system, because the values of `threading.local` belong to the state.
 #![allow(unsafe_code, reason = "PyO3 has no safe functions for thread states")]
 
-use std::cell::OnceCell;
+use std::cell::{Cell, RefCell};
 use std::io;
 use std::sync::atomic::{AtomicBool, AtomicPtr, Ordering};
 
 use pyo3::ffi;
 use pyo3::prelude::*;
+use raftcore_host::binding;
 
 use super::calls::enter;
 use super::parking::ParkAtExit;
@@ -27,7 +29,33 @@ static INTERPRETER: AtomicPtr<ffi::PyInterpreterState> = AtomicPtr::new(std::ptr
 static DELAYS_FORKS: AtomicBool = AtomicBool::new(false);
 
 thread_local! {
-    static KEPT: OnceCell<Kept> = const { OnceCell::new() };
+    static KEPT: RefCell<Option<Kept>> = const { RefCell::new(None) };
+    static IS_SINGLE: Cell<bool> = const { Cell::new(false) };
+}
+
+/// The life of the thread of the option `single_thread`.
+pub(super) fn run_single(run: &mut dyn FnMut()) {
+    IS_SINGLE.set(true);
+    run();
+    drop(KEPT.take());
+}
+
+pub(super) fn is_single() -> bool {
+    IS_SINGLE.get()
+}
+
+/// Gives the threads of hosts the stack that a new thread of Python would get.
+pub(super) fn adopt_stack_size(py: Python<'_>) -> PyResult<()> {
+    if cfg!(target_vendor = "apple") {
+        // The interpreter's own default there.
+        binding::raise_stack_size(16 << 20);
+    }
+    let stack_size = py.import("_thread")?.getattr("stack_size")?;
+    // Asking also resets it.
+    let bytes: usize = stack_size.call0()?.extract()?;
+    stack_size.call1((bytes,))?;
+    binding::raise_stack_size(bytes);
+    Ok(())
 }
 
 /// Lets threads attach. An exit handler may open a host after [`_before_exit`].
@@ -56,7 +84,7 @@ pub(super) fn attach<T>(act: impl FnOnce(Python<'_>) -> T) -> io::Result<T> {
     let _inside = enter();
     // SAFETY: any thread may ask.
     let has_state = unsafe { !ffi::PyGILState_GetThisThreadState().is_null() };
-    let is_kept = KEPT.try_with(|kept| kept.get().is_some()) == Ok(true);
+    let is_kept = KEPT.try_with(|kept| kept.borrow().is_some()) == Ok(true);
     if has_state && !is_kept {
         // The thread is one of the program's, or is attached already.
         return Python::try_attach(act).ok_or_else(ended);
@@ -112,15 +140,17 @@ impl Drop for NewState {
     fn drop(&mut self) {
         let is_of_pool = || std::thread::current().name() == Some("raftcore-host");
         // SAFETY: this thread is attached.
-        let keep = |kept: &OnceCell<Kept>| _ = kept.set(Kept(unsafe { ffi::PyEval_SaveThread() }));
-        if !(CAN_KEEP && is_of_pool() && KEPT.try_with(keep).is_ok()) {
+        let keep = |kept: &RefCell<_>| {
+            *kept.borrow_mut() = Some(Kept(unsafe { ffi::PyEval_SaveThread() }));
+        };
+        if !((is_single() || CAN_KEEP && is_of_pool()) && KEPT.try_with(keep).is_ok()) {
             // SAFETY: this thread is attached with the state that it has made.
             unsafe { delete_state() };
         }
     }
 }
 
-/// The thread state of a pool thread, between its calls.
+/// The thread state of a thread of the host, between its calls.
 struct Kept(*mut ffi::PyThreadState);
 
 impl Drop for Kept {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, HashSet};
 use std::io::{self, Read, Write};
-use std::sync::{Arc, Mutex, mpsc};
+use std::sync::{Arc, Mutex};
 use std::thread::{self, ThreadId};
 use std::time::Duration;
 
@@ -110,10 +110,9 @@ fn every_method_and_callback_of_all_groups_runs_on_one_thread() {
         group.read("").unwrap();
         seen.wait_for("on_deadline");
         group.snapshot().unwrap();
-        let (sender, answers) = mpsc::channel();
-        let (noting, reading) = (seen.callback("backup"), seen.clone());
-        group.backup_with(Box::new(io::sink()), Box::new(move |it| _ = sender.send(noting(it))));
-        answers.recv().unwrap();
+        group.backup_with(Box::new(io::sink()), seen.callback("backup"));
+        seen.wait_for("backup");
+        let reading = seen.clone();
         group.read_fn(move || reading.note("function")).unwrap();
         group.close().unwrap();
     }
