@@ -167,3 +167,11 @@ fn a_hanging_state_machine_delays_other_groups_but_not_the_engine() {
     drop(held);
     assert_eq!(cluster.list(1), "a b");
 }
+
+#[test]
+fn the_status_has_the_own_address_after_the_first_command() {
+    let cluster = cluster(&[1]);
+    let group = cluster.probe(1).group;
+    group.propose("a").unwrap();
+    assert_eq!(group.status().members[0].address, cluster.addresses[&1]);
+}

@@ -35,6 +35,11 @@ impl Running {
             self.wake(context);
         }
         self.lead(context)?;
+        // Programs of d8f9060 find their address in the status after their first command. With a
+        // single thread that command comes before the tick that would register it.
+        if context.settings.options.single_thread && !self.timers.is_registered {
+            self.register(context);
+        }
         if context.now() < self.timers.propose_after {
             return Ok(());
         }
