@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import atexit
+import contextlib
+import io
 import sys
 
 from ._errors import RaftError
 from ._host_native import _before_exit, _Host
 
 open_hosts: set[_Host] = set()
-_immortal: list[object] = []
 
 
 def _close_all() -> None:
@@ -23,20 +24,26 @@ def _close_all() -> None:
                 sys.stderr.write(f"raftcore: {error}. The program exits without waiting for it\n")
     finally:
         if open_hosts:
-            _let_python_clear_globals()
+            _unbuffer("stdout")
+            _unbuffer("stderr")
 
 
-def _let_python_clear_globals() -> None:
-    """See to it that files in global variables are closed, and so flushed.
+def _unbuffer(name: str) -> None:
+    """Replace a standard stream by one without a lock.
 
-    A state machine that still runs keeps the globals of its module alive. Python clears them only
-    if the module object is alive, too, and begins with the last module.
+    Python aborts in its last flush if a thread that was left behind has the lock of the buffer.
     """
-    if (main := sys.modules.pop("__main__", None)) is not None:
-        sys.modules["__main__"] = main
-    _immortal.extend(sys.modules.values())
+    stream = getattr(sys, name)
+    if stream is None or stream is not getattr(sys, f"__{name}__"):
+        return
+    with contextlib.suppress(OSError, ValueError):
+        raw = open(stream.fileno(), "wb", buffering=0, closefd=False)  # noqa: SIM115
+        unbuffered = io.TextIOWrapper(raw, stream.encoding, stream.errors, write_through=True)
+        stream.flush()
+        setattr(sys, name, unbuffered)
+        setattr(sys, f"__{name}__", unbuffered)
 
 
 # The last one runs first. Ctrl-C cannot interrupt the native one.
-atexit.register(_before_exit, _immortal)
+atexit.register(_before_exit)
 atexit.register(_close_all)

@@ -23,6 +23,7 @@ mod log;
 mod memberships;
 mod message;
 mod node;
+mod parking;
 mod ready;
 mod referee;
 mod snapshot;

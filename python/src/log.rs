@@ -7,6 +7,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use pyo3::prelude::*;
 use raftcore::{Event, Level, Observer, RepeatFilter};
 
+use crate::parking::ParkAtExit;
+
 /// The lines of one node that are not logged yet.
 #[derive(Default)]
 pub(crate) struct Lines {
@@ -53,6 +55,7 @@ pub(crate) fn warn_of_storage(py: Python<'_>, warning: Option<impl ToString>) {
 
 /// Logs lines about a node or a folder. The caller holds no lock.
 pub(crate) fn log_lines(py: Python<'_>, source: &str, lines: &[(Level, String)]) {
+    let _parking = ParkAtExit::new();
     if let Err(error) = try_log(py, source, lines) {
         // A handler that raises is not the caller's failure.
         error.write_unraisable(py, None);

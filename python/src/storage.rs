@@ -18,6 +18,7 @@ use crate::durable::{DurableStorage, GroupReader};
 use crate::entry;
 use crate::errors::{Raised, exception, guarded, raise_storage};
 use crate::log::warn_of_storage;
+use crate::parking::ParkAtExit;
 use crate::ready::{Ready, StorageAppend};
 use crate::{snapshot, values};
 
@@ -304,6 +305,7 @@ impl Callbacks {
         arguments: &[u64],
         read: impl FnOnce(&Bound<'_, PyAny>) -> PyResult<T>,
     ) -> Result<T, StorageError> {
+        let _parking = ParkAtExit::new();
         Python::attach(|py| {
             let call = || {
                 let arguments = PyTuple::new(py, arguments)?;

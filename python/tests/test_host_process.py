@@ -129,7 +129,7 @@ EXIT_DURING = """
     def work(*arguments):
         has_begun.set()
         while True:
-            time.sleep(0.001)
+            {work}
     def call():
         with contextlib.suppress(raftcore.RaftError):
             {call}
@@ -143,18 +143,28 @@ EXIT_DURING = """
     {before_exit}
     sys.exit(7)
 """
+SLEEP = "time.sleep(0.001)"
 EARLY_HANDLER = "import atexit; atexit.register(print, 'cleaned up')\n"
 
 
 def test_an_exit_during_a_long_save_does_the_clean_up_of_the_program(tmp_path):
-    program = EXIT_DURING.format(call="group.snapshot()", before_exit="")
+    program = EXIT_DURING.format(call="group.snapshot()", work=SLEEP, before_exit="")
     result = run(tmp_path, program, prefix=EARLY_HANDLER)
     assert (result.returncode, result.stdout) == (7, "cleaned up\n"), result.stderr
     assert (tmp_path / "file").read_text() == "flushed"
 
 
-@pytest.mark.parametrize("call", ["group.snapshot()", "group.read(work)"])
-def test_ctrl_c_while_the_exit_waits_for_a_host_ends_the_program_in_order(tmp_path, call):
+@pytest.mark.parametrize(
+    ("call", "work"),
+    [
+        ("group.snapshot()", SLEEP),
+        ("group.read(work)", "print(end='.', file=sys.stderr, flush=True)"),
+    ],
+)
+def test_ctrl_c_while_the_exit_waits_for_a_host_ends_the_program_in_order(
+    tmp_path, monkeypatch, call, work
+):
+    monkeypatch.delenv("PYTHONUNBUFFERED", raising=False)
     interrupt = """
     def interrupt():
         while not host._native.is_closed:
@@ -162,10 +172,47 @@ def test_ctrl_c_while_the_exit_waits_for_a_host_ends_the_program_in_order(tmp_pa
         os.kill(os.getpid(), signal.SIGINT)
     threading.Thread(target=interrupt, daemon=True).start()
     """
-    program = EXIT_DURING.format(call=call, before_exit=interrupt)
+    program = EXIT_DURING.format(call=call, work=work, before_exit=interrupt)
     result = run(tmp_path, program, prefix=EARLY_HANDLER)
     assert (result.returncode, result.stdout) == (7, "cleaned up\n"), result.stderr
     assert (tmp_path / "file").read_text() == "flushed"
+
+
+@pytest.mark.parametrize("held", ["Sum._raftcore_codec = Codec()", "command = 'fail'"])
+def test_a_handle_that_has_a_codec_or_an_exception_lets_files_be_flushed(tmp_path, held):
+    program = f"""
+        import contextlib
+        class Codec(raftcore.Codec):
+            def encode(self, value):
+                return None
+        file, command = open("file", "w"), 1
+        file.write("flushed")
+        {held}
+        host, group = start()
+        with contextlib.suppress(raftcore.OutcomeUnknown):
+            group.propose(command)
+        """
+    assert run(tmp_path, program).returncode == 0
+    assert (tmp_path / "file").read_text() == "flushed"
+
+
+def test_a_daemon_thread_inside_a_codec_does_not_abort_the_exit(tmp_path):
+    program = """
+        class Codec(raftcore.Codec):
+            def encode(self, value):
+                has_begun.set()
+                while True:
+                    time.sleep(0.001)
+        class Slow:
+            def __del__(self, sleep=time.sleep):
+                sleep(0.1)
+        Sum._raftcore_codec, has_begun, sys.slow = Codec(), threading.Event(), Slow()
+        host, group = start()
+        threading.Thread(target=group.propose, args=(object(),), daemon=True).start()
+        has_begun.wait()
+        """
+    result = run(tmp_path, program)
+    assert result.returncode == 0, result.stderr
 
 
 def test_a_late_exit_handler_opens_a_host(tmp_path):
@@ -297,10 +344,11 @@ from raftcore import aio
 warnings.simplefilter("ignore", DeprecationWarning)
 
 def exit_code(child):  # A child that hangs is killed.
-    killer = threading.Timer(20, os.kill, (child, signal.SIGKILL))
-    killer.start()
+    signal.signal(signal.SIGALRM, lambda *_: os.kill(child, signal.SIGKILL))
+    signal.alarm(20)
     status = os.waitpid(child, 0)[1]
-    killer.cancel()
+    signal.alarm(0)
+    time.sleep(0.0005)  # Other threads run before the next fork.
     return os.waitstatus_to_exitcode(status)
 """
 
@@ -313,11 +361,10 @@ def test_children_that_are_forked_during_reads_do_not_hang(tmp_path):
                 while not is_done.is_set():
                     await asyncio.gather(*(group.read(Sum.save) for _ in range(200)))
                     has_begun.set()
-        sys.setswitchinterval(0.0001)
         has_begun, is_done = threading.Event(), threading.Event()
-        threading.Thread(target=asyncio.run, args=(read(),)).start()
+        threading.Thread(target=lambda: asyncio.run(read(), debug=False)).start()
         has_begun.wait()
-        print(any(exit_code(os.fork() or os._exit(0)) for _ in range(200)))
+        print(any(exit_code(os.fork() or os._exit(0)) for _ in range(500)))
         is_done.set()
         """
     result = run(tmp_path, program, prefix=FORKS)
@@ -370,12 +417,13 @@ def test_a_child_cannot_write_the_snapshot_of_its_parent(tmp_path):
     program = """
         def save_to(self, file):
             if not (child := os.fork()):
+                signal.alarm(20)
                 try:
                     while True:
                         file.write(bytes(1 << 20))
                 except raftcore.ForkedError:
                     os._exit(3)
-            print(exit_code(child))
+            print(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
             file.write(b"state")
         Sum.save_to = save_to
         host, group = start(timeout=50)

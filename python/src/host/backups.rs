@@ -15,6 +15,7 @@ use super::shared::Shared;
 use super::{arguments, check_process, options};
 use crate::errors::plain as plain_error;
 use crate::fork::this_process;
+use crate::parking::ParkAtExit;
 
 const CHUNK_BYTES: usize = 1 << 18;
 
@@ -75,6 +76,7 @@ fn start<T: Send + 'static>(
 /// Answers the requests until the call has dropped its stream. Raises what the file or a signal
 /// handler raises.
 fn serve(mut requests: Receiver<Request>, file: &Bound<'_, PyAny>) -> PyResult<()> {
+    let _parking = ParkAtExit::new();
     let (py, process) = (file.py(), this_process());
     loop {
         // The file or a signal handler may have forked.

@@ -14,6 +14,7 @@ use super::plain::Values;
 use super::shared::Shared;
 use crate::errors::{exception, plain as plain_error};
 use crate::fork::{ForkSafe, this_process};
+use crate::parking::ParkAtExit;
 
 /// How often a call that waits looks for Ctrl-C.
 pub(super) const SIGNAL_INTERVAL: Duration = Duration::from_millis(50);
@@ -199,6 +200,7 @@ impl Caller {
         finish: impl FnOnce(Python<'_>, PyResult<T>) -> Returned + Send + 'static,
     ) -> Returned {
         self.check_process()?;
+        let _parking = ParkAtExit::new();
         let shared = Arc::clone(&self.shared);
         let finish = ForkSafe::new(finish);
         let outcome = move |answer: Result<T, Error>| -> Outcome {

@@ -14,6 +14,7 @@ use super::mailbox::_Mailbox;
 use super::status::{GroupStatus, Verification};
 use super::{arguments, backups};
 use crate::fork::ForkSafe;
+use crate::parking::ParkAtExit;
 
 /// The `timeout` of a call, as the program gave it.
 type Timeout<'a, 'py> = Option<&'a Bound<'py, PyAny>>;
@@ -282,6 +283,7 @@ impl Group {
         file: &Bound<'_, PyAny>,
         timeout: Timeout<'_, '_>,
     ) -> Returned {
+        let _parking = ParkAtExit::new();
         let module = this.py().import("raftcore._backups")?;
         Ok(module.call_method1("backup", (this, file, timeout))?.unbind())
     }

@@ -13,6 +13,7 @@ use pyo3::prelude::*;
 use super::calls::{Outcome, lock};
 use super::context::call_back;
 use crate::fork::{ForkSafe, this_process};
+use crate::parking::ParkAtExit;
 
 /// The answers for one event loop.
 ///
@@ -99,6 +100,7 @@ impl _Mailbox {
         let _ = self.sockets.as_ref().map(|sockets| (&sockets.1).read(&mut [0; 64]));
         // The host's thread can put in more meanwhile.
         let answers = std::mem::take(&mut *lock(&self.answers));
+        let _parking = ParkAtExit::new();
         let mut delivered = Ok(());
         for (future, outcome) in answers {
             delivered = delivered.and(complete(future.into_inner(py).bind(py), outcome));

@@ -12,6 +12,7 @@ use pyo3::prelude::*;
 
 use super::calls::lock;
 use super::context::call_back;
+use super::holders::Holder;
 use super::plain::{self, Values};
 use super::wrong_thread;
 use crate::errors::plain as plain_error;
@@ -23,6 +24,8 @@ pub(super) struct Shared {
     /// The state machine while the group is open. It may refer to a handle, and the garbage
     /// collector cannot see that cycle.
     object: Mutex<Option<ForkSafe<Py<PyAny>>>>,
+    /// Whether this has a state machine, its codec or its exception.
+    holder: Mutex<Option<Holder>>,
     /// The group's format version, which says what commands and snapshots may contain.
     format_version: AtomicU32,
     /// Whether the host has called a method of the state machine.
@@ -43,6 +46,8 @@ impl Shared {
     }
 
     pub(super) fn set_object(&self, object: Option<Py<PyAny>>) {
+        let holds = object.is_some() || self.values.has_codec() || self.failure.get().is_some();
+        *lock(&self.holder) = holds.then(Holder::new);
         let earlier = std::mem::replace(&mut *lock(&self.object), object.map(ForkSafe::new));
         drop(earlier);
     }

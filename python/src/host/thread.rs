@@ -14,8 +14,9 @@ use pyo3::prelude::*;
 use raftcore_host::binding;
 
 use super::calls::enter;
-use super::parking::ParkAtExit;
+use super::holders::let_python_clear_globals;
 use crate::fork::{this_process, wait_for_sections, without_fork};
+use crate::parking::ParkAtExit;
 
 /// Only glibc promises to run Rust's thread-local destructors before it clears the pthread key by
 /// which the interpreter finds the thread state. On Windows they hold the loader's lock.
@@ -66,13 +67,12 @@ pub(super) fn admit_threads(_: Python<'_>) {
     INTERPRETER.store(interpreter, Ordering::SeqCst);
 }
 
-/// Keeps the threads of hosts away from the interpreter, which is about to end. The objects in
-/// `immortal` are never freed.
+/// Keeps the threads of hosts away from the interpreter, which is about to end.
 #[pyfunction]
-pub(crate) fn _before_exit(immortal: Bound<'_, PyAny>) {
+pub(crate) fn _before_exit(py: Python<'_>) -> PyResult<()> {
     INTERPRETER.store(std::ptr::null_mut(), Ordering::SeqCst);
-    immortal.py().detach(wait_for_sections);
-    std::mem::forget(immortal);
+    py.detach(wait_for_sections);
+    let_python_clear_globals(py)
 }
 
 /// Runs Python on this thread, where calls that wait for a host fail meanwhile.
@@ -81,7 +81,7 @@ pub(crate) fn _before_exit(immortal: Bound<'_, PyAny>) {
 /// The interpreter has ended.
 pub(super) fn attach<T>(act: impl FnOnce(Python<'_>) -> T) -> io::Result<T> {
     let ended = || io::Error::other("the Python interpreter has ended");
-    let _inside = enter();
+    let (_inside, _parking) = (enter(), ParkAtExit::new());
     // SAFETY: any thread may ask.
     let has_state = unsafe { !ffi::PyGILState_GetThisThreadState().is_null() };
     let is_kept = KEPT.try_with(|kept| kept.borrow().is_some()) == Ok(true);
@@ -92,7 +92,6 @@ pub(super) fn attach<T>(act: impl FnOnce(Python<'_>) -> T) -> io::Result<T> {
     if has_ended() {
         return Err(ended());
     }
-    let _parking = ParkAtExit::new();
     let _attached = if has_state { None } else { Some(NewState::attach().ok_or_else(ended)?) };
     let process = this_process();
     let result = Python::try_attach(act);

@@ -21,6 +21,7 @@ use pyo3::types::{PyBytes, PyString};
 
 use self::read::{Forms, Reader, Value};
 use self::write::{Sharing, Writer};
+use crate::parking::ParkAtExit;
 
 /// What an encoded value begins with. MessagePack never uses its first byte.
 const MARK: &[u8] = b"\xc1py1";
@@ -86,6 +87,10 @@ impl Values {
         Ok(())
     }
 
+    pub(crate) fn has_codec(&self) -> bool {
+        self.codec.get().is_some()
+    }
+
     fn codec<'py>(&self, py: Python<'py>) -> Codec<'py> {
         self.codec.get().map(|codec| codec.bind(py).clone())
     }
@@ -106,6 +111,7 @@ impl Values {
     }
 
     fn encode_as(&self, sharing: Sharing, value: &Bound<'_, PyAny>) -> PyResult<Vec<u8>> {
+        let _parking = self.has_codec().then(ParkAtExit::new);
         match raw(value) {
             Some(raw) => Ok(raw.to_vec()),
             None => Writer::new(sharing, self.codec(value.py())).marked(value),

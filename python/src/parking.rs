@@ -1,18 +1,19 @@
-//! Threads that are still in a callback when the interpreter ends.
+//! Threads that run Python code below Rust's frames when the interpreter ends: those of a host, and
+//! the program's daemon threads.
 //!
 //! Before 3.14, Python ends such a thread with `pthread_exit` when it next wants the interpreter's
 //! lock. glibc then unwinds the stack, and aborts the process at Rust's frames. So the thread is
 //! parked before that, as later versions of Python do it. Other C libraries do not unwind.
 
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
-pub(super) use glibc::ParkAtExit;
+pub(crate) use glibc::ParkAtExit;
 
 #[cfg(not(all(target_os = "linux", target_env = "gnu")))]
-pub(super) struct ParkAtExit;
+pub(crate) struct ParkAtExit;
 
 #[cfg(not(all(target_os = "linux", target_env = "gnu")))]
 impl ParkAtExit {
-    pub(super) const fn new() -> Self {
+    pub(crate) const fn new() -> Self {
         Self
     }
 }
@@ -20,7 +21,9 @@ impl ParkAtExit {
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 #[allow(unsafe_code, reason = "the functions behind the C macro `pthread_cleanup_push`")]
 mod glibc {
+    use std::cell::Cell;
     use std::ffi::{c_int, c_void};
+    use std::marker::PhantomData;
     use std::time::Duration;
 
     /// Room for a `struct _pthread_cleanup_buffer`: three pointers and an `int`.
@@ -35,6 +38,12 @@ mod glibc {
         fn _pthread_cleanup_pop(buffer: *mut Buffer, runs_handler: c_int);
     }
 
+    thread_local! {
+        /// How many guards share the buffer. Greenlets can drop them in any order.
+        static GUARDS: Cell<usize> = const { Cell::new(0) };
+        static BUFFER: Cell<*mut Buffer> = const { Cell::new(std::ptr::null_mut()) };
+    }
+
     extern "C" fn park(_: *mut c_void) {
         loop {
             std::thread::sleep(Duration::from_secs(3600));
@@ -45,23 +54,27 @@ mod glibc {
     ///
     /// glibc runs a handler as soon as the buffer is outside of the stack that remains. This buffer
     /// is on the heap, so the handler runs before the first frame is unwound.
-    pub(in crate::host) struct ParkAtExit(*mut Buffer);
+    pub(crate) struct ParkAtExit(PhantomData<*mut Buffer>);
 
     impl ParkAtExit {
-        pub(in crate::host) fn new() -> Self {
-            let buffer = Box::into_raw(Box::default());
-            // SAFETY: the buffer lives until `drop` has taken it off the list of this thread.
-            unsafe { _pthread_cleanup_push(buffer, park, std::ptr::null_mut()) };
-            Self(buffer)
+        pub(crate) fn new() -> Self {
+            if GUARDS.replace(GUARDS.get() + 1) == 0 {
+                BUFFER.set(Box::into_raw(Box::default()));
+                // SAFETY: the buffer lives until `drop` has taken it off the list of this thread.
+                unsafe { _pthread_cleanup_push(BUFFER.get(), park, std::ptr::null_mut()) };
+            }
+            Self(PhantomData)
         }
     }
 
     impl Drop for ParkAtExit {
         fn drop(&mut self) {
-            // SAFETY: this is a local variable of its thread, so its buffer is the last one there.
-            unsafe {
-                _pthread_cleanup_pop(self.0, 0);
-                drop(Box::from_raw(self.0));
+            if GUARDS.replace(GUARDS.get() - 1) == 1 {
+                // SAFETY: `new` has put the buffer on the list of this thread.
+                unsafe {
+                    _pthread_cleanup_pop(BUFFER.get(), 0);
+                    drop(Box::from_raw(BUFFER.get()));
+                }
             }
         }
     }
