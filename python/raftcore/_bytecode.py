@@ -65,8 +65,8 @@ def uses_argument(function: Any) -> bool | None:
         return True
     for it, after in pairwise(dis.get_instructions(code)):
         # From Python 3.13 on, one instruction can name two variables.
-        names: Any = it.argval if isinstance(it.argval, tuple) else (it.argval,)
+        loaded = it.argrepr.split(", ")
         is_compared = after.opname.endswith("_NONE") or after.argrepr == "None"
-        if "LOAD_FAST" in it.opname and name in names and not is_compared:
+        if "LOAD_FAST" in it.opname and name in loaded and not is_compared:
             return True
     return False

@@ -99,11 +99,12 @@ def read_snapshot(machine: StateMachine, native: _SnapshotInput) -> None:
 
 def check_has_run(name: str, result: object) -> None:
     """Raise TypeError if a function has only made a coroutine or a generator of its body."""
-    if isinstance(result, CoroutineType | GeneratorType | AsyncGeneratorType):
+    kind = type(result)
+    if kind in (CoroutineType, GeneratorType, AsyncGeneratorType):
         if isinstance(result, CoroutineType):
             result.close()
         raise TypeError(
-            f"{name} returned a {type(result).__name__}, which nothing runs: "
+            f"{name} returned a {kind.__name__}, which nothing runs: "
             "use `def` without `async` and `yield`"
         )
 
