@@ -11,7 +11,7 @@ pub(crate) type Members = PyOnceLock<(i64, Vec<Py<PyAny>>)>;
 /// The id of the interpreter that runs this call. A process may have several, and each of them has
 /// its own enumeration classes.
 #[allow(unsafe_code, reason = "PyO3 has no safe function for it")]
-fn interpreter(_py: Python<'_>) -> i64 {
+pub(crate) fn interpreter(_py: Python<'_>) -> i64 {
     // SAFETY: `_py` proves that this thread is attached to an interpreter, which is all that both
     // functions require.
     unsafe { ffi::PyInterpreterState_GetID(ffi::PyInterpreterState_Get()) }

@@ -176,6 +176,6 @@ thread.join()
 
 @pytest.mark.parametrize(("levels", "stack"), [(450, 0), (4000, 64 << 20)])
 def test_a_state_machine_has_the_stack_of_a_thread_of_python(tmp_path, levels, stack):
-    command = [sys.executable, "-c", DEEP, tmp_path, str(levels), str(stack)]
+    command = [sys.executable, "-P", "-c", DEEP, tmp_path, str(levels), str(stack)]
     done = subprocess.run(command, capture_output=True, text=True, timeout=100, check=False)
     assert (done.returncode, done.stdout) == (0, f"{stack}\n"), done.stderr

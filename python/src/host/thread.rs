@@ -15,6 +15,7 @@ use raftcore_host::binding;
 
 use super::calls::enter;
 use super::holders::let_python_clear_globals;
+use crate::enums::interpreter;
 use crate::fork::{this_process, wait_for_sections, without_fork};
 use crate::parking::ParkAtExit;
 
@@ -22,12 +23,14 @@ use crate::parking::ParkAtExit;
 /// which the interpreter finds the thread state. On Windows they hold the loader's lock.
 const CAN_KEEP: bool = cfg!(all(target_os = "linux", target_env = "gnu"));
 const PYTHON_3_12: std::ffi::c_ulong = 0x030c_0000;
+/// The id of the main interpreter, which the threads enter.
+const MAIN: i64 = 0;
 
-/// The interpreter that the threads enter. It is null before the first host, and from the exit on.
-static INTERPRETER: AtomicPtr<ffi::PyInterpreterState> = AtomicPtr::new(std::ptr::null_mut());
-/// Whether a fork has to wait while a thread state is made. Python 3.11 takes a lock for that which
-/// the child needs. Later versions reset that lock, and some hold it while they fork.
-static DELAYS_FORKS: AtomicBool = AtomicBool::new(false);
+/// Whether the interpreter is about to end.
+static IS_ENDING: AtomicBool = AtomicBool::new(false);
+/// The main interpreter, if a fork has to wait while a thread state is made; else null. Python 3.11
+/// takes a lock for that which the child needs. Later versions reset it, or hold it in the fork.
+static DELAYS_FORKS: AtomicPtr<ffi::PyInterpreterState> = AtomicPtr::new(std::ptr::null_mut());
 
 thread_local! {
     static KEPT: RefCell<Option<Kept>> = const { RefCell::new(None) };
@@ -60,18 +63,23 @@ pub(super) fn adopt_stack_size(py: Python<'_>) -> PyResult<()> {
 }
 
 /// Lets threads attach. An exit handler may open a host after [`_before_exit`].
-pub(super) fn admit_threads(_: Python<'_>) {
+pub(super) fn admit_threads(py: Python<'_>) {
     // SAFETY: this thread is attached, and the version is a constant.
-    let (interpreter, version) = unsafe { (ffi::PyInterpreterState_Get(), ffi::Py_Version) };
-    DELAYS_FORKS.store(version < PYTHON_3_12, Ordering::SeqCst);
-    INTERPRETER.store(interpreter, Ordering::SeqCst);
+    let (state, version) = unsafe { (ffi::PyInterpreterState_Get(), ffi::Py_Version) };
+    if version < PYTHON_3_12 && interpreter(py) == MAIN {
+        DELAYS_FORKS.store(state, Ordering::SeqCst);
+    }
+    IS_ENDING.store(false, Ordering::SeqCst);
 }
 
 /// Keeps the threads of hosts away from the interpreter, which is about to end.
 #[pyfunction]
 pub(crate) fn _before_exit(py: Python<'_>) -> PyResult<()> {
-    INTERPRETER.store(std::ptr::null_mut(), Ordering::SeqCst);
-    py.detach(wait_for_sections);
+    if interpreter(py) != MAIN {
+        return Ok(());
+    }
+    IS_ENDING.store(true, Ordering::SeqCst);
+    wait_for_sections();
     let_python_clear_globals(py)
 }
 
@@ -102,7 +110,8 @@ pub(super) fn attach<T>(act: impl FnOnce(Python<'_>) -> T) -> io::Result<T> {
 }
 
 fn has_ended() -> bool {
-    INTERPRETER.load(Ordering::SeqCst).is_null()
+    // SAFETY: any thread may ask.
+    IS_ENDING.load(Ordering::SeqCst) || unsafe { ffi::Py_IsInitialized() } == 0
 }
 
 /// Ends a child that a callback has forked and that returns from it. Its only thread would go on as
@@ -119,15 +128,18 @@ fn end_child() {
 struct NewState;
 
 impl NewState {
-    /// `None` if the interpreter has ended. `PyGILState_Ensure` would also wait for the
-    /// interpreter's lock inside the section, which a thread that forks holds.
+    /// `None` if the interpreter has ended.
     fn attach() -> Option<Self> {
-        let make = || {
-            let interpreter = INTERPRETER.load(Ordering::SeqCst);
-            // SAFETY: the interpreter lives, and this call needs no attached thread.
-            (!interpreter.is_null()).then(|| unsafe { ffi::PyThreadState_New(interpreter) })
-        };
-        let state = if DELAYS_FORKS.load(Ordering::SeqCst) { without_fork(make) } else { make() };
+        let interpreter = DELAYS_FORKS.load(Ordering::SeqCst);
+        if interpreter.is_null() {
+            // SAFETY: the caller has seen that the interpreter runs.
+            unsafe { ffi::PyGILState_Ensure() };
+            return Some(Self);
+        }
+        // `PyGILState_Ensure` would wait inside the section for the lock of the thread that forks.
+        // SAFETY: the interpreter runs, and this call needs no attached thread.
+        let make = || (!has_ended()).then(|| unsafe { ffi::PyThreadState_New(interpreter) });
+        let state = without_fork(make);
         let state = state.filter(|state| !state.is_null())?;
         // SAFETY: the state belongs to this thread, which is not attached.
         unsafe { ffi::PyEval_RestoreThread(state) };
