@@ -7,6 +7,7 @@ use rmp_serde::{Deserializer, Serializer};
 use serde::Serialize;
 use serde::de::{Deserialize, DeserializeOwned, IgnoredAny};
 
+use super::nulls;
 use crate::error::Error;
 
 /// The deepest nesting of a command. Decoding is recursive: a command that fits the caller's stack
@@ -23,8 +24,46 @@ pub(super) fn encode_command<T: Serialize + DeserializeOwned>(
     let refusal = |what, why| Error::misuse(format!("the command cannot be {what}: {why}"));
     let bytes = encode(command).map_err(|why| refusal("encoded", why))?;
     let decoded = check_depth(&bytes).and_then(|()| decode::<T>(&bytes));
-    decoded.map_err(|why| refusal("decoded again", why))?;
+    let decoded = decoded.map_err(|why| refusal("decoded again", why))?;
+    let count = nulls::count(command);
+    if count > 0 && nulls::count(&decoded) < count {
+        return Err(refusal("decoded again", nulls::describe(command)));
+    }
     Ok(bytes)
+}
+
+/// Decodes a committed command, which another program may have written.
+pub(super) fn decode_command<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
+    let command = decode(bytes)?;
+    let mut len = Length(0);
+    if rmp_serde::encode::write_named(&mut len, &command).is_err() || len.0 == bytes.len() {
+        return Ok(command);
+    }
+    // This program has other fields, so defaults may have been filled in. Sorting the bytes hides
+    // the order of a `HashMap`.
+    let [first, second] = [&command, &decode(bytes)?].map(|command| {
+        let mut bytes = encode(command).unwrap_or_default();
+        bytes.sort_unstable();
+        bytes
+    });
+    if first != second {
+        return Err("it lacks a field whose default varies: make that default constant".to_owned());
+    }
+    Ok(command)
+}
+
+/// Counts the bytes that are written.
+struct Length(usize);
+
+impl Write for Length {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0 += bytes.len();
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
 }
 
 /// Encodes a result or a rejection. A failure goes to the caller, and does not stop the member:
@@ -85,7 +124,25 @@ fn check_depth(bytes: &[u8]) -> Result<(), String> {
     }
 }
 
-pub(super) fn write_state(state: &impl Serialize, out: &mut dyn Write) -> io::Result<()> {
+/// Writes a state, unless a member that restores it would have another one.
+pub(super) fn write_state<T: Serialize + DeserializeOwned>(
+    state: &T,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let count = nulls::count(state);
+    if count == 0 {
+        return write_unchecked(state, out);
+    }
+    let mut bytes = Vec::new();
+    write_unchecked(state, &mut bytes)?;
+    if nulls::count(&read_state::<T>(&mut &bytes[..])?) < count {
+        let text = format!("the state cannot be written: {}", nulls::describe(state));
+        return Err(io::Error::new(io::ErrorKind::InvalidData, text));
+    }
+    out.write_all(&bytes)
+}
+
+fn write_unchecked(state: &impl Serialize, out: &mut dyn Write) -> io::Result<()> {
     let mut out = BufWriter::new(out);
     let mut serializer = Serializer::new(&mut out).with_struct_map();
     serde_path_to_error::serialize(state, &mut serializer)

@@ -141,7 +141,7 @@ pub(super) struct Adapter<S>(pub(super) Arc<Mutex<S>>);
 impl<S: StateMachine> crate::StateMachine for Adapter<S> {
     fn apply(&mut self, command: &[u8], at: At) -> Result<Vec<u8>, crate::ApplyError> {
         // A rejection would let this member differ from those that understand the command.
-        let command = codec::decode(command).map_err(|why| {
+        let command = codec::decode_command(command).map_err(|why| {
             crate::ApplyError::Failed(format!("command {} cannot be decoded: {why}", at.index))
         })?;
         match lock(&self.0).apply(command, at) {

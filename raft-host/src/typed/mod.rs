@@ -35,7 +35,8 @@
 //! ```
 //!
 //! Values are stored as MessagePack, with the names of fields and variants. So their order may
-//! change, and a later program may add a field that is an `Option` or has `#[serde(default)]`.
+//! change, and a later program may add a field that is an `Option` or has `#[serde(default)]`. A
+//! default must be constant.
 //!
 //! `propose` refuses a command that cannot be encoded and decoded again. A member that cannot
 //! decode a committed command stops. Give commands `#[serde(deny_unknown_fields)]`, so that an old
@@ -45,6 +46,7 @@ mod answer;
 mod codec;
 mod group;
 mod machine;
+mod nulls;
 mod opening;
 mod session;
 mod simulation;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, mpsc};
 use std::time::Duration;
 
@@ -289,4 +290,62 @@ fn a_result_that_cannot_be_encoded_stops_nobody_and_a_durable_state_persists() {
     assert_eq!(database.lock().unwrap().as_ref().map(|(_, count)| *count), Some(1));
     assert_eq!(open().read(|counter| counter.0), Ok(1));
     assert_eq!(kind(cluster.host(1).typed_group(2, Stock::default())), ErrorKind::Misuse);
+}
+
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
+struct Patch {
+    limits: Vec<Option<Option<u8>>>,
+    /// The usual way to tell "set to nothing" from "not given".
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "given")]
+    name: Option<Option<u8>>,
+}
+
+fn given<'a, D: serde::Deserializer<'a>>(from: D) -> Result<Option<Option<u8>>, D::Error> {
+    Option::deserialize(from).map(Some)
+}
+
+#[test]
+fn generated_commands_and_states_come_back_identical_or_are_refused_with_their_path() {
+    let cluster = Cluster::founded(&[1]);
+    let group = open::<Last<Patch>>(&cluster, 1);
+    let mut random = fastrand::Rng::with_seed(1);
+    let mut option = || [None, Some(None), Some(Some(1))][random.usize(..3)];
+    for _ in 0..30 {
+        let patch = Patch { limits: vec![option(), option()], name: option() };
+        let (mut bytes, mut back) = (Vec::new(), Patch::default());
+        let (saved, proposed) = (patch.save(&mut bytes), group.propose(&patch));
+        if let Some(at) = patch.limits.iter().position(|limit| *limit == Some(None)) {
+            for text in [saved.unwrap_err().to_string(), proposed.unwrap_err().to_string()] {
+                assert!(text.contains(&format!("limits[{at}]: ")), "{text}");
+                assert!(text.contains("use an enum"), "{text}");
+            }
+        } else {
+            back.restore(&mut &bytes[..]).unwrap();
+            assert_eq!((&back, proposed), (&patch, Ok(())));
+            assert_eq!(group.read(|last| last.0.clone()), Ok(Some(patch)));
+        }
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+struct Numbered {
+    name: String,
+    #[serde(default = "next_number")]
+    number: u64,
+}
+
+fn next_number() -> u64 {
+    static NEXT: AtomicU64 = AtomicU64::new(0);
+    NEXT.fetch_add(1, Ordering::Relaxed)
+}
+
+#[test]
+fn a_stored_command_that_lacks_a_field_whose_default_varies_stops_the_member() {
+    let cluster = Cluster::founded(&[1]);
+    let old = open::<Last<Old>>(&cluster, 1);
+    old.propose(&Old { name: String::new() }).unwrap();
+    old.close().unwrap();
+    let new = cluster.host(1).typed_group(2, Last::<Numbered>::default());
+    let error = new.and_then(|new| new.read(|_| ())).unwrap_err();
+    assert!(error.reason.contains("a field whose default varies"), "{error}");
 }
