@@ -2,10 +2,16 @@
 
 from __future__ import annotations
 
+from contextvars import ContextVar
+
 # typing takes longer to import than everything else here.
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any
+
+#: Whether the value that is being encoded is part of a command. It also reaches a codec that the
+#: program's own one wraps.
+IS_COMMAND = ContextVar("is_command", default=False)
 
 
 class Codec:
@@ -27,14 +33,36 @@ class Codec:
         """
         raise NotImplementedError
 
-    def _encode_checked(self, value: object) -> object:
-        """Encode a value, and raise TypeError unless decoding gives the same value again."""
-        from ._parts import check_same  # noqa: PLC0415
-
+    def _encode_checked(self, value: object, is_command: bool) -> object:
+        """Encode a value, and raise TypeError unless decoding gives an identical one."""
+        token = IS_COMMAND.set(is_command)
         try:
             plain = self.encode(value)
-            check_same(value, self.decode(plain))
+            if not self._checks_itself():
+                from ._same import check_identical  # noqa: PLC0415
+
+                check_identical(value, self.decode(plain))
         except Exception as error:
             name = type(value).__qualname__
-            raise TypeError(f"this {name} cannot be encoded and decoded again: {error}") from error
+            raise TypeError(
+                f"this {name} cannot be encoded and decoded again: {error}. Give that part a type "
+                'that the codec keeps: see "Python: typed values" in the guide'
+            ) from error
+        finally:
+            IS_COMMAND.reset(token)
         return plain
+
+    def _checks_itself(self) -> bool:
+        """Return whether `encode` refuses what would not come back, and takes a WholeState."""
+        return False
+
+    def _as_digested(self, value: object) -> object:
+        """Return what a digest looks at in the place of a value."""
+        return self.decode(self.encode(value))
+
+
+class WholeState:
+    """A state that is encoded as one typed value, because typed values in it share objects."""
+
+    def __init__(self, state: object) -> None:
+        self.state = state

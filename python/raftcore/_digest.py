@@ -121,12 +121,11 @@ class _Graph(_Tree):
 
 def _typed(value: object, codec: Codec) -> str:
     """Write a value as `restore` would get it. The codec's own form may list a set in any order."""
-    plain = codec.encode(value)
     try:
-        return _Tree(None).text(codec.decode(plain))
+        return _Tree(None).text(codec._as_digested(value))
     except (TypeError, _Cycle):
         # Only the codec can look into this value.
-        return _Tree(None).text(plain)
+        return _Tree(None).text(codec.encode(value))
 
 
 def _state_of(value: Any) -> object:

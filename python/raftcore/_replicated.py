@@ -7,7 +7,7 @@ from functools import update_wrapper
 
 from ._errors import UsageError
 from ._host_native import _encode_state
-from ._state_machine import StateMachine
+from ._state_machine import StateMachine, log_warning
 
 # typing takes longer to import than everything else here.
 TYPE_CHECKING = False
@@ -142,6 +142,16 @@ class ReplicatedObject(StateMachine):
 
     def _check(self) -> None:
         """Refuse a state that could not be saved."""
+        kind = type(self)
+        slots = [vars(it).get("__slots__") for it in kind.__mro__ if it is not ReplicatedObject]
+        if any(slots) and (kind.save, kind.save_to) == (
+            ReplicatedObject.save,
+            StateMachine.save_to,
+        ):
+            log_warning(
+                f"{kind.__qualname__} has __slots__, whose attributes are in no snapshot: if they "
+                "are part of the state, remove __slots__, or a member that restores one diverges"
+            )
         for name, value in vars(self).items():
             try:
                 _encode_state(value, codec=self._raftcore_codec)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from types import CodeType
 
-from ._codec import Codec
+from ._codec import Codec, WholeState
 from ._host_native import _decode, _encode_state
 from ._saving import check_has_run, saved_state
 
@@ -69,11 +69,12 @@ class StateMachine:
         The file is closed when this returns, as is that of `restore_from`.
         """
         state = saved_state(self)
-        data, copied = _encode_state(state, codec=self._raftcore_codec)
+        if self._raftcore_codec is not None:
+            file.write(_encode_typed_state(self, state, self._raftcore_codec))
+            return
+        data, copied = _encode_state(state)
         if copied is not None:
             _warn_of_copy(self, copied)
-        if self._raftcore_codec is not None:
-            _warn_of_typed_copy(self, state)
         file.write(data)
 
     def restore_from(self, file: BinaryIO) -> None:
@@ -199,20 +200,23 @@ def _warn_of_copy(machine: StateMachine, container: object) -> None:
     )
 
 
-def _warn_of_typed_copy(machine: StateMachine, state: object) -> None:
-    """Say so if the codec has stored a shared object twice."""
-    import logging  # noqa: PLC0415
+def _encode_typed_state(machine: StateMachine, state: object, codec: Codec) -> bytes:
+    """Encode a state. Say so if the codec has to store a shared object twice."""
+    from contextlib import suppress  # noqa: PLC0415
 
     from ._parts import copied_part  # noqa: PLC0415
 
-    if (copied := copied_part(state)) is not None:
-        logging.getLogger("raftcore").warning(
-            "the state of %s has one %s inside a typed value and in another place, and snapshots "
-            "store copies of it: a member that restores one diverges when a command changes it. "
-            "Keep it in one place, and refer to it by a key",
-            type(machine).__qualname__,
-            type(copied).__name__,
+    if (copied := copied_part(state, is_kept_within=codec._checks_itself())) is not None:
+        if codec._checks_itself():
+            with suppress(TypeError):
+                return _encode_state(WholeState(state), codec=codec)[0]
+        log_warning(
+            f"the state of {type(machine).__qualname__} has one {type(copied).__name__} inside a "
+            "typed value and in another place, and snapshots store copies of it: a member that "
+            "restores one diverges when a command changes it. Keep it in one place, and refer to "
+            "it by a key"
         )
+    return _encode_state(state, codec=codec)[0]
 
 
 _TIMERS = {"next_deadline", "on_deadline"}

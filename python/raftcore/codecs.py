@@ -5,157 +5,145 @@ It needs msgspec, which the extra `raftcore[msgspec]` installs.
 
 from __future__ import annotations
 
-import dataclasses
-import inspect
-import typing
-from collections import Counter
-from collections.abc import Iterator
-from datetime import date, datetime, time, timedelta
-from decimal import Decimal
-from enum import Enum
+from contextlib import suppress
 from typing import Any
-from uuid import UUID
 
-import msgspec
-
-from ._codec import Codec
-from ._parts import path_to, walk
+from ._codec import IS_COMMAND, Codec, WholeState
+from ._same import check_equal, check_identical, is_identical
+from ._typed import annotated, exact
+from ._typed.classes import Classes
+from ._typed.records import Record
+from ._typed.unvalidated import from_plain_unvalidated
 
 __all__ = ["MsgspecCodec"]
 
-_STANDARD = (date, datetime, time, timedelta, Decimal, UUID)
+# A stored value is a list, whose end is left out if it is empty:
+#
+#   0. the name of its class
+#   1. its annotated form, without the fields that have their defaults
+#   2. the fields that its pydantic models have not set
+#   3. the defaults
+#   4. its exact form, if the annotated form would lose something, or run the program's code
+#
+# The release a6b41e6 reads the first three. If they would give it another value, it gets this name,
+# and stops with "the class ... is not among those given".
+_ONLY_EXACT = "that only a later release of raftcore reads"
 
 
 class MsgspecCodec(Codec):
-    """Stores a value as the name of its class and its fields, and checks their annotations.
+    """Stores a value as the name of its class and its fields.
 
     It knows datetime, date, time, timedelta, Decimal and UUID, the given classes, and the classes
     in their fields: dataclasses, enums, named tuples, msgspec Structs and pydantic models. It never
     makes an object of another class.
+
+    A value comes back identical, or is refused. Annotations and validators check a command once,
+    when it is proposed.
 
     A class is stored under its `__name__`. Pass it by keyword to choose the name, for example the
     one that it had before it was renamed.
     """
 
     def __init__(self, *classes: type, **named: type) -> None:
-        self._classes: dict[str, type] = {}
-        self._names: dict[type, str] = {}
-        for name, kind in named.items():
-            self._add(name, kind)
-        pending = [*_STANDARD, *classes, *named.values()]
-        seen: set[type] = set()
-        while pending:
-            kind = pending.pop()
-            if kind in seen:
-                continue
-            seen.add(kind)
-            # This raises TypeError for annotations that msgspec does not support.
-            msgspec.msgpack.Decoder(kind, dec_hook=_from_plain)
-            if kind not in self._names:
-                self._add(kind.__name__, kind)
-            pending += (part for field in _annotations(kind) for part in _classes_in(field))
-
-    def _add(self, name: str, kind: type) -> None:
-        if kind not in _STANDARD and not _is_supported(kind):
-            raise TypeError(
-                f"{kind!r} is not a dataclass, enum, named tuple, Struct or pydantic model"
-            )
-        if self._classes.setdefault(name, kind) is not kind:
-            raise TypeError(
-                f"{kind!r} and {self._classes[name]!r} have the same name: "
-                "pass one of them by keyword, under another name"
-            )
-        self._names.setdefault(kind, name)
+        self._classes = Classes(classes, named)
 
     def encode(self, value: Any) -> Any:
-        """Return the name of the value's class, its fields, and those that a model has not set."""
-        name = self._names.get(value.__class__)
+        """Return a plain value from which `decode` makes an identical one."""
+        if value.__class__ is WholeState:
+            nodes = exact.write(value.state, self._classes, keeps_sharing=True)
+            return [_ONLY_EXACT, None, {}, None, nodes]
+        name = self._classes.names.get(value.__class__)
         if name is None:
             raise TypeError("its class is not among those given to MsgspecCodec")
-        fields = _to_plain(value)
-        # Unset fields are stored too: a default factory gives each member another value.
-        unset = {
-            path: sorted(names)
-            for path, part in walk(value)
-            if _is_model(part.__class__)
-            and (names := part.__class__.model_fields.keys() - part.model_fields_set)
-        }
-        return [name, fields, unset] if unset else [name, fields]
+        records: set[Record] = set()
+        whole = annotated.to_plain(value)
+        fields, defaults = annotated.split(value, whole, records)
+        has_models = any(record.is_model for record in records)
+        unset = annotated.unset_fields(value) if has_models else {}
+        keeps_sharing = not IS_COMMAND.get()
+        if not any(record.needs_exact_form for record in records):
+            with suppress(Exception):
+                again = self._validated(name, annotated.merged(fields, defaults), unset)
+                check_identical(value, again, keeps_sharing=keeps_sharing)
+                # A union of models may choose another class when fields are missing.
+                if has_models and defaults:
+                    check_equal(value, self._validated(name, fields, unset))
+                return [name, fields, unset, defaults][: 4 if defaults else 3 if unset else 2]
+        return self._with_exact_form(value, [name, fields, unset], whole)
 
-    def decode(self, plain: Any) -> Any:
-        """Return the value. An unknown class or field is an error."""
-        name, fields = plain[:2]
-        unset: dict[str, list[str]] = plain[2] if plain[2:] else {}
-        if name not in self._classes:
-            raise TypeError(f"the class {name} is not among those given to MsgspecCodec")
-        kind: Any = self._classes[name]
-        value: Any = msgspec.convert(fields, kind, builtin_types=[bytes], dec_hook=_from_plain)
-        # msgspec ignores unknown fields. A member that did so would diverge from newer ones.
-        kept = _to_plain(value)
-        if kept != fields and (lost := Counter(_paths(fields)) - Counter(_paths(kept))):
-            raise TypeError(f"the class {name} of this program has no field `${next(iter(lost))}`")
-        for path, part in walk(value) if unset else ():
-            if path in unset and _is_model(part.__class__):
-                part.model_fields_set.difference_update(unset[path])
+    def _with_exact_form(self, value: Any, start: list[Any], whole: Any) -> list[Any]:
+        name, fields, unset = start
+        is_command = IS_COMMAND.get()
+        try:
+            try:
+                check_equal(value, self._validated(name, fields, unset))
+            except Exception:
+                check_equal(value, self._validated(name, whole, unset))
+                start = [name, whole, unset]
+        except Exception:
+            # A state must be saved even if it no longer passes the validators.
+            if is_command:
+                raise
+            start = [_ONLY_EXACT, None, {}]
+        try:
+            nodes = exact.write(
+                value, self._classes, keeps_sharing=not is_command, has_secrets=start[0] == name
+            )
+            return [*start, None, nodes]
+        except Exception:
+            # The program's own validators may be able to make what the codec cannot.
+            with suppress(Exception):
+                again = self._validated(name, whole, unset)
+                if is_identical(value, again, keeps_sharing=not is_command):
+                    return [name, whole, unset]
+            raise
+
+    def _validated(self, name: str, fields: Any, unset: dict[str, list[str]]) -> Any:
+        value = annotated.from_plain(self._classes.named(name), fields)
+        annotated.mark_unset(value, unset)
         return value
 
+    def decode(self, plain: Any) -> Any:
+        """Return the value. An unknown class is an error, and so is an unknown field in use."""
+        items: list[Any] = [*plain, None, None, None]
+        name, fields, unset, defaults, nodes = items[:5]
+        if nodes is not None:
+            return exact.read(nodes, self._classes)
+        kind, whole = self._classes.named(name), annotated.merged(fields, defaults)
+        value = _accepted(kind, whole)
+        kept = annotated.to_plain(value)
+        if kept != whole:
+            counts = annotated.count_paths(kept)
+            # msgspec ignores unknown fields. A member that did so would diverge from newer ones.
+            if lost := annotated.count_paths(whole, defaults) - counts:
+                path = next(iter(lost))
+                raise TypeError(f"the class {name} of this program has no field `${path}`")
+            if missing := counts - annotated.count_paths(whole):
+                annotated.check_missing(value, kept, missing)
+                exact.check_repeatable(value, _accepted(kind, whole))
+        elif self._classes.has_hidden_defaults:
+            exact.check_repeatable(value, _accepted(kind, whole))
+        annotated.mark_unset(value, unset or {})
+        return value
 
-def _is_model(kind: Any) -> bool:
-    return hasattr(kind, "model_validate_json")
+    def _checks_itself(self) -> bool:
+        kind = type(self)
+        return kind.encode is MsgspecCodec.encode and kind.decode is MsgspecCodec.decode
 
-
-def _is_supported(kind: Any) -> bool:
-    if not inspect.isclass(kind):
-        return False
-    is_record = dataclasses.is_dataclass(kind) or _is_model(kind) or hasattr(kind, "_fields")
-    return is_record or issubclass(kind, Enum | msgspec.Struct)
-
-
-def _annotations(kind: Any) -> list[Any]:
-    if _is_model(kind):
-        return [field.annotation for field in kind.model_fields.values()]
-    return [] if issubclass(kind, Enum) else list(typing.get_type_hints(kind).values())
-
-
-def _classes_in(annotation: Any) -> Iterator[type]:
-    if _is_supported(annotation):
-        yield annotation
-    for argument in typing.get_args(annotation):
-        yield from _classes_in(argument)
-
-
-def _to_plain(value: object) -> Any:
-    def convert(part: Any) -> Any:
-        if _is_model(part.__class__):
-            try:
-                # Decoding finds what the warnings are about.
-                return part.model_dump(mode="json", round_trip=True, by_alias=False, warnings=False)
-            except UnicodeDecodeError as error:
-                found = (it for _, it in walk(part) if it.__class__ is bytes and it == error.object)
-                raise TypeError(
-                    "a pydantic model stores bytes as UTF-8, unless its config sets ser_json_bytes "
-                    f'and val_json_bytes to "base64" - at `${path_to(next(found, part), value)}`'
-                ) from error
-        path = path_to(part, value) or ""
-        raise TypeError(f"{part.__class__.__qualname__} is not supported - at `${path}`")
-
-    return msgspec.to_builtins(value, builtin_types=[bytes], enc_hook=convert)
+    def _as_digested(self, value: object) -> object:
+        # Members of all releases must get the same digest, so the exact form does not count.
+        if self._checks_itself():
+            with suppress(Exception):
+                return annotated.from_plain(value.__class__, annotated.to_plain(value))
+            return value
+        return super()._as_digested(value)
 
 
-def _from_plain(kind: Any, plain: Any) -> Any:
-    if not _is_model(kind):
-        # msgspec checks the type of the result.
-        return plain
-    # Strict models take text for a datetime only from JSON.
-    return kind.model_validate_json(msgspec.json.encode(plain), by_alias=False, by_name=True)
-
-
-def _paths(plain: Any, path: str = "") -> Iterator[str]:
-    """Yield the path to each part. It has no positions, because a set has no fixed order."""
-    yield path
-    if plain.__class__ is dict:
-        for key, item in plain.items():
-            yield from _paths(item, f"{path}.{key}")
-    elif plain.__class__ in (list, tuple):
-        for item in plain:
-            yield from _paths(item, f"{path}[...]")
+def _accepted(kind: type, fields: Any) -> Any:
+    """Read an annotated form, which the validators have accepted when it was stored."""
+    try:
+        return annotated.from_plain(kind, fields)
+    except Exception:
+        with suppress(Exception):
+            return from_plain_unvalidated(kind, fields)
+        raise

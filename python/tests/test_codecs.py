@@ -115,9 +115,9 @@ def test_neither_a_command_nor_a_result_aliases_the_state(orders):
     assert orders.read(lambda it: it.jobs[0].items[0]) == Item(1)
 
 
-def test_an_int_is_accepted_for_a_float(orders):
+def test_an_int_in_a_float_field_stays_an_int(orders):
     orders.propose(Item(1, weight=2))
-    assert repr(orders.read(lambda it: it.jobs[0].weight)) == "2.0"
+    assert repr(orders.read(lambda it: it.jobs[0].weight)) == "2"
 
 
 @pytest.mark.parametrize(
@@ -157,14 +157,14 @@ def test_a_committed_command_that_cannot_be_decoded_stops_the_member(tmp_path, c
         pass
 
     with host(tmp_path) as alone:
-        alone.group(Orders()).propose(Item(1))
+        alone.group(Orders()).propose(Item(1, Decimal(2)))
     with host(tmp_path) as alone, pytest.raises(raft.RaftError) as caught:
         alone.group(Older()).propose("next")
     assert caught.type in (raft.StoppedError, raft.OutcomeUnknown, raft.NotAccepted)
     assert isinstance(caught.value.__cause__, TypeError)
     caught.match(message)
     with host(tmp_path) as alone:
-        assert alone.group(Orders()).read(lambda it: it.jobs[0]) == Item(1)
+        assert alone.group(Orders()).read(lambda it: it.jobs[0]) == Item(1, Decimal(2))
 
 
 def test_a_program_that_gains_a_codec_reads_what_it_stored_before(tmp_path):
@@ -201,8 +201,24 @@ def test_a_shared_typed_value_is_one_object_after_restore(caplog):
     assert not caplog.text
 
 
-def test_a_snapshot_that_copies_a_part_of_a_typed_value_warns(caplog):
-    machine = Orders()
+def test_a_part_of_a_typed_value_that_is_also_elsewhere_is_one_object_after_restore(caplog):
+    before, after, file = Orders(), Orders(), io.BytesIO()
+    before.jobs = [item := Item(1), Order(items := [item]), {"items": items}]
+    before.save_to(file)
+    after.restore_from(io.BytesIO(file.getvalue()))
+    assert after.jobs[1].items[0] is after.jobs[0]
+    assert after.jobs[1].items is after.jobs[2]["items"]
+    assert not caplog.text
+
+
+def test_a_codec_of_the_program_that_copies_a_part_of_a_typed_value_warns(caplog):
+    class Wrapping(raft.Codec):
+        encode, decode = CODEC.encode, CODEC.decode
+
+    class Wrapped(Jobs, codec=Wrapping()):
+        pass
+
+    machine = Wrapped()
     machine.jobs = [item := Item(1), Order([item])]
     machine.save_to(io.BytesIO())
     assert "one Item inside a typed value" in caplog.text

@@ -197,3 +197,12 @@ def test_what_is_not_plain_is_refused():
             _encode(value)
     with pytest.raises(raft.DecodeError):
         _decode(b"\xc1py1" + pickle.dumps(print))
+
+
+def test_attributes_in_slots_get_a_warning_because_no_snapshot_has_them(tmp_path, caplog):
+    class Slotted(raft.ReplicatedObject):
+        __slots__ = ("count",)
+
+    with raft.Host(tmp_path, id=1, members={1: "127.0.0.1:0"}) as host:
+        host.group(Slotted())
+    assert "Slotted has __slots__, whose attributes are in no snapshot" in caplog.text

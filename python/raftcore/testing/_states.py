@@ -91,7 +91,7 @@ def reorder_sets(machine: StateMachine, member: int) -> None:
             # Unlike difference_update, discard leaves the table as large as it is.
             for filler in fillers:
                 value.discard(filler)
-        pending += value if kind is deque else (item for _, _, item in parts(value))
+        pending += (item for _, _, item in parts(value))
         # Objects of libraries, such as loggers, lead to sets that other threads use.
         if kind.__module__.partition(".")[0] == package:
             pending += getattr(value, "__dict__", {}).values()

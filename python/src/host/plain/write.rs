@@ -190,7 +190,9 @@ impl<'py> Writer<'py> {
                  dict, set or frozenset. For other types, give the state machine a codec"
             )));
         };
-        let (plain, mut contents) = (codec.call_method1("_encode_checked", (value,))?, Vec::new());
+        let is_command = self.sharing == Sharing::IgnoreAndSortSets;
+        let plain = codec.call_method1("_encode_checked", (value, is_command))?;
+        let mut contents = Vec::new();
         Self::new(Sharing::IgnoreAndSortSets, None).value(&plain, &mut contents, depth)?;
         extension(TYPED, &contents, out)
     }

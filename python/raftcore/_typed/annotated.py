@@ -1,0 +1,184 @@
+"""The annotated form: the fields of a value as msgspec and pydantic write them, without types.
+
+The annotations of the reader give the types. Every release with codecs reads this form.
+
+Fields that have their constant defaults are left out, so that a program without them can read the
+rest. They are stored beside it as `Defaults`, because a later program may have other defaults.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, deque
+from collections.abc import Iterator
+from typing import Any
+
+import msgspec
+
+from .._parts import _CONTAINERS, _SIMPLE, is_model, path_to, walk
+from .records import Record, record_of, varying_default
+
+#: None, or two dicts: the fields of this part that have their defaults, and the `Defaults` of its
+#: own parts by their keys or positions.
+Defaults = Any
+
+_NO_DEFAULTS: Defaults = ({}, {})
+_SEQUENCES = (list, tuple, set, frozenset, deque)
+
+
+def to_plain(value: object) -> Any:
+    """Return all fields."""
+
+    def convert(part: Any) -> Any:
+        if is_model(part.__class__):
+            try:
+                # Decoding finds what the warnings are about.
+                return part.model_dump(mode="json", round_trip=True, by_alias=False, warnings=False)
+            except UnicodeDecodeError as error:
+                found = (it for _, it in walk(part) if it.__class__ is bytes and it == error.object)
+                raise TypeError(
+                    "a pydantic model stores bytes as UTF-8, unless its config sets ser_json_bytes "
+                    f'and val_json_bytes to "base64" - at `${path_to(next(found, part), value)}`'
+                ) from error
+        path = path_to(part, value) or ""
+        raise TypeError(f"{part.__class__.__qualname__} is not supported - at `${path}`")
+
+    return msgspec.to_builtins(value, builtin_types=[bytes], enc_hook=convert)
+
+
+def from_plain(kind: Any, plain: Any) -> Any:
+    """Make a value of a type. This runs its validators and `__post_init__`."""
+    return msgspec.convert(plain, kind, builtin_types=[bytes], dec_hook=decode_model)
+
+
+def decode_model(kind: Any, plain: Any) -> Any:
+    """Make a value of a class that msgspec does not know."""
+    if not is_model(kind):
+        # msgspec checks the type of the result.
+        return plain
+    # Strict models take text for a datetime only from JSON.
+    return kind.model_validate_json(msgspec.json.encode(plain), by_alias=False, by_name=True)
+
+
+def unset_fields(value: object) -> dict[str, list[str]]:
+    """Return the fields that the models in a value have not set, by the paths of the models."""
+    return {
+        path: sorted(names)
+        for path, part in walk(value)
+        if is_model(part.__class__)
+        and (names := part.__class__.model_fields.keys() - part.model_fields_set)
+    }
+
+
+def mark_unset(value: object, unset: dict[str, list[str]]) -> None:
+    """Reverse `unset_fields`."""
+    for path, part in walk(value) if unset else ():
+        if path in unset and is_model(part.__class__):
+            part.model_fields_set.difference_update(unset[path])
+
+
+def _pairs(value: Any, plain: Any, record: Record | None) -> list[tuple[Any, Any]]:
+    """Return the parts of a value with their keys or positions in its plain form."""
+    kind = value.__class__
+    if plain.__class__ not in _CONTAINERS:
+        return []
+    if record is not None and record.is_model and record.kind.__pydantic_root_model__:
+        return _pairs(value.root, plain, record_of(value.root.__class__))
+    items: list[Any]
+    if record is not None and plain.__class__ is dict:
+        fields = record.fields.values()
+        return [(it.key, getattr(value, it.name)) for it in fields if it.key in plain]
+    if record is not None and plain.__class__ in (list, tuple):
+        items = [getattr(value, name) for name in record.fields]
+        # A tag comes first.
+        first = int(record.is_struct and record.kind.__struct_config__.tag is not None)
+        return list(zip(range(first, len(plain)), items, strict=False))
+    if issubclass(kind, dict) and plain.__class__ is dict:
+        return list(zip(plain, value.values(), strict=False))
+    if issubclass(kind, _SEQUENCES) and plain.__class__ in (list, tuple):
+        return list(zip(range(len(plain)), value, strict=False))
+    return []
+
+
+def split(value: Any, plain: Any, found: set[Record]) -> tuple[Any, Defaults]:
+    """Take the defaults out of the plain form of a value. Add its records to `found`."""
+    record = record_of(value.__class__)
+    own: dict[Any, Any] = {}
+    inner: dict[Any, Defaults] = {}
+    rest: Any = plain.copy() if plain.__class__ is dict else plain
+    if record is not None:
+        found.add(record)
+        if record.constants:
+            own, rest = _split_own(value, rest, record)
+    for key, part in _pairs(value, plain, record):
+        if part.__class__ in _SIMPLE or (plain.__class__ is not dict and key >= len(rest)):
+            continue
+        if not plain[key] and part.__class__ in _CONTAINERS:
+            continue
+        kept, defaults = split(part, plain[key], found)
+        if key not in own and (defaults is not None or kept is not plain[key]):
+            rest = list(plain) if rest is plain else rest
+            rest[key] = kept
+            if defaults is not None:
+                inner[key] = defaults
+    return rest, [own, inner] if own or inner else None
+
+
+def _split_own(value: Any, plain: Any, record: Record) -> tuple[dict[Any, Any], Any]:
+    defaults = [it for it in record.constants if it.is_default(getattr(value, it.name))]
+    # A reader that knows no `Defaults` would take a missing field for one that is not set.
+    omitted = record.literals - value.model_fields_set if record.is_model else record.literals
+    if plain.__class__ is dict:
+        own = {it.key: plain[it.key] for it in defaults if it.key in plain}
+        for field in defaults:
+            if field.name in omitted:
+                plain.pop(field.key, None)
+        return own, plain
+    if plain.__class__ not in (list, tuple) or record.is_model:
+        return {}, plain
+    # Only the end of an array can be missing. Such records have an exact form with all fields.
+    rest = list(plain)
+    for field in reversed([*record.fields.values()] if len(plain) >= len(record.fields) else []):
+        if field not in defaults or field.name not in omitted:
+            break
+        rest.pop()
+    return {}, rest
+
+
+def merged(plain: Any, defaults: Defaults) -> Any:
+    """Reverse `split`."""
+    if defaults is None:
+        return plain
+    own, inner = defaults
+    whole = plain | own if plain.__class__ is dict else list(plain)
+    for key, part in inner.items():
+        whole[key] = merged(whole[key], part)
+    return whole
+
+
+def paths(plain: Any, defaults: Defaults = None, path: str = "") -> Iterator[tuple[str, Any]]:
+    """Yield the parts that are no defaults. A path has no positions: a set has no fixed order."""
+    yield path, plain
+    own, inner = defaults or _NO_DEFAULTS
+    if plain.__class__ is dict:
+        for key, item in plain.items():
+            if key not in own:
+                yield from paths(item, inner.get(key), f"{path}.{key}")
+    elif plain.__class__ in (list, tuple):
+        for at, item in enumerate(plain):
+            yield from paths(item, inner.get(at), f"{path}[...]")
+
+
+def count_paths(plain: Any, defaults: Defaults = None) -> Counter[str]:
+    """Count the parts that each path leads to."""
+    return Counter(path for path, _ in paths(plain, defaults))
+
+
+def check_missing(value: Any, plain: Any, missing: Counter[str], path: str = "") -> None:
+    """Raise TypeError if the default of a field at one of the `missing` paths varies."""
+    record, is_dict = record_of(value.__class__), plain.__class__ is dict
+    for field in record.fields.values() if record else ():
+        if field.is_varying and (f"{path}.{field.key}" if is_dict else f"{path}[...]") in missing:
+            raise varying_default(value.__class__, field.name)
+    for key, part in _pairs(value, plain, record):
+        step = f"{path}.{key}" if is_dict else f"{path}[...]"
+        check_missing(part, plain[key], missing, step)

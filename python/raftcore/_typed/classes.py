@@ -1,0 +1,127 @@
+"""The classes that a codec may make, and the names under which it stores them."""
+
+from __future__ import annotations
+
+import dataclasses
+import inspect
+import typing
+from collections.abc import Iterator
+from contextlib import suppress
+from datetime import date, datetime, time, timedelta
+from decimal import Decimal
+from enum import Enum
+from typing import Any
+from uuid import UUID
+
+import msgspec
+
+from .._parts import is_model
+from .annotated import decode_model
+
+_STANDARD = (date, datetime, time, timedelta, Decimal, UUID)
+# pydantic converts the classes of these modules by itself.
+_LEAF_MODULES = ("pydantic", "pydantic_core", "pathlib", "ipaddress", "fractions", "re")
+
+
+class Classes:
+    """The given classes, and those in their fields."""
+
+    def __init__(self, classes: tuple[type, ...], named: dict[str, type]) -> None:
+        self.names: dict[type, str] = {}
+        #: The classes in the fields of models that only pydantic can store, such as URLs.
+        self.leaves: dict[str, type] = {}
+        self._classes: dict[str, type] = {}
+        for name, kind in named.items():
+            self._add(name, kind)
+        self._seen: set[type] = set()
+        behind_names = self._add_all([*_STANDARD, *classes, *named.values()])
+        # A program has never had to tell these apart by their names.
+        while behind_names:
+            with suppress(TypeError, NameError):
+                behind_names += self._add_all([behind_names.pop()])
+        #: Whether a model has a factory for an attribute that its annotated form lacks.
+        self.has_hidden_defaults = any(map(_has_hidden_default, filter(is_model, self.names)))
+        # The most specific class of a value comes first.
+        self.leaves = dict(sorted(self.leaves.items(), key=lambda it: (-len(it[1].__mro__), it[0])))
+
+    def _add_all(self, pending: list[type]) -> list[type]:
+        """Add classes and those in their fields. Return those behind aliases and TypedDicts."""
+        behind_names: list[type] = []
+        while pending:
+            kind = pending.pop()
+            if kind in self._seen:
+                continue
+            self._seen.add(kind)
+            # This raises TypeError for annotations that msgspec does not support.
+            msgspec.msgpack.Decoder(kind, dec_hook=decode_model)
+            if kind not in self.names:
+                self._add(kind.__name__, kind)
+            for field in _annotations(kind):
+                pending += filter(_is_supported, _classes_in(field, None))
+                for part in _classes_in(field, []):
+                    if _is_supported(part):
+                        behind_names.append(part)
+                    elif is_model(kind) and part.__module__.partition(".")[0] in _LEAF_MODULES:
+                        self.leaves[part.__name__] = part
+        return behind_names
+
+    def named(self, name: str) -> Any:
+        """Return the class that is stored under a name."""
+        if name not in self._classes:
+            raise TypeError(f"the class {name} is not among those given to MsgspecCodec")
+        return self._classes[name]
+
+    def _add(self, name: str, kind: type) -> None:
+        if kind not in _STANDARD and not _is_supported(kind):
+            raise TypeError(
+                f"{kind!r} is not a dataclass, enum, named tuple, Struct or pydantic model"
+            )
+        if self._classes.setdefault(name, kind) is not kind:
+            raise TypeError(
+                f"{kind!r} and {self._classes[name]!r} have the same name: "
+                "pass one of them by keyword, under another name"
+            )
+        self.names.setdefault(kind, name)
+
+
+def _is_supported(kind: Any) -> bool:
+    known: Any = kind
+    if not inspect.isclass(kind):
+        return False
+    is_record = is_model(known) or dataclasses.is_dataclass(kind) or hasattr(kind, "_fields")
+    return is_record or issubclass(kind, Enum | msgspec.Struct)
+
+
+def _has_hidden_default(model: Any) -> bool:
+    excluded = (field for field in model.model_fields.values() if field.exclude)
+    return any(it.default_factory for it in (*excluded, *model.__private_attributes__.values()))
+
+
+def _annotations(kind: Any) -> list[Any]:
+    if is_model(kind):
+        return [field.annotation for field in kind.model_fields.values()]
+    return [] if issubclass(kind, Enum) else list(typing.get_type_hints(kind).values())
+
+
+def _classes_in(annotation: Any, followed: list[object] | None) -> Iterator[type]:
+    """Yield the classes in an annotation. With `followed`, also those that its names stand for."""
+    inner = list(typing.get_args(annotation))
+    if followed is not None and not any(annotation is it for it in followed):
+        followed.append(annotation)
+        with suppress(NameError):
+            inner += _meaning_of(annotation)
+    if inspect.isclass(annotation):
+        yield annotation
+    for part in inner:
+        yield from _classes_in(part, followed)
+
+
+def _meaning_of(annotation: Any) -> list[Any]:
+    if hasattr(annotation, "__required_keys__"):
+        return list(typing.get_type_hints(typing.get_origin(annotation) or annotation).values())
+    if isinstance(annotation, Enum):
+        # It is in a Literal.
+        return [annotation.__class__]
+    # A NewType, an alias, a type variable, a generic class.
+    names = ("__supertype__", "__value__", "__bound__", "__origin__")
+    return [getattr(annotation, name) for name in names if hasattr(annotation, name)]

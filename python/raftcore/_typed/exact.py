@@ -1,0 +1,300 @@
+"""The exact form: every part of a value with its type. Reading it needs no annotation or validator.
+
+It is a list of nodes, and the first one is the value. A node is a list: its kind, then its items.
+An item is None, a bool, number, text or bytes, or a list with the number of another node. So
+objects can be shared, and a reader makes only the nodes that it needs.
+"""
+
+from __future__ import annotations
+
+import copy
+from collections import Counter, OrderedDict, defaultdict, deque
+from collections.abc import Callable
+from datetime import date, datetime, time, timedelta, timezone
+from decimal import Decimal
+from typing import Any
+from uuid import UUID, SafeUUID
+
+import msgspec
+
+from .._parts import _SIMPLE, path_to
+from .._same import Constant, check_identical, is_identical
+from .classes import Classes
+from .defaults import PURE_CLASSES, is_constant
+from .records import Record, record_of
+from .unvalidated import adapter
+
+_SEQUENCES: dict[str, Any] = {it.__name__: it for it in (list, tuple, set, frozenset, deque)}
+_MAPPINGS: dict[str, Any] = {it.__name__: it for it in (dict, OrderedDict, Counter, defaultdict)}
+_FACTORIES: dict[str, Any] = {it.__name__: it for it in PURE_CLASSES}
+
+
+def _clock(it: datetime | time) -> tuple[Any, ...]:
+    return it.fold, it.hour, it.minute, it.second, it.microsecond, it.tzinfo
+
+
+def _time(fold: int, *rest: Any) -> time:
+    return time(*rest, fold=fold)
+
+
+def _datetime(year: int, month: int, day: int, *clock: Any) -> datetime:
+    return datetime.combine(date(year, month, day), _time(*clock))
+
+
+def _uuid(data: bytes, safety: int | None) -> UUID:
+    return UUID(bytes=data, is_safe=SafeUUID(safety))
+
+
+def _zone(key: str) -> Any:
+    from zoneinfo import ZoneInfo  # noqa: PLC0415
+
+    return ZoneInfo(key)
+
+
+def _pydantic_zone(seconds: int) -> Any:
+    from pydantic_core import TzInfo  # noqa: PLC0415
+
+    return TzInfo(seconds)
+
+
+# Classes without parts, by their names: how to take a value apart, and how to make it again.
+_LEAVES: dict[str, tuple[Callable[[Any], tuple[Any, ...]], Callable[..., Any]]] = {
+    "complex": (lambda it: (it.real, it.imag), complex),
+    "bytearray": (lambda it: (bytes(it),), bytearray),
+    "Decimal": (lambda it: (str(it),), Decimal),
+    "UUID": (lambda it: (it.bytes, it.is_safe.value), _uuid),
+    "date": (lambda it: (it.year, it.month, it.day), date),
+    "time": (_clock, _time),
+    "datetime": (lambda it: (it.year, it.month, it.day, *_clock(it)), _datetime),
+    "timedelta": (lambda it: (it.days, it.seconds, it.microseconds), timedelta),
+    "timezone": (lambda it: it.__getinitargs__(), timezone),
+    "ZoneInfo": (lambda it: (it.key,), _zone),
+    "TzInfo": (lambda it: (int(it.utcoffset(None).total_seconds()),), _pydantic_zone),
+    "UnsetType": (lambda _: (), lambda: msgspec.UNSET),
+}
+_LEAF_MODULES = ("builtins", "decimal", "uuid", "datetime", "zoneinfo", "pydantic_core", "msgspec")
+
+
+class NoExactForm(TypeError):
+    """A part of a value cannot be stored."""
+
+
+def write(
+    value: object, classes: Classes, *, keeps_sharing: bool, has_secrets: bool = False
+) -> list[Any]:
+    """Return the exact form of a value, or raise an exception with the path and the cure.
+
+    `has_secrets` says that the program's own serializers reveal the secrets of its models.
+    """
+    writer = _Writer(value, classes, keeps_sharing)
+    writer.has_secrets = has_secrets
+    writer.item(value)
+    if writer.needs_check:
+        again = read(writer.nodes, classes)
+        check_identical(value, again, keeps_sharing=keeps_sharing)
+    return writer.nodes
+
+
+def read(nodes: list[Any], classes: Classes) -> Any:
+    """Reverse `write`."""
+    reader = _Reader(nodes, classes)
+    value = reader.item([0])
+    if reader.has_defaults:
+        check_repeatable(value, _Reader(nodes, classes).item([0]))
+    return value
+
+
+def check_repeatable(first: object, second: object) -> None:
+    """Raise TypeError if the fields that were not stored came out differently a second time."""
+    try:
+        check_identical(first, second, has_only_fields=True)
+    except ValueError as error:
+        path = str(error).rpartition(" - at ")[2]
+        raise TypeError(
+            f"the stored value lacks the field {path}, whose default varies: give it a constant "
+            "default, and pass the value where the object is made"
+        ) from None
+
+
+class _Writer:
+    def __init__(self, whole: object, classes: Classes, keeps_sharing: bool) -> None:
+        self.nodes: list[Any] = []
+        #: Whether reading runs code that may give another value.
+        self.needs_check = False
+        self.has_secrets = False
+        self._whole, self._classes, self._keeps_sharing = whole, classes, keeps_sharing
+        # By `id`. The value is kept, so that no other gets its id.
+        self._numbers: dict[int, tuple[int, object]] = {}
+
+    def item(self, value: Any) -> Any:
+        if value.__class__ in _SIMPLE:
+            return value
+        if (known := self._numbers.get(id(value))) is not None:
+            return [known[0]]
+        number = len(self.nodes)
+        self.nodes.append(None)
+        self._numbers[id(value)] = (number, value)
+        self.nodes[number] = self._node(value)
+        if not self._keeps_sharing:
+            del self._numbers[id(value)]
+        return [number]
+
+    def _node(self, value: Any) -> list[Any]:
+        kind: Any = value.__class__
+        name = kind.__name__
+        if _SEQUENCES.get(name) is kind:
+            return [name, getattr(value, "maxlen", None), *map(self.item, value)]
+        if _MAPPINGS.get(name) is kind:
+            factory = self._factory(value) if kind is defaultdict else None
+            return [name, factory, *(self.item(it) for pair in value.items() for it in pair)]
+        if name in _LEAVES and kind.__module__.partition(".")[0] in _LEAF_MODULES:
+            return [name, *map(self.item, _LEAVES[name][0](value))]
+        if (stored := self._classes.names.get(kind)) is not None:
+            if (record := record_of(kind)) is not None:
+                return ["record", stored, *self._record(value, record)]
+            return ["enum", stored, self.item(value.value)]
+        for stored, leaf in self._classes.leaves.items():
+            if isinstance(value, leaf):
+                self.needs_check = True
+                if self.has_secrets and (reveal := getattr(value, "get_secret_value", None)):
+                    return ["secret", stored, self.item(reveal())]
+                return ["pydantic", stored, adapter(leaf).dump_json(value)]
+        raise self._refusal(f"{kind.__qualname__} is not supported", value)
+
+    def _refusal(self, text: str, part: object) -> NoExactForm:
+        return NoExactForm(f"{text} - at `${path_to(part, self._whole) or ''}`")
+
+    def _factory(self, mapping: Any) -> Any:
+        factory = mapping.default_factory
+        if factory is None:
+            return None
+        if _FACTORIES.get(name := getattr(factory, "__name__", "")) is factory:
+            return ["builtin", name]
+        if isinstance(factory, type) and factory in self._classes.names:
+            return ["class", self._classes.names[factory]]
+        if isinstance(factory, Constant):
+            return ["constant", self.item(factory.value)]
+        if is_constant(factory) and is_identical([factory(), factory()], _copies(factory())):
+            return ["constant", self.item(factory())]
+        raise self._refusal(
+            "the factory of a defaultdict must be a class of the codec, or return a new constant: "
+            "use a dict, and `setdefault`",
+            mapping,
+        )
+
+    def _record(self, value: Any, record: Record) -> list[Any]:
+        fields: dict[str, Any] = {}
+        defaults: dict[str, Any] = {}
+        for name, field in record.fields.items():
+            part = getattr(value, name)
+            (defaults if field.is_default(part) else fields)[name] = self.item(part)
+        others: dict[str, Any] = {}
+        # The attributes of `__post_init__` that need no call of it. None: it must be called.
+        derived: list[str] | None = sorted(record.assigned_by_hook)
+        for name, part in record.others(value).items():
+            count = len(self.nodes)
+            try:
+                others[name] = self.item(part)
+            except NoExactForm:
+                del self.nodes[count:]
+                self._numbers = {key: it for key, it in self._numbers.items() if it[0] < count}
+                derived, self.needs_check = None, True
+        if not record.is_model:
+            return [fields, defaults, others, derived]
+        extra = self.item(value.__pydantic_extra__)
+        return [fields, defaults, others, derived, sorted(value.model_fields_set), extra]
+
+
+def _copies(value: object) -> list[object]:
+    return [copy.deepcopy(value), copy.deepcopy(value)]
+
+
+class _Reader:
+    def __init__(self, nodes: list[Any], classes: Classes) -> None:
+        #: Whether a factory has given a field its default.
+        self.has_defaults = False
+        self._nodes, self._classes = nodes, classes
+        # A mutable object is noted before its items are made: they may refer to it.
+        self._made: dict[int, Any] = {}
+
+    def item(self, item: Any) -> Any:
+        if item.__class__ is not list:
+            return item
+        number = item[0]
+        if number not in self._made:
+            self._made[number] = self._node(number, *self._nodes[number])
+        return self._made[number]
+
+    def _node(self, number: int, kind: str, *items: Any) -> Any:
+        if kind == "record":
+            return self._record(number, *items)
+        if kind in _LEAVES:
+            return _LEAVES[kind][1](*map(self.item, items))
+        if kind == "enum":
+            return self._classes.named(items[0])(self.item(items[1]))
+        if kind == "secret" and items[0] in self._classes.leaves:
+            return self._classes.leaves[items[0]](self.item(items[1]))
+        if kind == "pydantic" and items[0] in self._classes.leaves:
+            return adapter(self._classes.leaves[items[0]]).validate_json(items[1])
+        parts = map(self.item, items[1:])
+        if kind in ("tuple", "frozenset"):
+            return _SEQUENCES[kind](parts)
+        if kind in _SEQUENCES:
+            made: Any = deque[Any](maxlen=items[0]) if kind == "deque" else _SEQUENCES[kind]()
+            self._made[number] = made
+            (made.update if kind == "set" else made.extend)(parts)
+            return made
+        if kind not in _MAPPINGS:
+            raise TypeError(f"this program does not know the type {kind} {items[:1]}")
+        made = self._made[number] = _MAPPINGS[kind]()
+        if items[0] is not None:
+            made.default_factory = self._factory(*items[0])
+        for key in parts:
+            made[key] = next(parts)
+        return made
+
+    def _factory(self, kind: str, item: Any) -> Any:
+        if kind == "constant":
+            return Constant(self.item(item))
+        return _FACTORIES[item] if kind == "builtin" else self._classes.named(item)
+
+    def _record(self, number: int, name: str, *items: Any) -> Any:
+        fields, defaults, others, derived = items[:4]
+        record = record_of(self._classes.named(name))
+        if record is None:
+            raise TypeError(f"the class {name} of this program has no fields")
+        if unknown := fields.keys() - record.fields.keys():
+            raise TypeError(f"the class {name} of this program has no field `{min(unknown)}`")
+        value = None
+        if not record.is_tuple:
+            value = self._made[number] = record.blank()
+        known = fields | {key: it for key, it in defaults.items() if key in record.fields}
+        stored = {key: self.item(it) for key, it in known.items()}
+        self.has_defaults |= len(stored) < len(record.fields)
+        if value is None:
+            return record.new_tuple(stored)
+        record.assign(value, record.completed(stored))
+        attributes = {key: self.item(it) for key, it in others.items()}
+        if record.is_model:
+            self._complete_model(value, record, attributes, *items[4:])
+        record.assign(value, attributes)
+        if derived is None or not record.assigned_by_hook.issubset(derived):
+            record.run_hook(value)
+            record.assign(value, stored | attributes)
+        return value
+
+    def _complete_model(
+        self, value: Any, record: Record, attributes: dict[str, Any], *items: Any
+    ) -> None:
+        names, extra = (*items, None, None)[:2]
+        if extra is not None:
+            object.__setattr__(value, "__pydantic_extra__", self.item(extra))
+        known = {*record.fields, *(value.__pydantic_extra__ or ())}
+        value.model_fields_set.update(known.intersection(record.fields if names is None else names))
+        for name, private in record.kind.__private_attributes__.items():
+            if name in attributes:
+                continue
+            default = private.default_factory() if private.default_factory else private.default
+            if default.__class__.__name__ != "PydanticUndefinedType":
+                attributes[name] = default if private.default_factory else copy.deepcopy(default)
+                self.has_defaults = True

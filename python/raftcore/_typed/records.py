@@ -1,0 +1,203 @@
+"""One view of the classes with fields: dataclasses, named tuples, Structs and pydantic models."""
+
+from __future__ import annotations
+
+import copy
+import dataclasses
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any
+
+import msgspec
+
+from .._parts import _SIMPLE, is_model, other_attributes, per_type
+from .._same import is_identical
+from .defaults import assigned_by, computed_defaults, is_constant, is_varying
+
+NO_DEFAULT: Any = object()
+
+
+class Field:
+    """A field of a record."""
+
+    def __init__(self, name: str, default: Any, factory: Any, key: str | None = None) -> None:
+        self.name = name
+        #: Its name in the annotated form.
+        self.key = key or name
+        self.factory: Callable[..., Any] | None = factory if callable(factory) else None
+        self.has_default = self.factory is not None or default is not NO_DEFAULT
+        self.is_varying = self.factory is not None and is_varying(factory)
+        #: The default, if it is certain to be constant.
+        self.constant = default if self.factory is None else NO_DEFAULT
+        if self.factory is not None and is_constant(factory):
+            # A factory of pydantic may need the other fields.
+            with suppress(Exception):
+                self.constant = factory()
+
+    def is_default(self, value: Any) -> bool:
+        """Return whether a value is the constant default."""
+        default = self.constant
+        if value.__class__ is not default.__class__:
+            return False
+        if value is default:
+            return True
+        if value.__class__ in (list, dict, set) and not (value and default):
+            return not (value or default)
+        if value.__class__ in _SIMPLE and value != default:
+            return False
+        return is_identical(value, default)
+
+
+class Record:
+    """What the codec needs to know of a class with fields."""
+
+    def __init__(self, kind: Any) -> None:
+        self.kind = kind
+        self.is_model = is_model(kind)
+        self.is_struct = hasattr(kind, "__struct_fields__")
+        self.is_tuple = hasattr(kind, "_field_defaults")
+        self.fields = {field.name: field for field in _fields(kind)}
+        self.constants = [it for it in self.fields.values() if it.constant is not NO_DEFAULT]
+        #: The fields that a reader may take from its own defaults: the same in every process.
+        self.literals = {it.name for it in self.constants}
+        self.literals -= computed_defaults(kind) if self.literals else frozenset[str]()
+        self.hook: Any = getattr(kind, "__post_init__", None)
+        config = kind.__struct_config__ if self.is_struct else None
+        #: Whether decoding by annotations runs the program's code, or fails at a new field.
+        self.needs_exact_form = self.hook is not None or self.is_tuple
+        if config is not None and (config.array_like or config.forbid_unknown_fields):
+            self.needs_exact_form = True
+        if self.is_model:
+            self.hook = kind.model_post_init if kind.__pydantic_post_init__ else None
+            self.needs_exact_form = _has_code_or_rules(kind.__pydantic_core_schema__)
+            # An excluded field is in no annotated form, and a tag chooses the class of a union.
+            for name, info in kind.model_fields.items():
+                self.needs_exact_form |= bool(info.exclude)
+                if "Literal" in repr(info.annotation):
+                    self.literals.discard(name)
+        self.assigned_by_hook = assigned_by(getattr(self.hook, "__wrapped__", self.hook))
+
+    def others(self, value: Any) -> dict[str, Any]:
+        """Return the attributes that are not fields."""
+        return other_attributes(value, self.fields)
+
+    def blank(self) -> Any:
+        """Make an object without attributes, and without running the program's code."""
+        if self.is_struct:
+            return copy.copy(_blank_struct(self.kind))
+        value: Any = object.__new__(self.kind)
+        if self.is_model:
+            object.__setattr__(value, "__pydantic_fields_set__", set())
+        if self.is_model and not self.kind.__pydantic_root_model__:
+            allows_extra = self.kind.model_config.get("extra") == "allow"
+            object.__setattr__(value, "__pydantic_extra__", {} if allows_extra else None)
+            object.__setattr__(value, "__pydantic_private__", None)
+        return value
+
+    def new_tuple(self, stored: dict[str, Any]) -> Any:
+        """Make a named tuple, without running the program's code."""
+        return self.kind._make(self.completed(stored).values())
+
+    def assign(self, value: Any, attributes: dict[str, Any]) -> None:
+        """Set attributes, also of a frozen object."""
+        if self.is_model:
+            private = self.kind.__private_attributes__
+            hidden: dict[str, Any] = value.__pydantic_private__ or {}
+            if private:
+                object.__setattr__(value, "__pydantic_private__", hidden)
+            for name, item in attributes.items():
+                (hidden if name in private else vars(value))[name] = item
+            return
+        assign = msgspec.structs.force_setattr if self.is_struct else object.__setattr__
+        for name, item in attributes.items():
+            assign(value, name, item)
+
+    def completed(self, stored: dict[str, Any]) -> dict[str, Any]:
+        """Return all fields in their order. Those that were not stored get their defaults."""
+        fields: dict[str, Any] = {}
+        for name, field in self.fields.items():
+            if name in stored:
+                fields[name] = stored[name]
+            elif not field.has_default:
+                raise TypeError(f"the stored {self.kind.__name__} lacks the field `{name}`")
+            elif field.is_varying:
+                raise varying_default(self.kind, name)
+            elif self.is_model:
+                info = self.kind.model_fields[name]
+                fields[name] = info.get_default(call_default_factory=True, validated_data=fields)
+            else:
+                fields[name] = field.factory() if field.factory else field.constant
+        return fields
+
+    def run_hook(self, value: Any) -> None:
+        """Let `__post_init__` make its attributes. What it checks was checked before."""
+        with suppress(Exception):
+            if self.hook is not None:
+                self.hook(value, *([None] if self.is_model else []))
+
+
+def varying_default(kind: type, name: str) -> TypeError:
+    """Return the error for a field that each member would fill in differently."""
+    return TypeError(
+        f"the stored {kind.__name__} lacks the field `{name}`, whose default varies: give it a "
+        "constant default, and pass the value where the object is made"
+    )
+
+
+@per_type
+def record_of(kind: Any) -> Record | None:
+    """Return the record of a class that has fields."""
+    marks = ("__dataclass_fields__", "__struct_fields__", "_field_defaults")
+    return Record(kind) if is_model(kind) or any(hasattr(kind, it) for it in marks) else None
+
+
+def _fields(kind: Any) -> list[Field]:
+    def default(value: Any, none: Any) -> Any:
+        return NO_DEFAULT if value is none else value
+
+    if is_model(kind):
+        return [
+            Field(name, NO_DEFAULT if it.is_required() else it.default, it.default_factory)
+            for name, it in kind.model_fields.items()
+        ]
+    if issubclass(kind, msgspec.Struct):
+        return [
+            Field(
+                it.name, default(it.default, msgspec.NODEFAULT), it.default_factory, it.encode_name
+            )
+            for it in msgspec.structs.fields(kind)
+        ]
+    if dataclasses.is_dataclass(kind):
+        return [
+            Field(it.name, default(it.default, dataclasses.MISSING), it.default_factory)
+            for it in dataclasses.fields(kind)
+        ]
+    return [Field(name, kind._field_defaults.get(name, NO_DEFAULT), None) for name in kind._fields]
+
+
+def _has_code_or_rules(schema: Any) -> bool:
+    """Search a schema of pydantic for functions, the clock, and rules about unknown fields."""
+    if schema.__class__ in (list, tuple):
+        return any(map(_has_code_or_rules, schema))
+    if schema.__class__ is not dict:
+        return False
+    if any(schema.get(key) for key in ("function", "now_op", "post_init", "custom_init")):
+        return True
+    if schema.get("extra_fields_behavior", "ignore") != "ignore":
+        return True
+    return any(_has_code_or_rules(part) for key, part in schema.items() if key != "metadata")
+
+
+@per_type
+def _blank_struct(kind: Any) -> Any:
+    """Make a Struct whose fields are None. Only a subclass can leave out `__post_init__`."""
+    fields = dict.fromkeys(kind.__struct_fields__)
+    if not hasattr(kind, "__post_init__"):
+        return kind(**fields)
+
+    def nothing(_: object) -> None:
+        pass
+
+    value = kind.__class__(kind.__name__, (kind,), {"__post_init__": nothing})(**fields)
+    msgspec.structs.force_setattr(value, "__class__", kind)
+    return value

@@ -1,0 +1,126 @@
+"""Reads an annotated form that the program's validators refuse now, as after a deadline has passed.
+
+They accepted it when it was stored, and members have applied it. Types are still checked.
+"""
+
+from __future__ import annotations
+
+import typing
+from collections import Counter
+from collections.abc import Callable
+from contextlib import suppress
+from datetime import date, datetime
+from types import UnionType
+from typing import Any
+
+import msgspec
+
+from .._parts import per_type
+from .annotated import from_plain, paths, to_plain
+from .records import Record, record_of
+
+_Convert = Callable[[Any, Any], Any]
+
+_WITHOUT_CLOCK = {
+    **dict.fromkeys(("FutureDatetime", "PastDatetime"), datetime),
+    **dict.fromkeys(("FutureDate", "PastDate"), date),
+}
+
+
+def from_plain_unvalidated(kind: type, plain: Any) -> Any:
+    """Make a value, and raise an exception unless it is written as `plain` again."""
+    value = _value(kind, plain, from_plain)
+    # A validator may also reverse what a serializer has done.
+    if _leaves(plain) - _leaves(to_plain(value)):
+        raise ValueError("only the validators can decode it")
+    return value
+
+
+def _leaves(plain: Any) -> Counter[tuple[str, str]]:
+    found = paths(plain)
+    return Counter(
+        (path, repr(it)) for path, it in found if it.__class__ not in (dict, list, tuple)
+    )
+
+
+def _value(annotation: Any, plain: Any, convert: _Convert) -> Any:
+    """Convert as much as possible in the usual way, and take apart what fails."""
+    try:
+        return convert(annotation, plain)
+    except Exception:
+        origin: Any = typing.get_origin(annotation) or annotation
+        arguments = typing.get_args(annotation)
+        if origin is typing.Annotated:
+            return _value(arguments[0], plain, convert)
+        if origin in (typing.Union, UnionType):
+            for option in arguments:
+                with suppress(Exception):
+                    return _value(option, plain, convert)
+            raise
+        if not isinstance(origin, type):
+            raise
+        if origin.__name__ in _WITHOUT_CLOCK:
+            return convert(_WITHOUT_CLOCK[origin.__name__], plain)
+        if (record := record_of(origin)) is not None:
+            return _record(record, plain, _from_json if record.is_model else convert)
+        if not arguments:
+            raise
+        return _container(origin, arguments, plain, convert)
+
+
+def _container(kind: Any, arguments: tuple[Any, ...], plain: Any, convert: _Convert) -> Any:
+    if plain.__class__ is dict:
+        keys = convert(dict[arguments[0], Any], plain)  # type: ignore[valid-type]
+        pairs = {key: _value(arguments[1], item, convert) for key, item in keys.items()}
+        return pairs if kind.__module__ == "collections.abc" else kind(pairs)
+    if plain.__class__ not in (list, tuple):
+        raise TypeError("an array is expected")
+    if kind.__name__ != "tuple" or arguments[-1] is ...:
+        arguments = arguments[:1] * len(plain)
+    items = [_value(*pair, convert) for pair in zip(arguments, plain, strict=True)]
+    return items if kind.__module__ == "collections.abc" else kind(items)
+
+
+def _record(record: Record, plain: Any, convert: _Convert) -> Any:
+    kind, fields = record.kind, record.fields.values()
+    if record.is_model:
+        types = {name: it.annotation for name, it in kind.model_fields.items()}
+        plain = {"root": plain} if kind.__pydantic_root_model__ else plain
+    else:
+        types = typing.get_type_hints(kind)
+    config = kind.__struct_config__ if record.is_struct else None
+    if plain.__class__ is not dict:
+        keys = [config.tag_field] if config and config.tag is not None else []
+        plain = dict(zip([*keys, *(it.key for it in fields)], plain, strict=False))
+    if config and config.tag is not None and plain.get(config.tag_field) != config.tag:
+        raise TypeError("it has the tag of another class")
+    stored = {
+        it.name: _value(types[it.name], plain[it.key], convert) for it in fields if it.key in plain
+    }
+    if record.is_tuple:
+        return record.new_tuple(stored)
+    value = record.blank()
+    record.assign(value, record.completed(stored))
+    record.run_hook(value)
+    if record.is_model:
+        value.model_fields_set.update(stored)
+        # They may set private attributes.
+        for validator in kind.__pydantic_decorators__.model_validators.values():
+            if validator.info.mode == "after":
+                with suppress(Exception):
+                    validator.func(value)
+    return value
+
+
+def _from_json(annotation: Any, plain: Any) -> Any:
+    return adapter(annotation).validate_json(
+        msgspec.json.encode(plain), by_alias=False, by_name=True
+    )
+
+
+@per_type
+def adapter(annotation: Any) -> Any:
+    """Return pydantic's converter for a type. Only programs with models call this."""
+    import pydantic  # noqa: PLC0415
+
+    return pydantic.TypeAdapter[Any](annotation)

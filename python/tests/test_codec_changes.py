@@ -1,0 +1,204 @@
+"""Stored typed values are read at another time, by another program, or by another release."""
+
+import dataclasses
+import enum
+import itertools
+import os
+import random
+import time
+from collections import deque, namedtuple
+from datetime import UTC, date, datetime
+from decimal import Decimal
+from functools import partial
+from typing import Annotated, Literal
+from uuid import uuid4
+
+import msgspec
+import pydantic
+import pytest
+
+from raftcore.codecs import MsgspecCodec
+
+STYLES = ["dataclass", "struct", "model", "hook", "strict struct", "array", "strict model"]
+
+
+def job(style, **defaults):
+    """Make a class Job with a name, and further fields. A callable is a default factory."""
+    make = {"struct": msgspec.field, "array": msgspec.field, "model": pydantic.Field}
+    make = make.get(style.split()[-1], dataclasses.field)
+    fields = [("name", str)] + [
+        (name, kind, make(**{"default_factory" if callable(default) else "default": default}))
+        for name, (kind, default) in defaults.items()
+    ]
+    if style.endswith("model"):
+        config = {"extra": "forbid" if style == "strict model" else "ignore"}
+        others = {name: tuple(rest) for name, *rest in fields[1:]}
+        return pydantic.create_model("Job", __config__=config, name=str, **others)
+    if style in ("dataclass", "hook"):
+        hook = {"__post_init__": lambda self: None} if style == "hook" else {}
+        return dataclasses.make_dataclass("Job", fields, namespace=hook)
+    options = {"array_like": style == "array", "forbid_unknown_fields": style == "strict struct"}
+    return msgspec.defstruct("Job", fields, **options)
+
+
+def read_by(reader, value):
+    return MsgspecCodec(reader).decode(MsgspecCodec(type(value)).encode(value))
+
+
+def read_as_a6b41e6(reader, value):
+    """That release looks only at the first three items, and refuses unknown fields."""
+    name, fields, *_ = MsgspecCodec(type(value)).encode(value)
+    if name != reader.__name__:
+        raise TypeError(name)
+    return MsgspecCodec(reader).decode([name, fields])
+
+
+class Priority(enum.Enum):
+    LOW = 1
+    HIGH = 2
+
+
+NEW_FIELDS = {
+    "priority": (Priority, Priority.LOW),
+    "tags": (list[str], lambda: ["new"]),
+    "price": (Decimal | None, None),
+    "retries": (int, 3),
+}
+
+
+@pytest.mark.parametrize("style", STYLES)
+@pytest.mark.parametrize("read", [read_by, read_as_a6b41e6])
+def test_an_old_program_reads_a_new_field_only_while_it_has_its_default(style, read):
+    old, new = job(style), job(style, **NEW_FIELDS)
+    assert read(old, new(name="a")) == old(name="a")
+    assert read(new, old(name="a")) == new(name="a")
+    with pytest.raises((TypeError, ValueError), match=r"retries|\[\.\.\.\]|Extra"):
+        read(old, new(name="a", retries=4))
+
+
+@pytest.mark.parametrize("read", [read_by, read_as_a6b41e6])
+def test_a_new_field_may_be_in_a_nested_class_or_a_named_tuple(read):
+    def batch(kind):
+        return dataclasses.make_dataclass("Batch", [("jobs", dict[int, tuple[kind, ...]])])
+
+    tuples = [namedtuple("Job", "name"), namedtuple("Job", "name size", defaults=[1])]
+    for old, new in (tuples, *([job(it), job(it, **NEW_FIELDS)] for it in STYLES)):
+        assert read(batch(old), batch(new)({1: (new(name="a"),)})).jobs == {1: (old(name="a"),)}
+
+
+@pytest.mark.parametrize("style", STYLES)
+def test_a_changed_default_does_not_change_what_is_stored(style):
+    old, new = (job(style, retries=(int, default)) for default in (3, 5))
+    assert read_by(new, old(name="a")).retries == 3
+
+
+@dataclasses.dataclass
+class Report:
+    process: int = os.getpid()
+    size: int = 1
+
+
+class Cat(pydantic.BaseModel):
+    kind: Literal["cat"] = "cat"
+    lives: int = 9
+
+
+def test_a6b41e6_is_given_the_defaults_that_it_could_get_wrong():
+    assert MsgspecCodec(Report).encode(Report())[1] == {"process": os.getpid()}
+    assert MsgspecCodec(Cat).encode(Cat())[1] == {"kind": "cat"}
+    assert MsgspecCodec(Cat).encode(Cat(lives=9))[1] == {"kind": "cat", "lives": 9}
+
+
+def today():
+    return date.today().day
+
+
+@pytest.mark.parametrize("style", STYLES)
+@pytest.mark.parametrize(
+    "factory",
+    [
+        *(uuid4, time.time, date.today, os.getpid, itertools.count().__next__),
+        *(partial(datetime.now, UTC), lambda: int(time.time()), lambda: random.random() < 2),
+        lambda: today() > 0,
+    ],
+)
+def test_a_missing_field_whose_default_varies_is_refused(style, factory):
+    new = job(style, id=(type(factory()), factory))
+    with pytest.raises(TypeError, match=r"lacks the field `.*id`, whose default varies: give it"):
+        read_by(new, job(style)(name="a"))
+    assert read_by(new, value := new(name="a")) == value
+
+
+@pytest.mark.parametrize("style", STYLES)
+def test_a_missing_field_with_a_constant_factory_gets_its_default(style):
+    new = job(style, tags=(list[str], lambda: sorted(msgspec.json.decode('["b", "a"]'))))
+    assert read_by(new, job(style)(name="a")).tags == ["a", "b"]
+
+
+def test_the_codec_does_not_call_a_factory_that_has_effects():
+    numbers = itertools.count()
+    kind = job("dataclass", id=(int, lambda: next(numbers)))
+    assert [read_by(kind, kind("a")).id for _ in range(2)] == [0, 1]
+
+
+class Office:
+    """It stands for the clock."""
+
+    is_open = True
+
+    @classmethod
+    def check(cls, value):
+        if not cls.is_open:
+            raise ValueError("too late")
+        return value
+
+
+class Booking(pydantic.BaseModel):
+    seat: Annotated[int, pydantic.AfterValidator(Office.check)]
+
+
+@dataclasses.dataclass
+class Visit:
+    seat: int
+
+    def __post_init__(self):
+        self.row = self.seat // 10
+        Office.check(self)
+
+
+class Call(msgspec.Struct, frozen=True):
+    seat: int
+
+    def __post_init__(self):
+        Office.check(self)
+
+
+@pytest.mark.parametrize("kind", [Booking, Visit, Call])
+def test_a_value_that_its_validator_refuses_by_now_is_still_read_and_saved(kind, monkeypatch):
+    plan = dataclasses.make_dataclass("Plan", [("all", dict[int, list[kind | None]])])
+    codec, value = MsgspecCodec(plan), plan({1: [None, kind(seat=12)]})
+    stored = [codec.encode(value), ["Plan", {"all": {1: [None, {"seat": 12}]}}]]
+    monkeypatch.setattr(Office, "is_open", False)
+    for plain in (*stored, codec.encode(value)):
+        assert codec.decode(plain) == value
+        assert kind is not Visit or codec.decode(plain).all[1][1].row == 1
+    with pytest.raises(TypeError, match="too late"):
+        codec._encode_checked(value, True)
+    with pytest.raises(TypeError, match="later release"):
+        read_as_a6b41e6(plan, value)
+
+
+def test_a_future_time_that_a6b41e6_stored_is_read_after_it_has_passed():
+    kind = pydantic.create_model("Book", when=deque[pydantic.FutureDatetime], seats=(int, 1))
+    plain = ["Book", {"when": ["2001-02-03T00:00:00Z"], "seats": 1}, {"": ["seats"]}]
+    book = MsgspecCodec(kind).decode(plain)
+    assert (book.when[0], book.model_fields_set) == (datetime(2001, 2, 3, tzinfo=UTC), {"when"})
+
+
+def test_no_validator_runs_when_a_value_is_read():
+    calls = []
+    check = pydantic.AfterValidator(lambda it: calls.append(it) or it)
+    kind = pydantic.create_model("Seat", number=Annotated[int, check])
+    plain = MsgspecCodec(kind).encode(kind(number=1))
+    calls.clear()
+    assert (MsgspecCodec(kind).decode(plain).number, calls) == (1, [])

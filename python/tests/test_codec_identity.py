@@ -1,0 +1,313 @@
+"""A typed value comes back identical in type and behaviour, or is refused."""
+
+import enum
+import io
+import pickle
+import random
+import threading
+from collections import Counter, OrderedDict, defaultdict, deque
+from dataclasses import dataclass, make_dataclass
+from datetime import UTC, date, datetime, time, timedelta, timezone
+from decimal import Decimal
+from functools import cached_property
+from ipaddress import IPv4Address
+from pathlib import Path
+from typing import Any, NamedTuple, NewType, TypedDict
+from uuid import UUID
+
+import msgspec
+import pydantic
+import pytest
+from conftest import Jobs
+
+import raftcore as raft
+from raftcore._host_native import _decode, _encode_state
+from raftcore.codecs import MsgspecCodec
+
+
+def restored(state, codec):
+    class Machine(Jobs, codec=codec):
+        pass
+
+    before, after, file = Machine(), Machine(), io.BytesIO()
+    before.jobs = state
+    before.save_to(file)
+    after.restore_from(io.BytesIO(file.getvalue()))
+    return after.jobs
+
+
+def observed(value, seen=None):
+    """Describe a value by pickle's protocol, which the codec and its check know nothing of.
+
+    With `seen`, lists and dicts are numbered, so that the description shows which are shared.
+    """
+    kind = type(value)
+    if kind in (type(None), bool, int, float, str, bytes):
+        return pickle.dumps(value)
+    if isinstance(value, type | enum.Enum) or callable(value):
+        return value
+    if seen is not None and kind in (list, dict, deque):
+        if id(value) in seen:
+            return "again", list(seen).index(id(value))
+        seen[id(value)] = value
+    if kind in (set, frozenset):
+        return kind, sorted(repr(observed(item)) for item in value)
+    if kind in (list, tuple):
+        return kind, [observed(item, seen) for item in value]
+    if kind in (dict, defaultdict):
+        factory = getattr(value, "default_factory", None)
+        return kind, observed(factory and factory()), observed(list(value.items()), seen)
+    _, *state = value.__reduce_ex__(4)
+    return kind, observed([list(it) if hasattr(it, "__next__") else it for it in state], seen)
+
+
+class Color(enum.Enum):
+    RED = "red"
+    BLUE = "blue"
+
+
+class Text(str):
+    pass
+
+
+ZONES = [None, UTC, timezone(timedelta(hours=2)), timezone(timedelta(hours=-3), "home")]
+LEAVES = {
+    int: [0, -1, 2**70, 7, 3],
+    float: [0.0, -0.0, 1.5, 2, 0, float("inf"), float("nan"), 1e300],
+    str: ["", "a", "ä", "1"],
+    bytes: [b"", b"abc"],
+    bool: [False, True],
+    Decimal: [Decimal(it) for it in ("1", "1.0", "1.00", "1E+2", "-0", "Infinity")],
+    date: [date(2030, 1, 2), date.min],
+    time: [time(1, 2, tzinfo=zone, fold=fold) for zone in ZONES for fold in (0, 1)],
+    datetime: [datetime(2030, 1, 2, 3, 4, 5, 6, zone, fold=it) for zone in ZONES for it in (0, 1)],
+    timedelta: [timedelta(0), timedelta(-1, 2, 3)],
+    UUID: [UUID(int=5)],
+    Color: list(Color),
+    Any: [None, 1, 1.0, True, "a", -0.0],
+}
+# Values that do not fit their annotation.
+ODD = [True, Text("a"), datetime(2030, 1, 2), OrderedDict(a=1), Counter("aab"), (1,), 1.0, None]
+
+
+class Generator:
+    """Makes classes, and values of them. A type comes with a function that makes a value."""
+
+    def __init__(self, seed):
+        self.random = random.Random(seed)
+        self.classes = []
+
+    def type(self, depth, in_model):
+        shape = self.random.choice(["leaf", "leaf", "container", "record"] if depth else ["leaf"])
+        if shape == "record":
+            return self.record(depth - 1, "model" if in_model else None)
+        if shape == "container":
+            return self.container(depth - 1, in_model)
+        kind = self.random.choice(list(LEAVES))
+        return kind, lambda: self.random.choice(
+            ODD if self.random.random() < 0.02 else LEAVES[kind]
+        )
+
+    def container(self, depth, in_model):
+        kind, make = self.type(depth, in_model)
+        pick, made = self.random.choice, []
+
+        def items():
+            return [make() for _ in range(self.random.randrange(3))]
+
+        def pairs():
+            return dict(zip(self.random.sample("abc", 3), items(), strict=False))
+
+        def new_or_shared():
+            made.append(items())
+            return pick(made)
+
+        choices = [
+            (list[kind], new_or_shared),
+            (tuple[kind, ...], lambda: tuple(items())),
+            (dict[str, kind], pairs),
+            (kind | None, lambda: pick([None, make()])),
+            (frozenset[float], lambda: frozenset([pick([1, 1.0, -0.0]), 2.5])),
+        ]
+        only_in_models = [
+            (deque[kind], lambda: deque(items(), pick([None, 2]))),
+            (OrderedDict[str, kind], lambda: OrderedDict(pairs())),
+            (Counter[str], lambda: Counter(pick(["", "bba"]))),
+            (defaultdict[str, int], lambda: defaultdict(pick([int, list, lambda: 9]), a=1)),
+        ]
+        return pick(choices + only_in_models * in_model)
+
+    def record(self, depth, style=None):
+        style = style or self.random.choice(["dataclass", "struct", "tuple", "model"])
+        count = self.random.randint(1, 3)
+        types = {f"f{at}": self.type(depth, style == "model") for at in range(count)}
+        name, fields = f"C{len(self.classes)}", [(key, it[0]) for key, it in types.items()]
+        if style == "tuple":
+            kind = NamedTuple(name, fields)
+        elif style == "model":
+            kind = pydantic.create_model(name, last=(float, 0), **dict(fields))
+        else:
+            define = make_dataclass if style == "dataclass" else msgspec.defstruct
+            kind = define(name, [*fields, ("last", float, 0.0)])
+        self.classes.append(kind)
+
+        def make():
+            values = {key: it[1]() for key, it in types.items()}
+            if style != "tuple" and self.random.random() < 0.5:
+                values["last"] = self.random.choice([0, 0.0, -0.0, 1.0])
+            # A state machine changes its models without validation.
+            return kind.model_construct(**values) if style == "model" else kind(**values)
+
+        return kind, make
+
+
+def test_generated_states_and_commands_come_back_identical_or_are_refused(tmp_path):
+    kept, seeds = Counter(), range(300)
+    generators = [Generator(seed) for seed in seeds]
+    values = [[make(), make()] for _, make in (it.record(3) for it in generators)]
+    classes = {f"{it.__name__}_{at}": it for at in seeds for it in generators[at].classes}
+    codec = MsgspecCodec(**classes)
+
+    class Echo(Jobs, codec=codec):
+        def apply(self, command, at):
+            self.last = command
+
+    with raft.Host(tmp_path, id=1, members={1: "127.0.0.1:0"}, timeout=60) as host:
+        group = host.group(machine := Echo())
+        for seed, state in zip(seeds, values, strict=True):
+            try:
+                back = restored(state, codec)
+            except TypeError as error:
+                assert "at `$" in str(error), f"seed {seed}"
+            else:
+                assert observed(back, {}) == observed(state, {}), f"seed {seed}"
+                kept["states"] += 1
+            try:
+                group.propose(state[0])
+            except TypeError:
+                continue
+            assert observed(machine.last) == observed(state[0]), f"seed {seed}"
+            kept["commands"] += 1
+    print(kept)
+    assert kept["states"] >= 0.9 * len(seeds)
+    assert kept["commands"] >= 0.75 * len(seeds)
+
+
+class Credit(pydantic.BaseModel):
+    recent: deque[int] = pydantic.Field(default_factory=lambda: deque(maxlen=2))
+    left: defaultdict[str, list[int]] = pydantic.Field(
+        default_factory=lambda: defaultdict(lambda: [100])
+    )
+    hidden: int = pydantic.Field(0, exclude=True)
+    _private: float = 0
+
+
+def test_a_model_keeps_limits_factories_and_hidden_attributes():
+    before = Credit(hidden=1)
+    before._private = 2
+    after = restored(restored(before, MsgspecCodec(Credit)), MsgspecCodec(Credit))
+    assert (after.recent.maxlen, after.hidden, repr(after._private)) == (2, 1, "2")
+    assert after.left["a"] == [100]
+    assert after.left["a"] is not after.left["b"]
+    assert after.model_fields_set == {"hidden"}
+
+
+def test_a_factory_that_varies_is_refused_with_the_path_and_the_cure():
+    state = Credit()
+    state.left = defaultdict(lambda: random.randrange(9))
+    with pytest.raises(TypeError, match=r"use a dict, and `setdefault` - at `\$.left`"):
+        restored(state, MsgspecCodec(Credit))
+
+
+@dataclass
+class Shelf:
+    books: list[list[int]]
+    weight: float = 0
+
+    def __post_init__(self):
+        self.lock = threading.Lock()
+        self.first = self.books[0]
+        self.loans = 0
+
+    @cached_property
+    def count(self):
+        return len(self.books)
+
+
+def test_attributes_that_are_no_fields_are_kept_or_made_again():
+    before = Shelf([[1]])
+    before.loans = before.count
+    before.books.insert(0, [2])
+    after = restored(before, MsgspecCodec(Shelf))
+    assert (after.loans, after.count, repr(after.weight)) == (1, 1, "0")
+    assert after.first is after.books[1]
+    assert after.lock.acquire()
+
+
+def test_an_attribute_that_cannot_be_stored_or_made_again_is_refused():
+    state = Shelf([[1]])
+    state.later = threading.Lock()
+    with pytest.raises(TypeError, match=r"comes back as nothing - at `\$.later`. Give that part"):
+        restored(state, MsgspecCodec(Shelf))
+
+
+def test_types_that_only_pydantic_knows_are_kept_beside_exact_ones():
+    class Site(pydantic.BaseModel, extra="allow"):
+        url: pydantic.HttpUrl
+        path: Path
+        address: IPv4Address
+        numbers: pydantic.RootModel[list[float]]
+        token: pydantic.SecretStr
+        load: float = 0
+
+        @pydantic.field_serializer("token")
+        def reveal(self, token):
+            return token.get_secret_value()
+
+    before = Site(
+        token="t", url="https://example.org", path="/a", address="10.0.0.1", numbers=[1], more=2
+    )
+    after = restored(before, MsgspecCodec(Site))
+    assert (after, repr(after)) == (before, repr(before))
+
+
+def test_a_class_behind_a_typed_dict_or_a_new_type_is_kept():
+    inner = make_dataclass("Inner", [("weight", float)])
+    entry = TypedDict("Entry", {"inner": NewType("Named", inner)})  # noqa: UP013
+    outer = make_dataclass("Outer", [("entry", entry)])
+    assert (
+        repr(restored(outer({"inner": inner(1)}), MsgspecCodec(outer)).entry["inner"].weight) == "1"
+    )
+
+
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [
+        (deque([1], 2), deque([1])),
+        (defaultdict(list), defaultdict(set)),
+        (Decimal("1.0"), Decimal("1")),
+        (deque([1]), deque([1.0])),
+        (deque([0.0]), deque([-0.0])),
+        (time(1, fold=1), time(1)),
+        (datetime(2030, 1, 2, tzinfo=ZONES[3]), datetime(2030, 1, 2, 3, tzinfo=UTC)),
+        (Counter(a=1, b=1), Counter(b=1, a=1)),
+    ],
+)
+def test_a_codec_of_the_program_may_not_return_what_is_only_equal(before, after):
+    class Equal(raft.Codec):
+        def encode(self, value):
+            return None
+
+        def decode(self, plain):
+            return after
+
+    with pytest.raises(TypeError, match="comes back as"):
+        _encode_state(before, codec=Equal())
+
+
+def test_plain_values_come_back_identical_and_their_subclasses_are_refused():
+    state = [LEAVES[int], LEAVES[float], LEAVES[Any], {"b": 1, "a": True}, {1.0}, -float("nan")]
+    assert observed(_decode(_encode_state(state)[0])) == observed(state)
+    for odd in (Text("a"), OrderedDict(), Counter(), defaultdict(int), deque(), bytearray()):
+        with pytest.raises(TypeError, match=r"value\[0\]: .* is not a plain type"):
+            _encode_state([odd])
