@@ -38,7 +38,8 @@ func (commandJSON) Marshal(value any) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return appendWithoutZeros(make([]byte, 0, len(data)), data, reflect.ValueOf(value)), nil
+	data, _ = appendWithoutZeros(make([]byte, 0, len(data)), data, reflect.ValueOf(value))
+	return data, nil
 }
 
 func (strictJSON) Unmarshal(data []byte, value any) error {

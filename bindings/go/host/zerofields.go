@@ -76,44 +76,47 @@ func (s *shape) addFields(t reflect.Type, index []int, pointers []reflect.Type) 
 	}
 }
 
-// appendWithoutZeros appends data, which json.Marshal has made of value, without the zero fields.
-func appendWithoutZeros(out, data []byte, value reflect.Value) []byte {
-	s := shapeOf(value.Type())
-	if !s.hasFields || data[0] != '{' && data[0] != '[' {
-		return append(out, data...)
+// appendWithoutZeros appends the first value of data without the zero fields, and returns what
+// follows it. json.Marshal has made that JSON of value; if value is not valid, it stays as it is.
+func appendWithoutZeros(out, data []byte, value reflect.Value) (longer, rest []byte) {
+	var s *shape
+	if value.IsValid() {
+		s = shapeOf(value.Type())
+	}
+	if s == nil || !s.hasFields || data[0] != '{' && data[0] != '[' {
+		text, rest := cutValue(data)
+		return append(out, text...), rest
 	}
 	if value.Kind() == reflect.Pointer {
 		return appendWithoutZeros(out, data, value.Elem())
 	}
-	out = append(out, data[0])
+	out, rest = append(out, data[0]), data[1:]
 	first := len(out)
-	for i, rest := 0, data[1:]; len(rest) > 1; i++ {
+	for i := 0; rest[0] != '}' && rest[0] != ']'; i++ {
+		if i > 0 {
+			rest = rest[len(","):]
+		}
 		start := len(out)
 		if start > first {
 			out = append(out, ',')
 		}
-		var key, text []byte
+		var key []byte
 		if data[0] == '{' {
 			key, rest = cutValue(rest)
-			out = append(append(out, key...), ':')
+			out, rest = append(append(out, key...), ':'), rest[len(":"):]
 		}
-		text, rest = cutValue(rest)
 		part, at := s.part(value, i, key), len(out)
-		if !part.IsValid() {
-			out = append(out, text...)
-			continue
-		}
-		out = appendWithoutZeros(out, text, part)
-		if value.Kind() == reflect.Struct && mayBeAbsent(part, out[at:]) {
+		out, rest = appendWithoutZeros(out, rest, part)
+		if value.Kind() == reflect.Struct && part.IsValid() && mayBeAbsent(part, out[at:]) {
 			out = out[:start]
 		}
 	}
-	return append(out, data[len(data)-1])
+	return append(out, rest[0]), rest[1:]
 }
 
-// cutValue returns the first value of JSON without spaces, and what follows its delimiter.
+// cutValue returns the first value of JSON without spaces, and what follows it.
 func cutValue(data []byte) (value, rest []byte) {
-	for i, depth, isInString := 0, 0, false; ; i++ {
+	for i, depth, isInString := 0, 0, false; i < len(data); i++ {
 		switch c := data[i]; {
 		case c == '\\':
 			i++
@@ -123,11 +126,12 @@ func cutValue(data []byte) (value, rest []byte) {
 		case c == '{' || c == '[':
 			depth++
 		case depth == 0 && (c == ',' || c == ':' || c == '}' || c == ']'):
-			return data[:i], data[i+1:]
+			return data[:i], data[i:]
 		case c == '}' || c == ']':
 			depth--
 		}
 	}
+	return data, nil
 }
 
 // part returns the element i of a list, or the field or the element of a map with this key.
@@ -143,7 +147,10 @@ func (s *shape) part(value reflect.Value, i int, key []byte) (none reflect.Value
 			return value.MapIndex(keys.Elem().MapKeys()[0])
 		}
 	default:
-		return value.Index(i)
+		// Two keys of a map can decode to one. The JSON of a list then meets another list.
+		if i < value.Len() {
+			return value.Index(i)
+		}
 	}
 	return none
 }

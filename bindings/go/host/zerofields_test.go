@@ -6,6 +6,7 @@ import (
 	"math/big"
 	"math/rand/v2"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 )
@@ -130,4 +131,41 @@ func TestACommandWithoutItsZeroFieldsDecodesAsWithThem(t *testing.T) {
 func TestZeroFieldsAreLeftOutAtEveryDepth(t *testing.T) {
 	data, err := encodeCommand(commandJSON{}, map[int][]*newerDeposit{1: {{Currency: "EUR"}, nil}})
 	returns(t, `{"1":[{"Currency":"EUR"},null]}`)(string(data), err)
+}
+
+func TestKeysThatDecodeToOneAreRefusedWithTheirPath(t *testing.T) {
+	t.Parallel()
+	_, ofLists := encodeCommand(commandJSON{}, map[string][]deposit{"\xff": {{}}, "\ufffd": {}})
+	_, ofPointers := encodeCommand(commandJSON{}, map[string]*deposit{"\xff": {}, "\ufffd": nil})
+	for _, err := range []error{ofLists, ofPointers} {
+		if err == nil || !strings.HasPrefix(err.Error(), `command["`) {
+			t.Error(err)
+		}
+	}
+}
+
+// With one scan for each level, a chain takes a hundred times as long as with its zero fields.
+func TestADeepCommandIsScannedOnce(t *testing.T) {
+	type link struct {
+		Text string
+		Next *link
+	}
+	var chain *link
+	for range 4000 {
+		chain = &link{strings.Repeat("x", 100), chain}
+	}
+	quickest := func(codec Codec) time.Duration {
+		least := time.Hour
+		for range 5 {
+			began := time.Now()
+			if _, err := encodeCommand(codec, chain); err != nil {
+				t.Fatal(err)
+			}
+			least = min(least, time.Since(began))
+		}
+		return least
+	}
+	if with, without := quickest(strictJSON{}), quickest(commandJSON{}); without > 20*with {
+		t.Errorf("%v with zero fields, %v without", with, without)
+	}
 }
