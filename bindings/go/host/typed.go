@@ -3,7 +3,6 @@ package host
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 
@@ -86,26 +85,20 @@ func (g *TypedGroup[M, C, R]) ProposeAsync(ctx context.Context, command C) *Pend
 
 // ProposeOnce is [Group.ProposeOnce] with the program's types.
 func (g *TypedGroup[M, C, R]) ProposeOnce(ctx context.Context, id string, command C) (R, error) {
-	result, err := wait(ctx, g.host, func() *Pending[R] {
-		return g.ProposeOnceAsync(ctx, id, command)
-	})
-	_, isJSON := g.values.commands.(commandJSON)
-	if !isJSON || !errors.Is(err, ErrRequestIDReused) {
-		return result, err
-	}
-	// A member with an earlier release may have sent the same command with its zero fields.
-	earlier := &values[C, R]{g.values.codec, g.values.codec}
-	return wait(ctx, g.host, func() *Pending[R] {
-		return earlier.send(command, func(data []byte) *capi.Call {
-			return g.group.ProposeOnce(ctx, id, data)
-		})
-	})
+	return wait(ctx, g.host, func() *Pending[R] { return g.ProposeOnceAsync(ctx, id, command) })
 }
 
 // ProposeOnceAsync is [TypedGroup.ProposeOnce] without waiting.
 func (g *TypedGroup[M, C, R]) ProposeOnceAsync(ctx context.Context, id string,
 	command C) *Pending[R] {
 	return g.values.send(command, func(data []byte) *capi.Call {
+		if _, isJSON := g.values.commands.(commandJSON); isJSON {
+			// A member with an earlier release may have sent the same command with its zero fields.
+			earlier, err := g.values.codec.Marshal(&command)
+			if err == nil && !bytes.Equal(earlier, data) {
+				return g.group.ProposeOnceInEitherForm(ctx, id, data, earlier)
+			}
+		}
 		return g.group.ProposeOnce(ctx, id, data)
 	})
 }

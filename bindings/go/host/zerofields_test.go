@@ -1,6 +1,7 @@
 package host
 
 import (
+	"context"
 	"encoding/json"
 	"math"
 	"math/big"
@@ -36,6 +37,13 @@ func TestARequestThatWasSentWithItsZeroFieldsCanBeRepeated(t *testing.T) {
 	answer, err := group.Group.ProposeOnce(t.Context(), "id", []byte(`{"Account":"","Amount":1}`))
 	returns(t, "1")(string(answer), err)
 	returns(t, 1.0)(group.ProposeOnce(t.Context(), "id", deposit{Amount: 1}))
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	pending := group.ProposeOnceAsync(ctx, "id", deposit{Amount: 1})
+	cancel()
+	returns(t, 1.0)(pending.Wait(t.Context()))
+	_, err = group.ProposeOnce(ctx, "new", deposit{Amount: 1})
+	fails(t, err, ErrNotAccepted, "")
+	returns(t, 2.0)(group.ProposeOnce(t.Context(), "new", deposit{Amount: 1}))
 	_, err = group.ProposeOnce(t.Context(), "id", deposit{Amount: 2})
 	fails(t, err, ErrRequestIDReused, "")
 }

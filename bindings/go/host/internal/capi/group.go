@@ -187,10 +187,47 @@ func (g *Group) Propose(ctx context.Context, command []byte) *Call {
 
 // ProposeOnce replicates a command once for its request id.
 func (g *Group) ProposeOnce(ctx context.Context, id string, command []byte) *Call {
-	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
+	return g.proposeOnce(ctx, id, command, nil)
+}
+
+func (g *Group) proposeOnce(ctx context.Context, id string, command []byte,
+	then func(*Answer)) *Call {
+	return g.host.start(ctx, then, g.ifOpen(func(slot *C.rh_slot) C.int32_t {
 		return C.rh_propose_once(g.pointer, (*C.uint8_t)(unsafe.StringData(id)), C.size_t(len(id)),
 			bytes(command), C.size_t(len(command)), milliseconds(ctx), slot)
+	}))
+}
+
+// ProposeOnceInEitherForm is ProposeOnce. If the id had other bytes, it tries those of other.
+func (g *Group) ProposeOnceInEitherForm(ctx context.Context, id string, command,
+	other []byte) *Call {
+	both := &Call{}
+	repeat := func() {
+		// Only the deadline of a context ends a call that has begun.
+		later := context.WithoutCancel(ctx)
+		if deadline, ok := ctx.Deadline(); ok {
+			var cancel func()
+			later, cancel = context.WithDeadline(later, deadline)
+			defer cancel()
+		}
+		second := g.ProposeOnce(later, id, other)
+		<-second.Done()
+		both.answer = second.answer
+		both.finish()
+	}
+	first := g.proposeOnce(ctx, id, command, func(answer *Answer) {
+		failed, ok := answer.Err.(*Error)
+		if ok && failed.Status == StatusMisuse && failed.Detail == DetailRequestIDReused {
+			go repeat()
+			return
+		}
+		both.answer = *answer
+		both.finish()
 	})
+	if hasBegun := first.onAnswer != nil; !hasBegun {
+		return first
+	}
+	return both
 }
 
 // Locality has the fields of rh_locality.
