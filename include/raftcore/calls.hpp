@@ -4,6 +4,7 @@
 
 #include <raftcore/state_machine.hpp>
 
+#include <cstddef>
 #include <future>
 #include <type_traits>
 
@@ -39,8 +40,10 @@ void call_answer(void *it, const raftcore_answer *got, V... value) noexcept
 {
     using receiver = std::function<void(result<T>)>;
     const std::unique_ptr<receiver> receive(static_cast<receiver *>(it));
+    // The answer of an older library ends before the detail.
+    const bool has_detail = got->struct_size > offsetof(raftcore_answer, detail);
     if (got->status != RAFTCORE_OK)
-        deliver<T>(*receive, error(got->status, got->message, got->detail));
+        deliver<T>(*receive, error(got->status, got->message, has_detail ? got->detail : 0));
     else if constexpr (std::is_same_v<T, std::string>)
         deliver<T>(*receive, std::string(text(got->data)));
     else
