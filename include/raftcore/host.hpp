@@ -10,33 +10,14 @@
 
 namespace raftcore {
 
-/// Something that an operator should know. It owns its text and its lists, so a copy can be kept.
-struct event : raftcore_event {
-    event() noexcept : raftcore_event() {}
-    event(const raftcore_event &raw) : raftcore_event(raw)
-    {
-        const auto own = std::make_shared<contents>();
-        if (text != nullptr) text = own->text.assign(text).c_str();
-        own->hosts.assign(hosts.items, hosts.items + hosts.count);
-        own->learners.assign(learners.items, learners.items + learners.count);
-        hosts.items = own->hosts.data();
-        learners.items = own->learners.data();
-        contents_ = own;
-    }
-
-private:
-    struct contents {
-        std::string text;
-        std::vector<uint64_t> hosts, learners;
-    };
-    std::shared_ptr<const contents> contents_;
-};
+/// Something that an operator should know; valid during the call.
+using event = raftcore_event;
 /// Receives events, on a thread of the host. An exception that leaves it is written to standard
 /// error.
 using event_function = std::function<void(const event &)>;
 
 namespace detail {
-inline void call_event(void *it, const raftcore_event *happened) noexcept
+inline void call_event(void *it, const event *happened) noexcept
 {
     notify("on_event", [=] { (*static_cast<event_function *>(it))(*happened); });
 }
@@ -166,12 +147,6 @@ public:
         result<group> opened = detail::make<raftcore_group_open, group>(raw(), id, &table);
         if (opened) detail::claim(*machine, id);
         return opened;
-    }
-    /// The same, and warns on standard error of a function of Machine that overrides none.
-    template <class Machine> result<group> open_group(uint64_t id, std::shared_ptr<Machine> machine)
-    {
-        detail::check_functions<Machine>();
-        return open_group(id, std::shared_ptr<state_machine>(std::move(machine)));
     }
 
     /// Opens many groups, all or none, and returns them in the same order. They share their syncs.

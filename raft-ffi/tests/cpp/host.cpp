@@ -460,7 +460,7 @@ static void a_simulation_reports_a_field_that_restore_changes()
     CHECK(simulation.report().value().text().find("restores=1") != std::string_view::npos);
 }
 
-static void a_long_reason_arrives_whole_and_an_event_can_be_kept(const temporary &root)
+static void a_long_reason_arrives_whole(const temporary &root)
 {
     struct talkative : list {
         applied apply(std::string_view command, raftcore::position) override
@@ -469,19 +469,20 @@ static void a_long_reason_arrives_whole_and_an_event_can_be_kept(const temporary
         }
     };
     const std::string reason = std::string(900, 'x') + " and the cure";
-    std::promise<raftcore::event> stopped;
+    std::promise<std::string> stopped;
     raftcore::host_options options = alone();
     options.on_event = [&](const raftcore::event &it) {
-        if (it.kind == RAFTCORE_EVENT_STOPPED) stopped.set_value(it);
+        if (it.kind == RAFTCORE_EVENT_STOPPED) stopped.set_value(it.text);
     };
     host all = host::open(root / "long", options).value();
     group jobs = all.open_group(1, std::make_shared<talkative>()).value();
-    const auto has_reason = [&](const char *text) { return std::strstr(text, reason.c_str()); };
+    const auto has_reason = [&](const char *text) {
+        return std::strstr(text, reason.c_str()) != nullptr;
+    };
     CHECK(has_reason(jobs.propose_async(reason).get().error().message()));
     CHECK(has_reason(jobs.propose("later").error().message()));
-    const raftcore::event kept = stopped.get_future().get();
+    CHECK(has_reason(stopped.get_future().get().c_str()));
     OK(all.close());
-    CHECK(has_reason(kept.text));
 }
 
 /// Returns what `act` writes to standard error.
@@ -519,10 +520,17 @@ static void a_state_machine_with_a_mistake_gets_a_warning(const temporary &root)
     const auto machine = std::make_shared<list>();
     CHECK(opening(0, machine).empty() && opening(1, machine).empty());
     CHECK(opening(2, machine).find("make a new state machine") != std::string::npos);
-    const std::string said = opening(3, std::make_shared<mistaken>());
+    const std::string said = warnings_of([] {
+        const auto make = [](uint64_t) { return std::make_shared<mistaken>(); };
+        raftcore::simulation<mistaken>::create({/* seed */ 7}, make).ignore();
+    });
     CHECK(said.find("machine_version is ignored") != std::string::npos);
     CHECK(said.find("persist is never called: override is_durable") != std::string::npos);
 }
+
+// Released programs may rely on these.
+static_assert(std::is_same_v<raftcore::event, raftcore_event>);
+static_assert(std::is_member_function_pointer_v<decltype(&host::open_group)>);
 
 static void the_longest_wait_for_a_stop_signal_lasts_until_the_signal()
 {
@@ -571,7 +579,7 @@ int main()
     a_refused_close_keeps_the_host(root);
     a_backup_becomes_a_new_cluster_unless_a_stream_fails(root);
     the_failed_command_of_a_batch_is_named(root);
-    a_long_reason_arrives_whole_and_an_event_can_be_kept(root);
+    a_long_reason_arrives_whole(root);
     a_state_machine_with_a_mistake_gets_a_warning(root);
     the_longest_wait_for_a_stop_signal_lasts_until_the_signal();
 #ifndef RAFTCORE_NO_EXCEPTIONS
