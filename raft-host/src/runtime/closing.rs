@@ -102,6 +102,10 @@ impl Link {
         let thread = duty.builder().spawn(move || {
             enter_host_thread();
             work(&link);
+        });
+        let thread = thread.map_err(|error| {
+            let cure = "allow more threads and memory, or lower the stack size (`ulimit -s`)";
+            io::Error::new(error.kind(), format!("{error}: {cure}"))
         })?;
         lock(&self.threads.running).push((duty, thread));
         Ok(())
