@@ -122,7 +122,12 @@ class FolderError(StorageError):
 
 
 class UsageError(RaftError):
-    """The call was wrong: a bug in the calling program."""
+    """The call was wrong: a bug in the calling program.
+
+    `is_request_id_reused` says that the id of `propose_once` was used for another command.
+    """
+
+    is_request_id_reused: bool = False
 
 
 class ReadyOrderError(UsageError):
@@ -139,10 +144,6 @@ class ClosedError(UsageError):
 
 class ForkedError(UsageError):
     """The node was made before a fork and belongs to the parent process."""
-
-
-class RequestIdReused(UsageError):
-    """The request id of `propose_once` was used for another command. This one was not applied."""
 
 
 class FaultedError(RaftError):

@@ -61,14 +61,15 @@ def test_a_request_is_the_same_whatever_the_order_of_its_set(host):
     assert group.propose_once("id", one) == group.propose_once(b"id", other) == 1
 
 
-def test_a_request_id_with_another_command_raises_a_subclass_of_usage_error(host):
+def test_a_request_id_with_another_command_raises_a_usage_error_that_says_so(host):
     group = host.group(Jobs())
     group.propose_once("id", "a")
     with pytest.raises(raft.UsageError) as reused:
         group.propose_once("id", "b")
     with pytest.raises(raft.UsageError) as empty:
         group.propose_once("", "b")
-    assert (reused.type, empty.type) == (raft.RequestIdReused, raft.UsageError)
+    assert reused.type is empty.type is raft.UsageError
+    assert reused.value.is_request_id_reused and not empty.value.is_request_id_reused
 
 
 class Alarm(raft.ReplicatedObject):

@@ -119,7 +119,9 @@ pub(super) fn raise(py: Python<'_>, error: &Error, shared: Option<&Shared>) -> P
                 .map_or_else(|error| error, |reason| exception(py, "Rejected", (reason,)));
         }
         ErrorKind::Misuse if error.detail == Some(ErrorDetail::RequestIdReused) => {
-            return exception(py, "RequestIdReused", (text,));
+            // It is no subclass, because released programs compare the type of an error.
+            let raised = exception(py, "UsageError", (text,));
+            return raised.value(py).setattr("is_request_id_reused", true).err().unwrap_or(raised);
         }
         ErrorKind::Misuse => return exception(py, "UsageError", (text,)),
         ErrorKind::NotAccepted => "NotAccepted",

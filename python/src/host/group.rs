@@ -83,9 +83,9 @@ impl Group {
     }
 
     /// Replicates a command exactly once for an id of 1 to 128 bytes that the client chose. A
-    /// repetition on any member within `request_window` returns the first result. Raises
-    /// RequestIdReused, a UsageError, for the same id with another command, and NotAccepted while
-    /// the table of ids is full.
+    /// repetition on any member within `request_window` returns the first result. Raises UsageError
+    /// with `is_request_id_reused` for the same id with another command, and NotAccepted while the
+    /// table of ids is full.
     #[pyo3(signature = (request_id, command, *, timeout=None))]
     fn propose_once(
         &self,

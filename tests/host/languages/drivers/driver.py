@@ -17,7 +17,6 @@ KINDS: dict[type[Exception], str] = {
     raftcore.StoppedError: "cannot_continue",
     raftcore.Rejected: "rejected",
     raftcore.UsageError: "misuse",
-    raftcore.RequestIdReused: "misuse request_id_reused",
 }
 
 
@@ -236,7 +235,8 @@ async def main() -> None:
         try:
             answer = f"ok {await slots[int(slot)].run(call, int(timeout), words)}"
         except tuple(KINDS) as error:
-            answer = f"{KINDS[type(error)]} {error}"
+            is_reused = isinstance(error, raftcore.UsageError) and error.is_request_id_reused
+            answer = f"{KINDS[type(error)]}{' request_id_reused' if is_reused else ''} {error}"
         print(answer.replace("\n", " "), flush=True)
 
 
