@@ -6,10 +6,12 @@ import copy
 import reprlib
 import struct
 from collections import defaultdict, deque
+from collections.abc import Callable
 from datetime import datetime, time
 from decimal import Decimal
 from enum import Enum
 from functools import cached_property
+from types import FunctionType
 from typing import Any
 
 from ._parts import (
@@ -24,6 +26,19 @@ from ._parts import (
 )
 
 _COLLECTIONS = (*_CONTAINERS, deque)
+
+# The state that matters, of classes that do not tell `copy.copy`. By module and name.
+_STATES: dict[str, Callable[[Any], object]] = {
+    **dict.fromkeys(("_thread.lock", "_thread.RLock", "_thread._local"), lambda _: None),
+    **{f"multiprocessing.synchronize.{it}": lambda _: None for it in ("Lock", "RLock")},
+    **dict.fromkeys(("_hashlib.HASH", "_hashlib.HMAC"), lambda it: (it.name, it.digest())),
+    "_queue.SimpleQueue": lambda it: it.empty() or id(it),
+    "_struct.Struct": lambda it: it.format,
+    "itertools.count": repr,
+    "functools._lru_cache_wrapper": lambda it: it.__wrapped__,
+    "logging.Logger": lambda it: it.name,
+    "weakref.ReferenceType": lambda it: it(),
+}
 
 #: The path to a part, and what is there before and after.
 _Difference = tuple[str, object, object] | None
@@ -155,12 +170,9 @@ class _Equality:
         return before is after or (before == after) is True or bool(self._same_state(before, after))
 
     def _same_state(self, before: Any, after: Any) -> bool | None:
-        """Compare what `copy.copy` would copy. None: the class does not tell."""
+        """Compare the states of two objects. None: the class does not tell."""
         try:
-            old, new = (
-                [list(it) if hasattr(it, "__next__") else it for it in value.__reduce_ex__(4)]
-                for value in (before, after)
-            )
+            old, new = _state(before), _state(after)
         except TypeError:
             return None
         return self.difference(old, new) is None
@@ -174,7 +186,6 @@ class _Identity(_Equality):
         self._keeps_sharing, self._has_only_fields = keeps_sharing, has_only_fields
         self._copies: dict[int, int] = {}
         self._originals: dict[int, int] = {}
-        self._is_outside_of_fields = has_only_fields
 
     def _of_compound(self, before: Any, after: Any) -> _Difference:
         kind, here = before.__class__, ("", before, after)
@@ -200,18 +211,14 @@ class _Identity(_Equality):
         old, new = other_attributes(before, fields), other_attributes(after, fields)
         if self._has_only_fields or not (old or new):
             return None
-        was_outside, self._is_outside_of_fields = self._is_outside_of_fields, True
-        try:
-            for name in old | new:
-                is_cache = isinstance(getattr(before.__class__, name, None), cached_property)
-                if is_cache and name not in old:
-                    continue
-                other = getattr(after, name) if is_cache else new.get(name, _MISSING)
-                if found := self.difference(old.get(name, _MISSING), other):
-                    return _below(f".{name}", found)
-            return None
-        finally:
-            self._is_outside_of_fields = was_outside
+        for name in old | new:
+            is_cache = isinstance(getattr(before.__class__, name, None), cached_property)
+            if is_cache and name not in old:
+                continue
+            other = getattr(after, name) if is_cache else new.get(name, _MISSING)
+            if found := self.difference(old.get(name, _MISSING), other):
+                return _below(f".{name}", found)
+        return None
 
     def _may_become(self, before: Any, after: Any) -> bool:
         return False
@@ -237,8 +244,23 @@ class _Identity(_Equality):
             return True
         if (is_same := self._same_state(before, after)) is not None:
             return is_same
-        # A lock or a function that `__post_init__` makes has no state to compare.
-        return self._is_outside_of_fields or (before == after) is True
+        # With only fields, both are new, so nothing has changed a state that cannot be seen.
+        return self._has_only_fields or (before == after) is True
+
+
+def _state(value: Any) -> object:
+    """Return what decides how an object behaves, or raise TypeError."""
+    kind = value.__class__
+    if known := _STATES.get(f"{kind.__module__}.{kind.__name__}"):
+        return known(value)
+    if kind is FunctionType:
+        cells = [cell.cell_contents for cell in value.__closure__ or ()]
+        return id(value.__code__), cells, value.__defaults__, value.__kwdefaults__, value.__dict__
+    # This is what `copy.copy` would copy. The items of a container come as iterators.
+    copied = value.__reduce_ex__(4)
+    if isinstance(copied, str):
+        return copied
+    return copied[:3], [list(it or ()) for it in copied[3:5]]
 
 
 class _Copy:
@@ -248,12 +270,5 @@ class _Copy:
 
 def _is_same_factory(before: Any, after: Any) -> bool:
     old, new = before.default_factory, after.default_factory
-    if old is new or isinstance(new, Constant):
-        # The exact form has made it from the result of the original.
-        return True
-    if hasattr(old, "__code__") and old.__code__ is getattr(new, "__code__", None):
-        cells = [[cell.cell_contents for cell in it.__closure__ or ()] for it in (old, new)]
-        return is_identical([cells[0], old.__defaults__], [cells[1], new.__defaults__])
-    return (
-        old.__class__ is new.__class__ and not hasattr(old, "__code__") and is_identical(old, new)
-    )
+    # The exact form has made a Constant from the result of the original.
+    return isinstance(new, Constant) or is_identical(old, new)

@@ -1,15 +1,22 @@
 """A typed value comes back identical in type and behaviour, or is refused."""
 
 import enum
+import hashlib
 import io
+import itertools
+import logging
 import pickle
+import queue
 import random
+import re
+import struct
 import threading
+import weakref
 from collections import Counter, OrderedDict, defaultdict, deque
 from dataclasses import dataclass, make_dataclass
 from datetime import UTC, date, datetime, time, timedelta, timezone
 from decimal import Decimal
-from functools import cached_property
+from functools import cached_property, lru_cache
 from ipaddress import IPv4Address
 from pathlib import Path
 from typing import Any, NamedTuple, NewType, TypedDict
@@ -311,3 +318,57 @@ def test_plain_values_come_back_identical_and_their_subclasses_are_refused():
     for odd in (Text("a"), OrderedDict(), Counter(), defaultdict(int), deque(), bytearray()):
         with pytest.raises(TypeError, match=r"value\[0\]: .* is not a plain type"):
             _encode_state([odd])
+
+
+def with_attribute(make):
+    def hook(self):
+        self.tool = make(self)
+
+    kind = make_dataclass("Desk", [("number", int, 1)], namespace={"__post_init__": hook})
+    return kind(), MsgspecCodec(kind)
+
+
+def counting(_):
+    numbers = [0]
+    return lambda: numbers.append(len(numbers))
+
+
+@pytest.mark.parametrize(
+    ("make", "use"),
+    [
+        (lambda _: itertools.count(1), next),
+        (lambda _: itertools.cycle("abc"), next),
+        (lambda _: (it for it in "abc"), next),
+        (lambda _: hashlib.sha256(), lambda it: it.update(b"a")),
+        (lambda _: queue.SimpleQueue(), lambda it: it.put(1)),
+        (lambda _: [threading.Lock(), itertools.count()], lambda it: next(it[1])),
+        (counting, lambda it: it()),
+    ],
+)
+def test_an_attribute_whose_state_would_begin_again_is_refused(make, use):
+    state, codec = with_attribute(make)
+    use(state.tool)
+    with pytest.raises(TypeError, match=r"at `\$.tool"):
+        restored(state, codec)
+    with pytest.raises(TypeError, match=r"at `\$.tool"):
+        codec._encode_checked(state, True)
+
+
+@pytest.mark.parametrize(
+    "make",
+    [
+        *(lambda _: threading.RLock(), lambda _: threading.Condition(), lambda _: queue.Queue()),
+        *(lambda _: logging.getLogger("desk"), lambda _: re.compile("a+"), lambda _: len),
+        *(lambda it: lambda: it.number, lambda it: it.__eq__, weakref.ref),
+        *(
+            lambda _: itertools.count(),
+            lambda _: hashlib.sha256(b"a"),
+            lambda _: struct.Struct("i"),
+        ),
+        *(lambda _: threading.local(), lambda _: queue.SimpleQueue()),
+        *(lambda _: logging.Logger("own"), lambda it: lru_cache(lambda: it.number)),
+    ],
+)
+def test_an_attribute_without_a_state_of_its_own_is_made_again(make):
+    state, codec = with_attribute(make)
+    assert type(restored(state, codec).tool) is type(state.tool)
