@@ -137,6 +137,11 @@ class _Equality:
         return None if len(before) == len(after) else here
 
     def _of_records(self, before: Any, after: Any, fields: dict[str, Any]) -> _Difference:
+        kind = before.__class__
+        for name in fields.keys() - kind.model_fields.keys() if is_model(kind) else ():
+            # A model lists its filled caches with its fields.
+            if isinstance(getattr(kind, name, None), cached_property):
+                getattr(after, name)
         others = _attributes(after) or {}
         for name, one in fields.items():
             if found := self.difference(one, others.get(name, _MISSING)):

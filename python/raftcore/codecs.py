@@ -13,7 +13,7 @@ from ._same import check_equal, check_identical, is_identical
 from ._typed import annotated, exact
 from ._typed.classes import Classes
 from ._typed.records import Record
-from ._typed.unvalidated import from_plain_unvalidated
+from ._typed.unvalidated import accepted
 
 __all__ = ["MsgspecCodec"]
 
@@ -86,9 +86,7 @@ class MsgspecCodec(Codec):
                 raise
             start = [_ONLY_EXACT, None, {}]
         try:
-            nodes = exact.write(
-                value, self._classes, keeps_sharing=not is_command, has_secrets=start[0] == name
-            )
+            nodes = exact.write(value, self._classes, keeps_sharing=not is_command)
             return [*start, None, nodes]
         except Exception:
             # The program's own validators may be able to make what the codec cannot.
@@ -110,7 +108,7 @@ class MsgspecCodec(Codec):
         if nodes is not None:
             return exact.read(nodes, self._classes)
         kind, whole = self._classes.named(name), annotated.merged(fields, defaults)
-        value = _accepted(kind, whole)
+        value = accepted(kind, whole)
         kept = annotated.to_plain(value)
         if kept != whole:
             counts = annotated.count_paths(kept)
@@ -120,9 +118,9 @@ class MsgspecCodec(Codec):
                 raise TypeError(f"the class {name} of this program has no field `${path}`")
             if missing := counts - annotated.count_paths(whole):
                 annotated.check_missing(value, kept, missing)
-                exact.check_repeatable(value, _accepted(kind, whole))
+                exact.check_repeatable(value, accepted(kind, whole))
         elif self._classes.has_hidden_defaults:
-            exact.check_repeatable(value, _accepted(kind, whole))
+            exact.check_repeatable(value, accepted(kind, whole))
         annotated.mark_unset(value, unset or {})
         return value
 
@@ -137,13 +135,3 @@ class MsgspecCodec(Codec):
                 return annotated.from_plain(value.__class__, annotated.to_plain(value))
             return value
         return super()._as_digested(value)
-
-
-def _accepted(kind: type, fields: Any) -> Any:
-    """Read an annotated form, which the validators have accepted when it was stored."""
-    try:
-        return annotated.from_plain(kind, fields)
-    except Exception:
-        with suppress(Exception):
-            return from_plain_unvalidated(kind, fields)
-        raise

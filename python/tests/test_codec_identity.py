@@ -19,7 +19,7 @@ from decimal import Decimal
 from functools import cached_property, lru_cache
 from ipaddress import IPv4Address
 from pathlib import Path
-from typing import Any, NamedTuple, NewType, TypedDict
+from typing import Annotated, Any, NamedTuple, NewType, TypedDict
 from uuid import UUID
 
 import msgspec
@@ -372,3 +372,65 @@ def test_an_attribute_whose_state_would_begin_again_is_refused(make, use):
 def test_an_attribute_without_a_state_of_its_own_is_made_again(make):
     state, codec = with_attribute(make)
     assert type(restored(state, codec).tool) is type(state.tool)
+
+
+Scrambled = Annotated[
+    str,
+    pydantic.PlainSerializer(lambda it: "~" + it[::-1]),
+    pydantic.BeforeValidator(lambda it: it[:0:-1] if it[0] == "~" else it),
+]
+
+
+class Card(pydantic.BaseModel):
+    number: Scrambled
+    limit: float = 0
+    _copy: str = ""
+
+    def model_post_init(self, _):
+        self._copy = self.number
+
+    @cached_property
+    def label(self):
+        return self.number + "!"
+
+
+@pydantic.dataclasses.dataclass
+class Pin:
+    digits: Scrambled
+
+
+class Wallet(pydantic.BaseModel):
+    cards: list[Card]
+    pin: Pin
+
+
+class Sealed(pydantic.BaseModel):
+    text: str
+
+    @pydantic.model_serializer
+    def seal(self):
+        return self.text[::-1]
+
+    @pydantic.model_validator(mode="before")
+    @classmethod
+    def unseal(cls, data):
+        return {"text": data[::-1]} if isinstance(data, str) else data
+
+
+def test_what_a_serializer_scrambles_is_not_stored_in_clear_text():
+    codec, card = MsgspecCodec(Wallet, Sealed), Card(number="secret")
+    for value in (card, Wallet(cards=[card], pin=Pin("secret")), Sealed(text="secret")):
+        for is_command in (False, True):
+            plain = codec._encode_checked(value, is_command)
+            assert "secret" not in repr(plain)
+            assert observed(codec.decode(plain)) == observed(value)
+    assert card.label not in repr(codec.encode(card))
+    after = restored([card, Wallet(cards=[card], pin=Pin("secret"))], codec)
+    assert after[0] is after[1].cards[0]
+
+
+def test_what_a_serializer_redacts_is_refused():
+    redacted = Annotated[str, pydantic.PlainSerializer(lambda _: "***")]
+    kind = pydantic.create_model("User", password=redacted)
+    with pytest.raises(TypeError, match=r"at `\$.password`"):
+        restored(kind(password="secret"), MsgspecCodec(kind))

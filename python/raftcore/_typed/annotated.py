@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections import Counter, deque
 from collections.abc import Iterator
+from contextlib import suppress
 from typing import Any
 
 import msgspec
@@ -57,6 +58,27 @@ def decode_model(kind: Any, plain: Any) -> Any:
         return plain
     # Strict models take text for a datetime only from JSON.
     return kind.model_validate_json(msgspec.json.encode(plain), by_alias=False, by_name=True)
+
+
+def rewritten_fields(model: Any, plain: Any, record: Record) -> list[str]:
+    """Return the fields that the program's serializers have changed or left out in `plain`."""
+    from pydantic_core import to_jsonable_python  # noqa: PLC0415
+
+    def is_visible(name: str, part: Any) -> bool:
+        # Only the model around a dataclass of pydantic runs its serializers.
+        kinds = {it.__class__ for _, it in walk(part)}
+        if any(hasattr(it, "__pydantic_serializer__") and not is_model(it) for it in kinds):
+            return False
+        usual = to_jsonable_python(part, by_alias=False, round_trip=True, fallback=list)
+        return bool(usual == (plain if record.kind.__pydantic_root_model__ else plain[name]))
+
+    names: list[str] = []
+    for name, field in record.fields.items():
+        with suppress(Exception):
+            if field.is_default(part := getattr(model, name)) or is_visible(name, part):
+                continue
+        names.append(name)
+    return names
 
 
 def unset_fields(value: object) -> dict[str, list[str]]:

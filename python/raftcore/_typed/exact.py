@@ -3,6 +3,9 @@
 It is a list of nodes, and the first one is the value. A node is a list: its kind, then its items.
 An item is None, a bool, number, text or bytes, or a list with the number of another node. So
 objects can be shared, and a reader makes only the nodes that it needs.
+
+A serializer of the program may hide a field. Such a field is only stored as the serializer wrote
+it, so its model is the one thing that validators must read.
 """
 
 from __future__ import annotations
@@ -12,6 +15,7 @@ from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable
 from datetime import date, datetime, time, timedelta, timezone
 from decimal import Decimal
+from functools import cached_property
 from typing import Any
 from uuid import UUID, SafeUUID
 
@@ -19,10 +23,11 @@ import msgspec
 
 from .._parts import _SIMPLE, path_to
 from .._same import Constant, check_identical, is_identical
+from .annotated import rewritten_fields, to_plain
 from .classes import Classes
 from .defaults import PURE_CLASSES, is_constant
 from .records import Record, record_of
-from .unvalidated import adapter
+from .unvalidated import accepted, adapter
 
 _SEQUENCES: dict[str, Any] = {it.__name__: it for it in (list, tuple, set, frozenset, deque)}
 _MAPPINGS: dict[str, Any] = {it.__name__: it for it in (dict, OrderedDict, Counter, defaultdict)}
@@ -79,15 +84,9 @@ class NoExactForm(TypeError):
     """A part of a value cannot be stored."""
 
 
-def write(
-    value: object, classes: Classes, *, keeps_sharing: bool, has_secrets: bool = False
-) -> list[Any]:
-    """Return the exact form of a value, or raise an exception with the path and the cure.
-
-    `has_secrets` says that the program's own serializers reveal the secrets of its models.
-    """
+def write(value: object, classes: Classes, *, keeps_sharing: bool) -> list[Any]:
+    """Return the exact form of a value, or raise an exception with the path and the cure."""
     writer = _Writer(value, classes, keeps_sharing)
-    writer.has_secrets = has_secrets
     writer.item(value)
     if writer.needs_check:
         again = read(writer.nodes, classes)
@@ -121,7 +120,6 @@ class _Writer:
         self.nodes: list[Any] = []
         #: Whether reading runs code that may give another value.
         self.needs_check = False
-        self.has_secrets = False
         self._whole, self._classes, self._keeps_sharing = whole, classes, keeps_sharing
         # By `id`. The value is kept, so that no other gets its id.
         self._numbers: dict[int, tuple[int, object]] = {}
@@ -156,8 +154,6 @@ class _Writer:
         for stored, leaf in self._classes.leaves.items():
             if isinstance(value, leaf):
                 self.needs_check = True
-                if self.has_secrets and (reveal := getattr(value, "get_secret_value", None)):
-                    return ["secret", stored, self.item(reveal())]
                 return ["pydantic", stored, adapter(leaf).dump_json(value)]
         raise self._refusal(f"{kind.__qualname__} is not supported", value)
 
@@ -185,13 +181,21 @@ class _Writer:
     def _record(self, value: Any, record: Record) -> list[Any]:
         fields: dict[str, Any] = {}
         defaults: dict[str, Any] = {}
+        plain = to_plain(value) if record.has_serializer else None
+        hidden = rewritten_fields(value, plain, record) if record.has_serializer else []
         for name, field in record.fields.items():
-            part = getattr(value, name)
-            (defaults if field.is_default(part) else fields)[name] = self.item(part)
+            if name not in hidden:
+                part = getattr(value, name)
+                (defaults if field.is_default(part) else fields)[name] = self.item(part)
+        # What the validators make again may contain a hidden field.
+        remade = record.others(accepted(record.kind, plain)) if hidden else {}
         others: dict[str, Any] = {}
         # The attributes of `__post_init__` that need no call of it. None: it must be called.
         derived: list[str] | None = sorted(record.assigned_by_hook)
         for name, part in record.others(value).items():
+            is_cache = hidden and isinstance(getattr(record.kind, name, None), cached_property)
+            if is_cache or (name in remade and is_identical(part, remade[name])):
+                continue
             count = len(self.nodes)
             try:
                 others[name] = self.item(part)
@@ -201,8 +205,11 @@ class _Writer:
                 derived, self.needs_check = None, True
         if not record.is_model:
             return [fields, defaults, others, derived]
-        extra = self.item(value.__pydantic_extra__)
-        return [fields, defaults, others, derived, sorted(value.model_fields_set), extra]
+        node = [fields, defaults, others, derived, sorted(value.model_fields_set)]
+        if not hidden:
+            return [*node, self.item(value.__pydantic_extra__)]
+        self.needs_check = True
+        return [*node, None, hidden, plain]
 
 
 def _copies(value: object) -> list[object]:
@@ -232,8 +239,6 @@ class _Reader:
             return _LEAVES[kind][1](*map(self.item, items))
         if kind == "enum":
             return self._classes.named(items[0])(self.item(items[1]))
-        if kind == "secret" and items[0] in self._classes.leaves:
-            return self._classes.leaves[items[0]](self.item(items[1]))
         if kind == "pydantic" and items[0] in self._classes.leaves:
             return adapter(self._classes.leaves[items[0]]).validate_json(items[1])
         parts = map(self.item, items[1:])
@@ -260,23 +265,28 @@ class _Reader:
 
     def _record(self, number: int, name: str, *items: Any) -> Any:
         fields, defaults, others, derived = items[:4]
+        hidden, plain = items[6:] or ((), None)
         record = record_of(self._classes.named(name))
         if record is None:
             raise TypeError(f"the class {name} of this program has no fields")
-        if unknown := fields.keys() - record.fields.keys():
+        if unknown := {*fields, *hidden} - record.fields.keys():
             raise TypeError(f"the class {name} of this program has no field `{min(unknown)}`")
-        value = None
-        if not record.is_tuple:
+        value: Any = None
+        if hidden:
+            value = self._made[number] = accepted(record.kind, plain)
+            value.model_fields_set.clear()
+        elif not record.is_tuple:
             value = self._made[number] = record.blank()
         known = fields | {key: it for key, it in defaults.items() if key in record.fields}
         stored = {key: self.item(it) for key, it in known.items()}
+        stored |= {key: getattr(value, key) for key in hidden}
         self.has_defaults |= len(stored) < len(record.fields)
         if value is None:
             return record.new_tuple(stored)
         record.assign(value, record.completed(stored))
-        attributes = {key: self.item(it) for key, it in others.items()}
+        attributes = record.others(value) | {key: self.item(it) for key, it in others.items()}
         if record.is_model:
-            self._complete_model(value, record, attributes, *items[4:])
+            self._complete_model(value, record, attributes, *items[4:6])
         record.assign(value, attributes)
         if derived is None or not record.assigned_by_hook.issubset(derived):
             record.run_hook(value)

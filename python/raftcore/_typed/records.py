@@ -61,6 +61,8 @@ class Record:
         #: The fields that a reader may take from its own defaults: the same in every process.
         self.literals = {it.name for it in self.constants}
         self.literals -= computed_defaults(kind) if self.literals else frozenset[str]()
+        #: Whether the program's code decides how a part of this model is written.
+        self.has_serializer = self.is_model and _has_serializer(kind.__pydantic_core_schema__)
         self.hook: Any = getattr(kind, "__post_init__", None)
         config = kind.__struct_config__ if self.is_struct else None
         #: Whether decoding by annotations runs the program's code, or fails at a new field.
@@ -186,6 +188,19 @@ def _has_code_or_rules(schema: Any) -> bool:
     if schema.get("extra_fields_behavior", "ignore") != "ignore":
         return True
     return any(_has_code_or_rules(part) for key, part in schema.items() if key != "metadata")
+
+
+def _has_serializer(schema: Any) -> bool:
+    if schema.__class__ in (list, tuple):
+        return any(map(_has_serializer, schema))
+    if schema.__class__ is not dict:
+        return False
+    own = schema.get("serialization")
+    function = own.get("function") if own.__class__ is dict else None
+    module = getattr(function, "__module__", None) or ""
+    if function and module.partition(".")[0] != "pydantic":
+        return True
+    return any(_has_serializer(part) for key, part in schema.items() if key != "metadata")
 
 
 @per_type

@@ -27,7 +27,17 @@ _WITHOUT_CLOCK = {
 }
 
 
-def from_plain_unvalidated(kind: type, plain: Any) -> Any:
+def accepted(kind: type, plain: Any) -> Any:
+    """Read an annotated form, which the validators have accepted when it was stored."""
+    try:
+        return from_plain(kind, plain)
+    except Exception:
+        with suppress(Exception):
+            return _unvalidated(kind, plain)
+        raise
+
+
+def _unvalidated(kind: type, plain: Any) -> Any:
     """Make a value, and raise an exception unless it is written as `plain` again."""
     value = _value(kind, plain, from_plain)
     # A validator may also reverse what a serializer has done.
