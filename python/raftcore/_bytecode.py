@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+import ast
 import dis
+import inspect
+import textwrap
+from contextlib import suppress
 from itertools import pairwise
 from types import CodeType, MethodType
 
@@ -25,6 +29,12 @@ def names(function: object) -> tuple[str, ...]:
     return code.co_names if code else ()
 
 
+def assigned_by(function: object) -> frozenset[str]:
+    """Return the attributes that the body assigns."""
+    steps = dis.get_instructions(code) if (code := _code(function)) else ()
+    return frozenset(step.argval for step in steps if step.opname == "STORE_ATTR")
+
+
 def does_nothing(function: object) -> bool:
     """Whether the body names nothing, as with `pass` or `return None`."""
     code = _code(function)
@@ -39,6 +49,11 @@ def has_return(function: object) -> bool | None:
     """
     if (code := _code(function)) is None:
         return None
+    if does_nothing(function):
+        # `pass` and `return None` have the same instructions.
+        with suppress(OSError, SyntaxError):
+            nodes = ast.walk(ast.parse(textwrap.dedent(inspect.getsource(code))))
+            return any(isinstance(it, ast.Return | ast.Lambda) for it in nodes)
     instructions = list(dis.get_instructions(code))
     returning: list[dis.Instruction] = []
     for before, it in pairwise(instructions):

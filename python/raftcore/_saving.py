@@ -7,7 +7,9 @@ are also valid states. A snapshot is therefore refused only if the code cannot b
 from __future__ import annotations
 
 import contextlib
+import gc
 import io
+import sys
 from types import AsyncGeneratorType, CoroutineType, GeneratorType
 
 # typing takes longer to import than everything else here.
@@ -32,12 +34,12 @@ def saved_state(machine: StateMachine) -> Any:
     state = machine.save()
     if state is not None:
         return state
-    from ._bytecode import does_nothing, has_return, names, uses_argument  # noqa: PLC0415
+    from ._bytecode import has_return, names, uses_argument  # noqa: PLC0415
 
     name = type(machine).__qualname__
     if uses_argument(machine.restore) is False:
         return None
-    if has_return(machine.save) is False and not does_nothing(machine.save):
+    if has_return(machine.save) is False and not _is_stub_without_state(machine):
         raise TypeError(
             f"{name}.save returned None because it has no `return`, and `restore` needs the "
             "state: return the state, or write `return None` if there is none"
@@ -56,17 +58,38 @@ def saved_state(machine: StateMachine) -> Any:
     return None
 
 
+def _is_stub_without_state(machine: StateMachine) -> bool:
+    """Whether `save` does nothing, and all that `restore` assigns is None or empty."""
+    from ._bytecode import assigned_by, does_nothing  # noqa: PLC0415
+
+    values = (getattr(machine, name, None) for name in assigned_by(machine.restore))
+    is_empty = all(it is None or (hasattr(it, "__len__") and not len(it)) for it in values)
+    return is_empty and does_nothing(machine.save)
+
+
 def write_snapshot(write: Callable[[BinaryIO], object], native: _SnapshotOutput) -> None:
     """Lend a file to `save_to`, or to the function that `freeze` has returned."""
     raw = _Output(native)
     file = io.BufferedWriter(raw, _BUFFER_BYTES)
     try:
-        result = write(file)
+        result = write_and_flush(write, file)
         # What it has in its buffer goes out.
         file.close()
     finally:
         raw.close()
     check_written(write, result, is_empty=raw.is_empty)
+
+
+def write_and_flush(write: Callable[[BinaryIO], object], file: BinaryIO) -> object:
+    """Call `write`, and flush what it has kept around the file, such as a TextIOWrapper."""
+    references = sys.getrefcount(file)
+    result = write(file)
+    # The search is slow, so it is made only if something has kept the file.
+    if sys.getrefcount(file) > references and not file.closed:
+        for holder in gc.get_referrers(file):
+            if isinstance(holder, io.IOBase) and not holder.closed:
+                holder.flush()
+    return result
 
 
 def check_written(write: object, result: object, *, is_empty: bool) -> None:

@@ -117,6 +117,23 @@ def test_a_file_that_is_kept_after_restore_from_is_closed(host):
         machine.file.read(1)
 
 
+@pytest.mark.parametrize("size", [1, 10_000])
+def test_a_wrapper_that_is_kept_after_save_to_is_flushed(host, size):
+    class Text(Jobs):
+        def save_to(self, file):
+            self.text = io.TextIOWrapper(file)
+            self.text.writelines(self.jobs[0])
+
+        def restore_from(self, file):
+            self.jobs = [file.read().decode()]
+
+    group = host.group(Text())
+    group.propose("a" * size)
+    group.snapshot()
+    group.close()
+    assert host.group(Text()).read(lambda it: len(it.jobs[0])) == size
+
+
 def test_a_simulation_closes_the_file_that_it_lends():
     with Simulation(Keeper, replay=False) as simulation:
         simulation.group(1).propose("job")
@@ -147,6 +164,11 @@ class NoReturnUnderLock(Jobs):
             state = []
             for job in self.jobs:
                 state.append(job)
+
+
+class Stub(Jobs):
+    def save(self):
+        pass
 
 
 class ReturnsInsteadOfWriting(Jobs):
@@ -180,6 +202,7 @@ class FrozenIsAsync(Jobs):
 
 MISTAKES = {
     NoReturn: "NoReturn.save returned None because it has no `return`",
+    Stub: "Stub.save returned None because it has no `return`",
     NoReturnUnderLock: "has no `return`",
     ReturnsInsteadOfWriting: "save_to wrote nothing",
     WritesElsewhere: "save_to wrote nothing",
@@ -267,6 +290,16 @@ def test_a_state_that_is_none_or_empty_is_saved_without_a_warning(host, machine,
     group.close()
     assert host.group(machine()).read(lambda it: it.value) is None
     assert "None" not in caplog.text
+
+
+def test_a_save_that_says_return_none_is_believed(host):
+    class Forgets(Jobs):
+        def save(self):
+            return None
+
+    group = host.group(Forgets())
+    group.propose("job")
+    assert group.snapshot() == 1
 
 
 def test_a_save_that_passes_on_none_for_its_attributes_causes_a_warning(host, caplog):

@@ -145,12 +145,6 @@ def _used_by(code: CodeType, look_up: Callable[[str], object]) -> list[object]:
     return used
 
 
-def assigned_by(method: object) -> frozenset[str]:
-    """Return the attributes that a method assigns."""
-    steps = dis.get_instructions(method) if isinstance(method, FunctionType) else ()
-    return frozenset(step.argval for step in steps if step.opname == "STORE_ATTR")
-
-
 @per_type
 def computed_defaults(kind: type) -> frozenset[str]:
     """Return the fields whose defaults may differ between processes, like `node: str = NAME`."""

@@ -10,9 +10,10 @@ from typing import Any
 
 import msgspec
 
+from .._bytecode import assigned_by
 from .._parts import _SIMPLE, is_model, other_attributes, per_type
 from .._same import is_identical
-from .defaults import assigned_by, computed_defaults, is_constant, is_varying
+from .defaults import computed_defaults, is_constant, is_varying
 
 NO_DEFAULT: Any = object()
 
@@ -77,7 +78,7 @@ class Record:
                 self.needs_exact_form |= bool(info.exclude)
                 if "Literal" in repr(info.annotation):
                     self.literals.discard(name)
-        self.assigned_by_hook = assigned_by(getattr(self.hook, "__wrapped__", self.hook))
+        self.assigned_by_hook = assigned_by(self.hook)
 
     def others(self, value: Any) -> dict[str, Any]:
         """Return the attributes that are not fields."""

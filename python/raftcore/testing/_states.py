@@ -9,7 +9,7 @@ from collections.abc import Callable
 from typing import Any, BinaryIO
 
 from .._parts import _attributes, parts
-from .._saving import check_written, saved_state
+from .._saving import check_written, saved_state, write_and_flush
 from .._state_machine import StateMachine
 
 _SIMPLE = frozenset({type(None), bool, int, float, str, bytes})
@@ -63,7 +63,7 @@ def describe_state(machine: StateMachine, digest: Callable[[Any], object] | None
         return describe(own)
     write: Callable[[BinaryIO], object] = machine.save_to
     with _File() as file:
-        result = write(file)
+        result = write_and_flush(write, file)
     data = file.data
     check_written(write, result, is_empty=not data)
     return repr(data) if len(data) <= 1000 else f"SHA-256 {hashlib.sha256(data).hexdigest()}"
