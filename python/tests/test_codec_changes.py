@@ -5,6 +5,7 @@ import enum
 import itertools
 import os
 import random
+import threading
 import time
 from collections import deque, namedtuple
 from datetime import UTC, date, datetime
@@ -202,3 +203,52 @@ def test_no_validator_runs_when_a_value_is_read():
     plain = MsgspecCodec(kind).encode(kind(number=1))
     calls.clear()
     assert (MsgspecCodec(kind).decode(plain).number, calls) == (1, [])
+
+
+@dataclasses.dataclass
+class Late:
+    seat: int
+
+    def __post_init__(self):
+        Office.check(self)
+        self.row = self.seat // 10
+
+
+@dataclasses.dataclass(frozen=True)
+class LateLock:
+    seat: int
+
+    def __post_init__(self):
+        Office.check(self)
+        self.prepare()
+
+    def prepare(self):
+        object.__setattr__(self, "row", threading.Lock())
+
+
+class LateModel(pydantic.BaseModel):
+    seat: int
+    _row: int = 0
+
+    @pydantic.model_validator(mode="after")
+    def check(self):
+        Office.check(self)
+        self._row = self.seat // 10
+        return self
+
+
+@pytest.mark.parametrize("kind", [Late, LateLock, LateModel])
+def test_a_check_that_fails_by_now_leaves_no_attribute_unmade(kind, monkeypatch):
+    plan = dataclasses.make_dataclass("Plan", [("visit", kind | None)])
+    codec, value = MsgspecCodec(plan), plan(kind(seat=12))
+    exact, released = codec.encode(value), ["Plan", {"visit": {"seat": 12}}]
+    monkeypatch.setattr(Office, "is_open", False)
+    for plain in (exact, released):
+        if plain is exact and kind is not LateLock:
+            assert (codec.decode(plain), vars(codec.decode(plain).visit)) == (
+                value,
+                vars(value.visit),
+            )
+            continue
+        with pytest.raises(TypeError, match=r"before it has made `_?row`: too late. Make the"):
+            codec.decode(plain)

@@ -289,7 +289,7 @@ class _Reader:
             self._complete_model(value, record, attributes, *items[4:6])
         record.assign(value, attributes)
         if derived is None or not record.assigned_by_hook.issubset(derived):
-            record.run_hook(value)
+            record.run_hook(value, {*record.fields, *attributes, *(derived or ())})
             record.assign(value, stored | attributes)
         return value
 

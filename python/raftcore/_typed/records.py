@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import copy
 import dataclasses
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from contextlib import suppress
 from typing import Any
 
@@ -14,6 +14,7 @@ from .._bytecode import assigned_by
 from .._parts import _SIMPLE, is_model, other_attributes, per_type
 from .._same import is_identical
 from .defaults import computed_defaults, is_constant, is_varying
+from .hooks import run_again
 
 NO_DEFAULT: Any = object()
 
@@ -132,11 +133,10 @@ class Record:
                 fields[name] = field.factory() if field.factory else field.constant
         return fields
 
-    def run_hook(self, value: Any) -> None:
-        """Let `__post_init__` make its attributes. What it checks was checked before."""
-        with suppress(Exception):
-            if self.hook is not None:
-                self.hook(value, *([None] if self.is_model else []))
+    def run_hook(self, value: Any, stored: Collection[str]) -> None:
+        """Let `__post_init__` make the attributes that are not among the `stored` ones."""
+        if self.hook is not None:
+            run_again(self.hook, value, *([None] if self.is_model else []), stored=stored)
 
 
 def varying_default(kind: type, name: str) -> TypeError:

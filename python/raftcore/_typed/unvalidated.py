@@ -7,8 +7,8 @@ from __future__ import annotations
 
 import typing
 from collections import Counter
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Generator
+from contextlib import contextmanager
 from datetime import date, datetime
 from types import UnionType
 from typing import Any
@@ -17,6 +17,7 @@ import msgspec
 
 from .._parts import per_type
 from .annotated import from_plain, paths, to_plain
+from .hooks import Unmade, run_again
 from .records import Record, record_of
 
 _Convert = Callable[[Any, Any], Any]
@@ -32,9 +33,19 @@ def accepted(kind: type, plain: Any) -> Any:
     try:
         return from_plain(kind, plain)
     except Exception:
-        with suppress(Exception):
+        with _attempt():
             return _unvalidated(kind, plain)
         raise
+
+
+@contextmanager
+def _attempt() -> Generator[None]:
+    """Ignore an error, unless it says more than that of the validators."""
+    try:
+        yield
+    except Exception as error:
+        if isinstance(error, Unmade):
+            raise
 
 
 def _unvalidated(kind: type, plain: Any) -> Any:
@@ -64,7 +75,7 @@ def _value(annotation: Any, plain: Any, convert: _Convert) -> Any:
             return _value(arguments[0], plain, convert)
         if origin in (typing.Union, UnionType):
             for option in arguments:
-                with suppress(Exception):
+                with _attempt():
                     return _value(option, plain, convert)
             raise
         if not isinstance(origin, type):
@@ -111,14 +122,13 @@ def _record(record: Record, plain: Any, convert: _Convert) -> Any:
         return record.new_tuple(stored)
     value = record.blank()
     record.assign(value, record.completed(stored))
-    record.run_hook(value)
+    record.run_hook(value, record.fields)
     if record.is_model:
         value.model_fields_set.update(stored)
         # They may set private attributes.
         for validator in kind.__pydantic_decorators__.model_validators.values():
             if validator.info.mode == "after":
-                with suppress(Exception):
-                    validator.func(value)
+                run_again(validator.func, value, stored=record.fields)
     return value
 
 
