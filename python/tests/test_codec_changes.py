@@ -252,3 +252,14 @@ def test_a_check_that_fails_by_now_leaves_no_attribute_unmade(kind, monkeypatch)
             continue
         with pytest.raises(TypeError, match=r"before it has made `_?row`: too late. Make the"):
             codec.decode(plain)
+
+
+@pytest.mark.parametrize("style", ["model", "strict model"])
+@pytest.mark.parametrize(("kind", "default"), [(float, 0), (Decimal, "0.5"), (Priority, 1)])
+def test_a_default_that_pydantic_converts_when_it_is_passed_is_still_the_default(
+    style, kind, default
+):
+    old, new = job(style), job(style, fee=(kind, default))
+    value = new(name="a", fee=default)
+    assert read_by(old, value) == old(name="a")
+    assert repr(read_by(new, value)) == repr(value)

@@ -26,8 +26,8 @@ from .._same import Constant, check_identical, is_identical
 from .annotated import rewritten_fields, to_plain
 from .classes import Classes
 from .defaults import PURE_CLASSES, is_constant
-from .records import Record, record_of
-from .unvalidated import accepted, adapter
+from .records import Record, adapter, record_of
+from .unvalidated import accepted
 
 _SEQUENCES: dict[str, Any] = {it.__name__: it for it in (list, tuple, set, frozenset, deque)}
 _MAPPINGS: dict[str, Any] = {it.__name__: it for it in (dict, OrderedDict, Counter, defaultdict)}

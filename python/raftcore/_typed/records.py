@@ -35,10 +35,12 @@ class Field:
             # A factory of pydantic may need the other fields.
             with suppress(Exception):
                 self.constant = factory()
+        #: What pydantic makes of the default if it is passed, such as 0.0 of 0.
+        self.converted = NO_DEFAULT
 
     def is_default(self, value: Any) -> bool:
         """Return whether a value is the constant default."""
-        default = self.constant
+        default = self.converted if value.__class__ is self.converted.__class__ else self.constant
         if value.__class__ is not default.__class__:
             return False
         if value is default:
@@ -77,6 +79,8 @@ class Record:
             # An excluded field is in no annotated form, and a tag chooses the class of a union.
             for name, info in kind.model_fields.items():
                 self.needs_exact_form |= bool(info.exclude)
+                field = self.fields[name]
+                field.converted = _converted(info.annotation, field.constant)
                 if "Literal" in repr(info.annotation):
                     self.literals.discard(name)
         self.assigned_by_hook = assigned_by(self.hook)
@@ -178,6 +182,16 @@ def _fields(kind: Any) -> list[Field]:
     return [Field(name, kind._field_defaults.get(name, NO_DEFAULT), None) for name in kind._fields]
 
 
+def _converted(annotation: Any, default: Any) -> Any:
+    """Return a default as the type of its field, if it has another, without the program's code."""
+    if default is not NO_DEFAULT and default is not None and default.__class__ is not annotation:
+        with suppress(Exception):
+            if not _has_code_or_rules(adapter(annotation).core_schema):
+                value = adapter(annotation).validate_python(default)
+                return NO_DEFAULT if value.__class__ is default.__class__ else value
+    return NO_DEFAULT
+
+
 def _has_code_or_rules(schema: Any) -> bool:
     """Search a schema of pydantic for functions, the clock, and rules about unknown fields."""
     if schema.__class__ in (list, tuple):
@@ -217,3 +231,11 @@ def _blank_struct(kind: Any) -> Any:
     value = kind.__class__(kind.__name__, (kind,), {"__post_init__": nothing})(**fields)
     msgspec.structs.force_setattr(value, "__class__", kind)
     return value
+
+
+@per_type
+def adapter(annotation: Any) -> Any:
+    """Return pydantic's converter for a type. Only programs with models call this."""
+    import pydantic  # noqa: PLC0415
+
+    return pydantic.TypeAdapter[Any](annotation)

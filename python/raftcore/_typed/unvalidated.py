@@ -15,10 +15,9 @@ from typing import Any
 
 import msgspec
 
-from .._parts import per_type
 from .annotated import from_plain, paths, to_plain
 from .hooks import Unmade, run_again
-from .records import Record, record_of
+from .records import Record, adapter, record_of
 
 _Convert = Callable[[Any, Any], Any]
 
@@ -136,11 +135,3 @@ def _from_json(annotation: Any, plain: Any) -> Any:
     return adapter(annotation).validate_json(
         msgspec.json.encode(plain), by_alias=False, by_name=True
     )
-
-
-@per_type
-def adapter(annotation: Any) -> Any:
-    """Return pydantic's converter for a type. Only programs with models call this."""
-    import pydantic  # noqa: PLC0415
-
-    return pydantic.TypeAdapter[Any](annotation)
