@@ -7,12 +7,13 @@ hashes. Members with different releases compare these digests, so the form must 
 from __future__ import annotations
 
 import hashlib
+from contextlib import suppress
 from enum import Enum
 from pathlib import PurePath
 from typing import Any
 
 from ._codec import Codec
-from ._parts import _CONTAINERS, _IMMUTABLE, _attributes
+from ._parts import _CONTAINERS, _IMMUTABLE, _attributes, is_mutable
 from ._saving import saved_state
 from ._state_machine import StateMachine
 
@@ -110,8 +111,11 @@ class _Graph(_Tree):
             return container
         return {key: container[key] for key in sorted(container, key=self.text)}
 
+    def _is_numbered(self, value: object) -> bool:
+        return value.__class__ in (list, dict)
+
     def _compound(self, value: Any) -> str:
-        if value.__class__ not in (list, dict):
+        if not self._is_numbered(value):
             return self._contents(value)
         number = self._numbers.setdefault(id(value), len(self._found))
         if number == len(self._found):
@@ -119,11 +123,21 @@ class _Graph(_Tree):
         return f"@{number}"
 
 
+class _TypedGraph(_Graph):
+    """Writes a typed value that contains itself, as a tree with parent pointers does."""
+
+    def _is_numbered(self, value: object) -> bool:
+        return is_mutable(value)
+
+
 def _typed(value: object, codec: Codec) -> str:
     """Write a value as `restore` would get it. The codec's own form may list a set in any order."""
     try:
         return _Tree(None).text(codec._as_digested(value))
-    except (TypeError, _Cycle):
+    except (TypeError, _Cycle) as error:
+        if isinstance(error, _Cycle) and codec._checks_itself():
+            with suppress(TypeError):
+                return _TypedGraph(None).whole(value)
         # Only the codec can look into this value.
         return _Tree(None).text(codec.encode(value))
 

@@ -93,12 +93,22 @@ def parts(value: Any) -> Iterator[tuple[str, Any, Any]]:
 
 def path_to(part: object, value: object) -> str | None:
     """Return the path from a value to one of its parts."""
-    if part is value:
-        return ""
-    for step, argument, item in parts(value):
-        if (rest := path_to(part, item)) is not None:
-            return step.format(argument) + rest
-    return None
+    return next((path for path, it, _ in _search(value, "", {}) if it is part), None)
+
+
+def path_to_cycle(value: object) -> str | None:
+    """Return the path to a part that refers to an object around it."""
+    return next((path for path, _, is_open in _search(value, "", {}) if is_open), None)
+
+
+def _search(value: Any, path: str, is_open: dict[int, bool]) -> Iterator[tuple[str, Any, bool]]:
+    """Yield each part with its path, and whether it is inside of itself. Enter it only once."""
+    yield path, value, is_open.get(id(value), False)
+    if id(value) not in is_open:
+        is_open[id(value)] = True
+        for step, argument, item in parts(value):
+            yield from _search(item, path + step.format(argument), is_open)
+        is_open[id(value)] = False
 
 
 def walk(value: Any, path: str = "") -> Iterator[tuple[str, Any]]:

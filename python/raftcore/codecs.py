@@ -5,10 +5,12 @@ It needs msgspec, which the extra `raftcore[msgspec]` installs.
 
 from __future__ import annotations
 
+from collections import Counter, OrderedDict, defaultdict, deque
 from contextlib import suppress
 from typing import Any
 
 from ._codec import IS_COMMAND, Codec, WholeState
+from ._parts import path_to_cycle
 from ._same import check_equal, check_identical, is_identical
 from ._typed import annotated, exact
 from ._typed.classes import Classes
@@ -50,16 +52,28 @@ class MsgspecCodec(Codec):
     def encode(self, value: Any) -> Any:
         """Return a plain value from which `decode` makes an identical one."""
         if value.__class__ is WholeState:
-            nodes = exact.write(value.state, self._classes, keeps_sharing=True)
-            return [_ONLY_EXACT, None, {}, None, nodes]
+            return self._only_exact(value.state)
         name = self._classes.names.get(value.__class__)
+        if value.__class__ in (deque, defaultdict, OrderedDict, Counter):
+            if IS_COMMAND.get():
+                raise TypeError("in a command, convert it to a list or a dict")
+            return self._only_exact(value)
         if name is None:
             raise TypeError("its class is not among those given to MsgspecCodec")
         records: set[Record] = set()
-        whole = annotated.to_plain(value)
-        fields, defaults = annotated.split(value, whole, records)
-        has_models = any(record.is_model for record in records)
-        unset = annotated.unset_fields(value) if has_models else {}
+        try:
+            whole = annotated.to_plain(value)
+            fields, defaults = annotated.split(value, whole, records)
+            has_models = any(record.is_model for record in records)
+            unset = annotated.unset_fields(value) if has_models else {}
+        except (RecursionError, ValueError):
+            if not IS_COMMAND.get():
+                return self._only_exact(value)
+            if (path := path_to_cycle(value)) is None:
+                raise
+            raise TypeError(
+                f"a command cannot contain itself: refer to that object by a key - at `${path}`"
+            ) from None
         keeps_sharing = not IS_COMMAND.get()
         if not any(record.needs_exact_form for record in records):
             with suppress(Exception):
@@ -70,6 +84,9 @@ class MsgspecCodec(Codec):
                     check_equal(value, self._validated(name, fields, unset))
                 return [name, fields, unset, defaults][: 4 if defaults else 3 if unset else 2]
         return self._with_exact_form(value, [name, fields, unset], whole)
+
+    def _only_exact(self, value: object) -> list[Any]:
+        return [_ONLY_EXACT, None, {}, None, exact.write(value, self._classes, keeps_sharing=True)]
 
     def _with_exact_form(self, value: Any, start: list[Any], whole: Any) -> list[Any]:
         name, fields, unset = start
@@ -131,7 +148,8 @@ class MsgspecCodec(Codec):
     def _as_digested(self, value: object) -> object:
         # Members of all releases must get the same digest, so the exact form does not count.
         if self._checks_itself():
-            with suppress(Exception):
-                return annotated.from_plain(value.__class__, annotated.to_plain(value))
+            if value.__class__ in self._classes.names:
+                with suppress(Exception):
+                    return annotated.from_plain(value.__class__, annotated.to_plain(value))
             return value
         return super()._as_digested(value)

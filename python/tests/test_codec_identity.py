@@ -28,6 +28,7 @@ import pytest
 from conftest import Jobs
 
 import raftcore as raft
+from raftcore._digest import digest_of
 from raftcore._host_native import _decode, _encode_state
 from raftcore.codecs import MsgspecCodec
 
@@ -434,3 +435,55 @@ def test_what_a_serializer_redacts_is_refused():
     kind = pydantic.create_model("User", password=redacted)
     with pytest.raises(TypeError, match=r"at `\$.password`"):
         restored(kind(password="secret"), MsgspecCodec(kind))
+
+
+@pytest.mark.parametrize("define", [make_dataclass, msgspec.defstruct])
+def test_a_deque_is_kept_in_the_field_of_any_class(define):
+    kind = define("Recent", [("colors", deque[Color])])
+    codec, value = MsgspecCodec(kind), kind(deque([Color.RED], 2))
+    assert observed(restored(value, codec)) == observed(value)
+    assert observed(codec.decode(codec._encode_checked(value, True))) == observed(value)
+
+
+@pytest.mark.parametrize(
+    "part", [deque([Color.RED], 2), defaultdict(list, a=[1]), OrderedDict(a=1), Counter("aab")]
+)
+def test_a_collection_outside_of_fields_is_kept_in_a_state_and_refused_in_a_command(part):
+    codec = MsgspecCodec(Color)
+    assert observed(restored({"part": part}, codec)) == observed({"part": part})
+    with pytest.raises(TypeError, match="convert it to a list or a dict"):
+        codec._encode_checked(part, True)
+
+
+@dataclass
+class Node:
+    parent: "Node | None"
+    children: "list[Node]"
+
+
+class ModelNode(pydantic.BaseModel):
+    parent: "ModelNode | None"
+    children: "list[ModelNode]"
+
+
+def test_the_digest_of_a_tree_with_parent_pointers_ignores_the_order_of_sets():
+    class Tree(Jobs, codec=MsgspecCodec(Node)):
+        def __init__(self, numbers):
+            self.jobs = Node(None, [set(numbers)])
+            self.jobs.children.append(Node(self.jobs, []))
+
+    assert digest_of(Tree([0, 8])) == digest_of(Tree([8, 0])) != digest_of(Tree([0, 9]))
+
+
+@pytest.mark.parametrize("kind", [Node, ModelNode])
+def test_parent_pointers_are_kept_in_a_state_and_refused_in_a_command(kind):
+    codec, root = MsgspecCodec(kind), kind(parent=None, children=[])
+    root.children.append(last := kind(parent=root, children=[]))
+    after = restored(root, codec)
+    assert after.children[0].parent is after
+    with pytest.raises(TypeError, match=r"by a key - at `\$.children\[0\].parent`"):
+        codec._encode_checked(root, True)
+    for _ in range(100):
+        last.children.append(last := kind(parent=last, children=[]))
+    with pytest.raises(TypeError, match=r"by a key - at `\$.children\[0\].children"):
+        restored(root, codec)

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections import Counter, deque
 from collections.abc import Iterator
 from contextlib import suppress
-from typing import Any
+from typing import Any, get_args, get_origin
 
 import msgspec
 
@@ -40,6 +40,8 @@ def to_plain(value: object) -> Any:
                     "a pydantic model stores bytes as UTF-8, unless its config sets ser_json_bytes "
                     f'and val_json_bytes to "base64" - at `${path_to(next(found, part), value)}`'
                 ) from error
+        if part.__class__ is deque:
+            return list(part)
         path = path_to(part, value) or ""
         raise TypeError(f"{part.__class__.__qualname__} is not supported - at `${path}`")
 
@@ -53,6 +55,9 @@ def from_plain(kind: Any, plain: Any) -> Any:
 
 def decode_model(kind: Any, plain: Any) -> Any:
     """Make a value of a class that msgspec does not know."""
+    if (get_origin(kind) or kind) is deque:
+        items: Any = list
+        return deque[Any](from_plain(items[get_args(kind) or Any], plain))
     if not is_model(kind):
         # msgspec checks the type of the result.
         return plain

@@ -32,6 +32,8 @@ from .unvalidated import accepted
 _SEQUENCES: dict[str, Any] = {it.__name__: it for it in (list, tuple, set, frozenset, deque)}
 _MAPPINGS: dict[str, Any] = {it.__name__: it for it in (dict, OrderedDict, Counter, defaultdict)}
 _FACTORIES: dict[str, Any] = {it.__name__: it for it in PURE_CLASSES}
+# The reader recurses, and must stay below Python's default limit.
+_MAX_DEPTH = 150
 
 
 def _clock(it: datetime | time) -> tuple[Any, ...]:
@@ -120,6 +122,7 @@ class _Writer:
         self.nodes: list[Any] = []
         #: Whether reading runs code that may give another value.
         self.needs_check = False
+        self._depth = 0
         self._whole, self._classes, self._keeps_sharing = whole, classes, keeps_sharing
         # By `id`. The value is kept, so that no other gets its id.
         self._numbers: dict[int, tuple[int, object]] = {}
@@ -128,11 +131,20 @@ class _Writer:
         if value.__class__ in _SIMPLE:
             return value
         if (known := self._numbers.get(id(value))) is not None:
+            # In a cycle, an object can be needed before it is complete.
+            self.needs_check |= self.nodes[known[0]] is None
             return [known[0]]
+        if self._depth == _MAX_DEPTH:
+            text = f"objects nest more than {_MAX_DEPTH} deep: refer to them by a key"
+            raise self._refusal(text, value)
         number = len(self.nodes)
         self.nodes.append(None)
         self._numbers[id(value)] = (number, value)
-        self.nodes[number] = self._node(value)
+        self._depth += 1
+        try:
+            self.nodes[number] = self._node(value)
+        finally:
+            self._depth -= 1
         if not self._keeps_sharing:
             del self._numbers[id(value)]
         return [number]
