@@ -44,9 +44,10 @@ class Codec:
                 check_identical(value, self.decode(plain))
         except Exception as error:
             name = type(value).__qualname__
+            cure = "Give" if self._checks_itself() else "Make the codec keep it exactly, or give"
             raise TypeError(
-                f"this {name} cannot be encoded and decoded again: {error}. Give that part a type "
-                'that the codec keeps: see "Python: typed values" in the guide'
+                f"this {name} cannot be encoded and decoded again: {error}. {cure} that part a "
+                'type that the codec keeps: see "Python: typed values" in the guide'
             ) from error
         finally:
             IS_COMMAND.reset(token)

@@ -255,7 +255,7 @@ def test_attributes_that_are_no_fields_are_kept_or_made_again():
 def test_an_attribute_that_cannot_be_stored_or_made_again_is_refused():
     state = Shelf([[1]])
     state.later = threading.Lock()
-    with pytest.raises(TypeError, match=r"comes back as nothing - at `\$.later`. Give that part"):
+    with pytest.raises(TypeError, match=r"comes back as nothing - at `\$.later`. Keep state in"):
         restored(state, MsgspecCodec(Shelf))
 
 
@@ -294,6 +294,7 @@ def test_a_class_behind_a_typed_dict_or_a_new_type_is_kept():
         (deque([1], 2), deque([1])),
         (defaultdict(list), defaultdict(set)),
         (Decimal("1.0"), Decimal("1")),
+        (time(1, tzinfo=ZONES[3]), time(1, tzinfo=timezone(timedelta(hours=-3)))),
         (deque([1]), deque([1.0])),
         (deque([0.0]), deque([-0.0])),
         (time(1, fold=1), time(1)),
@@ -309,7 +310,7 @@ def test_a_codec_of_the_program_may_not_return_what_is_only_equal(before, after)
         def decode(self, plain):
             return after
 
-    with pytest.raises(TypeError, match="comes back as"):
+    with pytest.raises(TypeError, match=r"comes back as .* at `\$.*`. Make the codec keep"):
         _encode_state(before, codec=Equal())
 
 

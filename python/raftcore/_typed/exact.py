@@ -92,7 +92,15 @@ def write(value: object, classes: Classes, *, keeps_sharing: bool) -> list[Any]:
     writer.item(value)
     if writer.needs_check:
         again = read(writer.nodes, classes)
-        check_identical(value, again, keeps_sharing=keeps_sharing)
+        try:
+            check_identical(value, again, keeps_sharing=keeps_sharing)
+        except ValueError as error:
+            if not writer.has_unstored:
+                raise
+            raise NoExactForm(
+                f"{error}. Keep state in fields: an attribute that cannot be stored must stay as "
+                "`__post_init__` makes it"
+            ) from None
     return writer.nodes
 
 
@@ -122,6 +130,7 @@ class _Writer:
         self.nodes: list[Any] = []
         #: Whether reading runs code that may give another value.
         self.needs_check = False
+        self.has_unstored = False
         self._depth = 0
         self._whole, self._classes, self._keeps_sharing = whole, classes, keeps_sharing
         # By `id`. The value is kept, so that no other gets its id.
@@ -214,7 +223,7 @@ class _Writer:
             except NoExactForm:
                 del self.nodes[count:]
                 self._numbers = {key: it for key, it in self._numbers.items() if it[0] < count}
-                derived, self.needs_check = None, True
+                derived, self.needs_check, self.has_unstored = None, True, True
         if not record.is_model:
             return [fields, defaults, others, derived]
         node = [fields, defaults, others, derived, sorted(value.model_fields_set)]
