@@ -488,3 +488,22 @@ def test_parent_pointers_are_kept_in_a_state_and_refused_in_a_command(kind):
         last.children.append(last := kind(parent=last, children=[]))
     with pytest.raises(TypeError, match=r"by a key - at `\$.children\[0\].children"):
         restored(root, codec)
+
+
+@pytest.mark.parametrize(
+    "root", [["set", None, [1]], ["dict", None, [1], 0], ["enum", "Color", [1]]]
+)
+def test_tuples_that_share_their_parts_cannot_make_a_reader_hash_forever(root):
+    nodes = [root, *(["tuple", None, [at], [at]] for at in range(2, 20)), ["tuple", None]]
+    with pytest.raises(TypeError, match="use smaller keys"):
+        MsgspecCodec(Color).decode(["", None, {}, None, nodes])
+
+
+def test_shared_tuples_are_written_only_if_they_can_be_read():
+    nested = ()
+    for _ in range(18):
+        nested = (nested, nested)
+    codec = MsgspecCodec()
+    assert len(codec.decode(codec.encode(deque([nested])))[0]) == 2
+    with pytest.raises(TypeError, match="use smaller keys"):
+        codec.encode(deque([{nested}]))

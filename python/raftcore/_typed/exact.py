@@ -32,8 +32,11 @@ from .unvalidated import accepted
 _SEQUENCES: dict[str, Any] = {it.__name__: it for it in (list, tuple, set, frozenset, deque)}
 _MAPPINGS: dict[str, Any] = {it.__name__: it for it in (dict, OrderedDict, Counter, defaultdict)}
 _FACTORIES: dict[str, Any] = {it.__name__: it for it in PURE_CLASSES}
+_HASHED = ("tuple", "frozenset", "record")
 # The reader recurses, and must stay below Python's default limit.
 _MAX_DEPTH = 150
+# A hash visits a shared part once for each path to it. This many visits per item are allowed.
+_MAX_VISITS = 256
 
 
 def _clock(it: datetime | time) -> tuple[Any, ...]:
@@ -140,8 +143,11 @@ class _Writer:
         if value.__class__ in _SIMPLE:
             return value
         if (known := self._numbers.get(id(value))) is not None:
-            # In a cycle, an object can be needed before it is complete.
-            self.needs_check |= self.nodes[known[0]] is None
+            # In a cycle, an object can be needed before it is complete. And shared parts can make
+            # a key too large for the reader.
+            node = self.nodes[known[0]]
+            if node is None or (node[0] in _HASHED and _hashes_parts(value) and len(node) > 2):
+                self.needs_check = True
             return [known[0]]
         if self._depth == _MAX_DEPTH:
             text = f"objects nest more than {_MAX_DEPTH} deep: refer to them by a key"
@@ -233,6 +239,10 @@ class _Writer:
         return [*node, None, hidden, plain]
 
 
+def _hashes_parts(value: object) -> bool:
+    return value.__class__.__hash__ not in (None, object.__hash__)
+
+
 def _copies(value: object) -> list[object]:
     return [copy.deepcopy(value), copy.deepcopy(value)]
 
@@ -244,25 +254,42 @@ class _Reader:
         self._nodes, self._classes = nodes, classes
         # A mutable object is noted before its items are made: they may refer to it.
         self._made: dict[int, Any] = {}
+        # How many parts a hash would visit: of each node, and of all items so far.
+        self._sizes: dict[int, int] = {}
+        self._size = 0
+        self._visits_left = _MAX_VISITS * sum(map(len, nodes))
 
     def item(self, item: Any) -> Any:
+        self._size += 1
         if item.__class__ is not list:
             return item
-        number = item[0]
+        number, start = item[0], self._size
         if number not in self._made:
             self._made[number] = self._node(number, *self._nodes[number])
+            if _hashes_parts(self._made[number]):
+                self._sizes[number] = self._size - start
+        self._size = start + self._sizes.get(number, 0)
         return self._made[number]
+
+    def _key(self, item: Any) -> Any:
+        """Make an item that will be hashed."""
+        start = self._size
+        value = self.item(item)
+        self._visits_left -= self._size - start
+        if self._visits_left < 0:
+            raise TypeError("the keys of sets and dicts repeat too many parts: use smaller keys")
+        return value
 
     def _node(self, number: int, kind: str, *items: Any) -> Any:
         if kind == "record":
             return self._record(number, *items)
         if kind in _LEAVES:
-            return _LEAVES[kind][1](*map(self.item, items))
+            return _LEAVES[kind][1](*map(self._key, items))
         if kind == "enum":
-            return self._classes.named(items[0])(self.item(items[1]))
+            return self._classes.named(items[0])(self._key(items[1]))
         if kind == "pydantic" and items[0] in self._classes.leaves:
             return adapter(self._classes.leaves[items[0]]).validate_json(items[1])
-        parts = map(self.item, items[1:])
+        parts = map(self._key if kind in ("set", "frozenset") else self.item, items[1:])
         if kind in ("tuple", "frozenset"):
             return _SEQUENCES[kind](parts)
         if kind in _SEQUENCES:
@@ -275,8 +302,8 @@ class _Reader:
         made = self._made[number] = _MAPPINGS[kind]()
         if items[0] is not None:
             made.default_factory = self._factory(*items[0])
-        for key in parts:
-            made[key] = next(parts)
+        for key, item in zip(map(self._key, items[1::2]), items[2::2], strict=True):
+            made[key] = self.item(item)
         return made
 
     def _factory(self, kind: str, item: Any) -> Any:
