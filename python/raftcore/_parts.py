@@ -127,6 +127,8 @@ def copied_part(state: object, *, is_kept_within: bool) -> object | None:
     """
     # By `id`: the outermost typed value that has each object, or None.
     owners: dict[int, object] = {}
+    # An immutable value is looked at once for each owner: it can be part of a cycle, too.
+    visited: set[tuple[int, int]] = set()
     pending: list[tuple[Any, object]] = [(state, None)]
     while pending:
         value, owner = pending.pop()
@@ -143,10 +145,21 @@ def copied_part(state: object, *, is_kept_within: bool) -> object | None:
                 found: object = value
                 return found
             owners[id(value)] = owner
+        elif is_kept_within and kind not in _CONTAINERS:
+            if (id(value), id(owner)) in visited:
+                continue
+            visited.add((id(value), id(owner)))
         if owner is None and kind not in _CONTAINERS:
             owner = value
         pending += ((item, owner) for _, _, item in parts(value))
+        if is_kept_within and (fields := _attributes(value)) is not None:
+            others = other_attributes(value, fields).values()
+            pending += ((item, owner) for item in others if _has_parts(item))
     return None
+
+
+def _has_parts(value: object) -> bool:
+    return isinstance(value, (*_CONTAINERS, deque)) or _attributes(value) is not None
 
 
 def is_mutable(value: Any) -> bool:
@@ -156,5 +169,9 @@ def is_mutable(value: Any) -> bool:
         return False
     if (options := getattr(kind, "__dataclass_params__", None)) is not None:
         return not options.frozen
-    # Frozen Structs and models have a hash of their own.
-    return kind.__hash__ is None or kind.__hash__ is object.__hash__
+    if kind.__hash__ is None or kind.__hash__ is object.__hash__:
+        return True
+    # A class that is not frozen may still have a hash of its own.
+    if (config := getattr(kind, "__struct_config__", None)) is not None:
+        return not config.frozen
+    return is_model(kind) and not kind.model_config.get("frozen")

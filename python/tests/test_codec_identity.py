@@ -383,7 +383,7 @@ Scrambled = Annotated[
 ]
 
 
-class Card(pydantic.BaseModel):
+class CreditCard(pydantic.BaseModel):
     number: Scrambled
     limit: float = 0
     _copy: str = ""
@@ -402,7 +402,7 @@ class Pin:
 
 
 class Wallet(pydantic.BaseModel):
-    cards: list[Card]
+    cards: list[CreditCard]
     pin: Pin
 
 
@@ -420,7 +420,7 @@ class Sealed(pydantic.BaseModel):
 
 
 def test_what_a_serializer_scrambles_is_not_stored_in_clear_text():
-    codec, card = MsgspecCodec(Wallet, Sealed), Card(number="secret")
+    codec, card = MsgspecCodec(Wallet, Sealed), CreditCard(number="secret")
     for value in (card, Wallet(cards=[card], pin=Pin("secret")), Sealed(text="secret")):
         for is_command in (False, True):
             plain = codec._encode_checked(value, is_command)
@@ -507,3 +507,37 @@ def test_shared_tuples_are_written_only_if_they_can_be_read():
     assert len(codec.decode(codec.encode(deque([nested])))[0]) == 2
     with pytest.raises(TypeError, match="use smaller keys"):
         codec.encode(deque([{nested}]))
+
+
+class Account(pydantic.BaseModel):
+    id: int
+    other: Any = None
+
+    def __hash__(self):
+        return self.id
+
+
+class Card(msgspec.Struct):
+    id: int
+    other: Any = None
+
+    def __hash__(self):
+        return self.id
+
+
+@pytest.mark.parametrize("kind", [Account, Card])
+def test_a_mutable_object_with_a_hash_of_its_own_stays_shared(kind):
+    one = kind(id=1)
+    back = restored([one, kind(id=2, other=one)], MsgspecCodec(kind))
+    assert back[1].other is back[0]
+    one.other = kind(id=2, other=one)
+    back = restored([one, one.other], MsgspecCodec(kind))
+    assert back[0].other.other is back[0]
+
+
+def test_an_object_in_an_attribute_that_is_no_field_stays_shared():
+    kind = make_dataclass("Seat", [("number", int)])
+    one, other = kind(1), kind(2)
+    one.neighbour = other
+    back = restored([one, other], MsgspecCodec(kind))
+    assert back[0].neighbour is back[1]
