@@ -10,6 +10,7 @@ import queue
 import random
 import re
 import struct
+import sys
 import threading
 import weakref
 from collections import Counter, OrderedDict, defaultdict, deque
@@ -541,3 +542,56 @@ def test_an_object_in_an_attribute_that_is_no_field_stays_shared():
     one.neighbour = other
     back = restored([one, other], MsgspecCodec(kind))
     assert back[0].neighbour is back[1]
+
+
+@dataclass(eq=False)
+class User:
+    name: str
+    friends: Any = None
+
+    def __hash__(self):
+        return hash(self.name)
+
+
+class Peer(msgspec.Struct, eq=False):
+    name: str
+    friends: Any = None
+
+    def __hash__(self):
+        return hash(self.name)
+
+
+def snapshot_or_refusal(state, codec):
+    """Return the restored state, or None if it is not saved. What is saved must be readable."""
+
+    class Machine(Jobs, codec=codec):
+        pass
+
+    before, after, file = Machine(), Machine(), io.BytesIO()
+    before.jobs = state
+    try:
+        before.save_to(file)
+    except TypeError:
+        return None
+    after.restore_from(io.BytesIO(file.getvalue()))
+    return after.jobs
+
+
+@pytest.mark.parametrize("kind", [User, Peer])
+@pytest.mark.parametrize("container", [set, dict.fromkeys, frozenset])
+def test_objects_that_are_hashed_by_a_field_may_refer_to_each_other(kind, container):
+    one, other = kind("a"), kind("b")
+    one.friends, other.friends = container([other]), container([one])
+    back = snapshot_or_refusal([one, other], MsgspecCodec(kind))
+    if back is not None or container is not frozenset:
+        assert back[0] in back[1].friends
+        assert back[1] in back[0].friends
+
+
+def test_a_long_chain_of_shared_objects_is_saved_only_if_it_can_be_restored():
+    codec, chain = MsgspecCodec(User), [User("first")]
+    while len(chain) < sys.getrecursionlimit() // 3:
+        chain.append(User("next", chain[-1]))
+        if len(chain) % 20 == 0:
+            back = snapshot_or_refusal([chain[-1], chain], codec)
+            assert (back is None and len(chain) > 100) or back[0] is back[1][-1]

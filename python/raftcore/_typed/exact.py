@@ -93,8 +93,11 @@ def write(value: object, classes: Classes, *, keeps_sharing: bool) -> list[Any]:
     """Return the exact form of a value, or raise an exception with the path and the cure."""
     writer = _Writer(value, classes, keeps_sharing)
     writer.item(value)
-    if writer.needs_check:
+    # The log is dropped for a snapshot, so it must be readable, however deep or tangled it is.
+    if writer.needs_check or keeps_sharing:
         again = read(writer.nodes, classes)
+        if not writer.needs_check:
+            return writer.nodes
         try:
             check_identical(value, again, keeps_sharing=keeps_sharing)
         except ValueError as error:
@@ -110,9 +113,9 @@ def write(value: object, classes: Classes, *, keeps_sharing: bool) -> list[Any]:
 def read(nodes: list[Any], classes: Classes) -> Any:
     """Reverse `write`."""
     reader = _Reader(nodes, classes)
-    value = reader.item([0])
+    value = reader.whole()
     if reader.has_defaults:
-        check_repeatable(value, _Reader(nodes, classes).item([0]))
+        check_repeatable(value, _Reader(nodes, classes).whole())
     return value
 
 
@@ -247,6 +250,16 @@ def _copies(value: object) -> list[object]:
     return [copy.deepcopy(value), copy.deepcopy(value)]
 
 
+def _insert(mapping: Any, keys_and_values: list[Any]) -> None:
+    for key, value in zip(keys_and_values[::2], keys_and_values[1::2], strict=True):
+        mapping[key] = value
+
+
+def _check_hashes(made: frozenset[object]) -> None:
+    if not all(item in made for item in made):
+        raise TypeError("an item of a frozenset refers to that frozenset: use a set")
+
+
 class _Reader:
     def __init__(self, nodes: list[Any], classes: Classes) -> None:
         #: Whether a factory has given a field its default.
@@ -258,6 +271,23 @@ class _Reader:
         self._sizes: dict[int, int] = {}
         self._size = 0
         self._visits_left = _MAX_VISITS * sum(map(len, nodes))
+        # In a cycle, a record is used before it has the fields that its hash needs.
+        self._unfinished: set[int] = set()
+        self._has_cycle = False
+        self._postponed: list[Callable[[], object]] = []
+
+    def whole(self) -> Any:
+        value = self.item([0])
+        for step in self._postponed:
+            step()
+        return value
+
+    def _fill(self, keys: list[Any], step: Callable[[], object]) -> None:
+        """Run a step that hashes `keys`, as soon as they are complete."""
+        if self._has_cycle and any(key.__class__ not in _SIMPLE for key in keys):
+            self._postponed.append(step)
+        else:
+            step()
 
     def item(self, item: Any) -> Any:
         self._size += 1
@@ -266,8 +296,11 @@ class _Reader:
         number, start = item[0], self._size
         if number not in self._made:
             self._made[number] = self._node(number, *self._nodes[number])
+            self._unfinished.discard(number)
             if _hashes_parts(self._made[number]):
                 self._sizes[number] = self._size - start
+        elif number in self._unfinished:
+            self._has_cycle = True
         self._size = start + self._sizes.get(number, 0)
         return self._made[number]
 
@@ -289,21 +322,33 @@ class _Reader:
             return self._classes.named(items[0])(self._key(items[1]))
         if kind == "pydantic" and items[0] in self._classes.leaves:
             return adapter(self._classes.leaves[items[0]]).validate_json(items[1])
+        return self._container(number, kind, items)
+
+    def _container(self, number: int, kind: str, items: tuple[Any, ...]) -> Any:
         parts = map(self._key if kind in ("set", "frozenset") else self.item, items[1:])
         if kind in ("tuple", "frozenset"):
-            return _SEQUENCES[kind](parts)
+            made: Any = _SEQUENCES[kind](parts)
+            if kind == "frozenset" and self._has_cycle:
+                self._postponed.append(lambda: _check_hashes(made))
+            return made
+        if kind == "set":
+            made = self._made[number] = set[Any]()
+            keys = list(parts)
+            self._fill(keys, lambda: made.update(keys))
+            return made
         if kind in _SEQUENCES:
-            made: Any = deque[Any](maxlen=items[0]) if kind == "deque" else _SEQUENCES[kind]()
-            self._made[number] = made
-            (made.update if kind == "set" else made.extend)(parts)
+            made = self._made[number] = deque[Any](maxlen=items[0]) if kind == "deque" else []
+            made.extend(parts)
             return made
         if kind not in _MAPPINGS:
             raise TypeError(f"this program does not know the type {kind} {items[:1]}")
         made = self._made[number] = _MAPPINGS[kind]()
         if items[0] is not None:
             made.default_factory = self._factory(*items[0])
-        for key, item in zip(map(self._key, items[1::2]), items[2::2], strict=True):
-            made[key] = self.item(item)
+        flat: list[Any] = []
+        for key, item in zip(items[1::2], items[2::2], strict=True):
+            flat += (self._key(key), self.item(item))
+        self._fill(flat[::2], lambda: _insert(made, flat))
         return made
 
     def _factory(self, kind: str, item: Any) -> Any:
@@ -325,6 +370,7 @@ class _Reader:
             value.model_fields_set.clear()
         elif not record.is_tuple:
             value = self._made[number] = record.blank()
+            self._unfinished.add(number)
         known = fields | {key: it for key, it in defaults.items() if key in record.fields}
         stored = {key: self.item(it) for key, it in known.items()}
         stored |= {key: getattr(value, key) for key in hidden}
