@@ -93,6 +93,11 @@ def test_a_changed_default_does_not_change_what_is_stored(style):
     assert read_by(new, old(name="a")).retries == 3
 
 
+def test_a_changed_default_does_not_change_a_struct_that_omits_defaults():
+    old, new = (msgspec.defstruct("Job", [("size", int, it)], omit_defaults=True) for it in (3, 5))
+    assert read_by(new, old()).size == 3
+
+
 @dataclasses.dataclass
 class Report:
     process: int = os.getpid()

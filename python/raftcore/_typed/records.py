@@ -71,8 +71,10 @@ class Record:
         config = kind.__struct_config__ if self.is_struct else None
         #: Whether decoding by annotations runs the program's code, or fails at a new field.
         self.needs_exact_form = self.hook is not None or self.is_tuple
-        if config is not None and (config.array_like or config.forbid_unknown_fields):
-            self.needs_exact_form = True
+        if config is not None:
+            self.needs_exact_form |= config.array_like or config.forbid_unknown_fields
+            # Its annotated form lacks the defaults, which a later program may change.
+            self.needs_exact_form |= config.omit_defaults
         if self.is_model:
             self.hook = kind.model_post_init if kind.__pydantic_post_init__ else None
             self.needs_exact_form = _has_code_or_rules(kind.__pydantic_core_schema__)
