@@ -268,3 +268,33 @@ def test_a_default_that_pydantic_converts_when_it_is_passed_is_still_the_default
     value = new(name="a", fee=default)
     assert read_by(old, value) == old(name="a")
     assert repr(read_by(new, value)) == repr(value)
+
+
+class Indexed:
+    def __post_init__(self):
+        self.row = self.seat // 10
+
+
+class Frozen:
+    def __post_init__(self):
+        object.__setattr__(self, "row", self.seat // 10)
+
+
+class Inheriting(Indexed):
+    def __post_init__(self):
+        super().__post_init__()
+
+
+class Delegating:
+    def __post_init__(self):
+        self.index()
+
+    def index(self):
+        self.row = self.seat // 10
+
+
+@pytest.mark.parametrize("base", [Indexed, Frozen, Inheriting, Delegating])
+def test_an_attribute_that_a_later_program_derives_is_made_for_stored_values(base):
+    define = partial(dataclasses.make_dataclass, "Seat", [("seat", int)], frozen=base is Frozen)
+    old = define(namespace={"__post_init__": lambda self: None})
+    assert read_by(define(bases=(base,)), old(12)).row == 1
