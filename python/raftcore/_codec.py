@@ -39,9 +39,9 @@ class Codec:
         try:
             plain = self.encode(value)
             if not self._checks_itself():
-                from ._same import check_identical  # noqa: PLC0415
+                from ._same import check_same_behaviour  # noqa: PLC0415
 
-                check_identical(value, self.decode(plain))
+                check_same_behaviour(value, self.decode(plain))
         except Exception as error:
             name = type(value).__qualname__
             cure = "Give" if self._checks_itself() else "Make the codec keep it exactly, or give"

@@ -7,7 +7,7 @@ import reprlib
 import struct
 from collections import defaultdict, deque
 from collections.abc import Callable
-from datetime import datetime, time
+from datetime import datetime, time, tzinfo
 from decimal import Decimal
 from enum import Enum
 from functools import cached_property
@@ -68,6 +68,11 @@ def check_identical(
 ) -> None:
     """Raise ValueError with the path to the first part that differs in type or behaviour."""
     _check(_Identity(keeps_sharing, has_only_fields).difference(before, after))
+
+
+def check_same_behaviour(before: object, after: object) -> None:
+    """As `check_identical`, but a fixed time zone may have another class, as pydantic's UTC has."""
+    _check(_Behaviour(False, False).difference(before, after))
 
 
 def is_identical(before: object, after: object, *, keeps_sharing: bool = True) -> bool:
@@ -266,6 +271,24 @@ def _state(value: Any) -> object:
     if isinstance(copied, str):
         return copied
     return copied[:3], [list(it or ()) for it in copied[3:5]]
+
+
+class _Behaviour(_Identity):
+    """The comparison for a program's own codec, whose snapshots fail if it finds a difference."""
+
+    def difference(self, before: Any, after: Any) -> _Difference:
+        if isinstance(before, tzinfo) and isinstance(after, tzinfo):
+            offset = before.utcoffset(None)
+            # The names are compared with the times that have these zones.
+            if offset is not None and offset == after.utcoffset(None):
+                return None
+        return super().difference(before, after)
+
+    def _is_same_object(self, before: Any, after: Any) -> bool:
+        for name in getattr(before, "__dict__", ()):
+            if isinstance(getattr(before.__class__, name, None), cached_property):
+                getattr(after, name)
+        return super()._is_same_object(before, after)
 
 
 class _Copy:

@@ -595,3 +595,31 @@ def test_a_long_chain_of_shared_objects_is_saved_only_if_it_can_be_restored():
         if len(chain) % 20 == 0:
             back = snapshot_or_refusal([chain[-1], chain], codec)
             assert (back is None and len(chain) > 100) or back[0] is back[1][-1]
+
+
+class Money:
+    def __init__(self, cents):
+        self.cents = cents
+
+    @cached_property
+    def text(self):
+        return f"{self.cents} cents"
+
+
+def test_a_codec_of_the_program_may_use_the_utc_of_pydantic_and_drop_a_cache():
+    visit = pydantic.create_model("Visit", at=datetime)
+
+    class Own(raft.Codec):
+        def encode(self, value):
+            return value.cents if isinstance(value, Money) else value.model_dump_json()
+
+        def decode(self, plain):
+            return Money(plain) if isinstance(plain, int) else visit.model_validate_json(plain)
+
+    state = [visit(at=datetime(2030, 1, 2, tzinfo=UTC)), Money(5)]
+    assert state[1].text == "5 cents"
+    back = restored(state, Own())
+    assert (back[0], back[1].text) == (state[0], "5 cents")
+    state[1].cents = 6
+    with pytest.raises(TypeError, match="comes back as"):
+        restored(state, Own())
