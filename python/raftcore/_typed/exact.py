@@ -32,7 +32,6 @@ from .unvalidated import accepted
 _SEQUENCES: dict[str, Any] = {it.__name__: it for it in (list, tuple, set, frozenset, deque)}
 _MAPPINGS: dict[str, Any] = {it.__name__: it for it in (dict, OrderedDict, Counter, defaultdict)}
 _FACTORIES: dict[str, Any] = {it.__name__: it for it in PURE_CLASSES}
-_HASHED = ("tuple", "frozenset", "record")
 # The reader recurses, and must stay below Python's default limit.
 _MAX_DEPTH = 150
 # A hash visits a shared part once for each path to it. This many visits per item are allowed.
@@ -146,11 +145,8 @@ class _Writer:
         if value.__class__ in _SIMPLE:
             return value
         if (known := self._numbers.get(id(value))) is not None:
-            # In a cycle, an object can be needed before it is complete. And shared parts can make
-            # a key too large for the reader.
-            node = self.nodes[known[0]]
-            if node is None or (node[0] in _HASHED and _hashes_parts(value) and len(node) > 2):
-                self.needs_check = True
+            # Without sharing this is a cycle. With it, `write` reads the form back anyway.
+            self.needs_check |= not self._keeps_sharing
             return [known[0]]
         if self._depth == _MAX_DEPTH:
             text = f"objects nest more than {_MAX_DEPTH} deep: refer to them by a key"

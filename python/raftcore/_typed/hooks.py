@@ -32,6 +32,25 @@ def run_again(hook: Callable[..., object], value: Any, *rest: Any, stored: Colle
             ) from error
 
 
+def assigned_by(hook: Any, kind: type) -> frozenset[str]:
+    """Return the attributes that a hook assigns, itself or through other methods of its class."""
+    names: set[str] = set()
+    methods: list[object] = [getattr(hook, "__wrapped__", hook)]
+    # The list grows meanwhile.
+    for function in methods:
+        if not isinstance(function, FunctionType):
+            continue
+        code = function.__code__
+        names.update(it.argval for it in dis.get_instructions(code) if it.opname == "STORE_ATTR")
+        if any(name in code.co_names for name in _SETTERS):
+            names.update(it for it in code.co_consts if isinstance(it, str) and it.isidentifier())
+        for base in kind.__mro__:
+            called = (vars(base).get(name) for name in code.co_names)
+            own = (it for it in called if type(it) is FunctionType and not _is_of_pydantic(it))
+            methods += (it for it in own if it not in methods)
+    return frozenset(names)
+
+
 def _skipped(value: Any, trace: TracebackType | None) -> Iterator[str]:
     """Yield the attributes that the functions which got `value` had yet to make."""
     while trace := trace and trace.tb_next:

@@ -10,11 +10,10 @@ from typing import Any
 
 import msgspec
 
-from .._bytecode import assigned_by
 from .._parts import _SIMPLE, is_model, other_attributes, per_type
 from .._same import is_identical
 from .defaults import computed_defaults, is_constant, is_varying
-from .hooks import run_again
+from .hooks import assigned_by, run_again
 
 NO_DEFAULT: Any = object()
 
@@ -85,7 +84,7 @@ class Record:
                 field.converted = _converted(info.annotation, field.constant)
                 if "Literal" in repr(info.annotation):
                     self.literals.discard(name)
-        self.assigned_by_hook = assigned_by(self.hook)
+        self.assigned_by_hook = assigned_by(self.hook, kind)
 
     def others(self, value: Any) -> dict[str, Any]:
         """Return the attributes that are not fields."""
