@@ -333,7 +333,8 @@ class _Reader:
             self._fill(keys, lambda: made.update(keys))
             return made
         if kind in _SEQUENCES:
-            made = self._made[number] = deque[Any](maxlen=items[0]) if kind == "deque" else []
+            made = deque[Any](maxlen=items[0]) if kind == "deque" else list[Any]()
+            self._made[number] = made
             made.extend(parts)
             return made
         if kind not in _MAPPINGS:
