@@ -56,9 +56,8 @@ func (n *Node) headsOf(m *pb.Message) []uint64 {
 
 // stepKept steps an append without its payloads.
 func (n *Node) stepKept(m *pb.Message, heads []uint64) error {
-	status := C.rc_step_kept(n.ref, C.uint64_t(n.receiver(m)), C.uint64_t(m.GetFrom()),
-		C.uint64_t(m.GetTerm()), C.uint64_t(m.GetLogTerm()), C.uint64_t(m.GetIndex()),
-		C.uint64_t(m.GetCommit()), numbers(heads), C.size_t(len(m.Entries)))
+	n.setHead(m)
+	status := C.rc_step_kept(n.ref, numbers(heads), C.size_t(len(m.Entries)))
 	if status != C.RAFTCORE_OK {
 		return failure(status, &n.box.error)
 	}

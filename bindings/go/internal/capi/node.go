@@ -302,15 +302,20 @@ func isPlain(m *pb.Message) bool {
 
 // stepPlain steps a message that consists of numbers only, without encoding it.
 func (n *Node) stepPlain(m *pb.Message) error {
-	var reject C.uint32_t
-	if m.GetReject() {
-		reject = 1
-	}
-	status := C.rc_step_plain(n.ref, C.int32_t(m.GetType()), reject, C.uint64_t(n.receiver(m)),
-		C.uint64_t(m.GetFrom()), C.uint64_t(m.GetTerm()), C.uint64_t(m.GetLogTerm()),
-		C.uint64_t(m.GetIndex()), C.uint64_t(m.GetCommit()), C.uint64_t(m.GetRejectHint()))
+	n.setHead(m)
+	status := C.rc_step_plain(n.ref)
 	n.entries.doubt(m.GetType())
 	return failure(status, &n.box.error)
+}
+
+// setHead writes the numbers of a message to the box.
+func (n *Node) setHead(m *pb.Message) {
+	head := &n.box.head
+	head.kind = C.raftcore_message_kind(m.GetType())
+	head.to, head.from = C.uint64_t(n.receiver(m)), C.uint64_t(m.GetFrom())
+	head.term, head.log_term = C.uint64_t(m.GetTerm()), C.uint64_t(m.GetLogTerm())
+	head.index, head.commit = C.uint64_t(m.GetIndex()), C.uint64_t(m.GetCommit())
+	head.reject, head.reject_hint = flag(m.GetReject()), C.uint64_t(m.GetRejectHint())
 }
 
 // receiver returns a message's receiver. Upstream ignores it, so a message without one is for this

@@ -38,12 +38,13 @@ func (n *Node) Ready(rd *Ready) (bool, error) {
 	if err := n.copyReady(rd, n.box.ready); err != nil {
 		return false, err
 	}
-	h := handed{entries: rd.Entries, hardState: rd.HardState, snapshot: rd.Snapshot}
-	switch {
-	case !n.async:
-		n.handed = h
+	if !n.async {
+		h := &n.handed
+		h.entries, h.hardState, h.snapshot = rd.Entries, rd.HardState, rd.Snapshot
 		return true, nil
-	case n.durable && !h.isEmpty():
+	}
+	h := handed{entries: rd.Entries, hardState: rd.HardState, snapshot: rd.Snapshot}
+	if n.durable && !h.isEmpty() {
 		n.keepUnstored(h)
 		return true, nil
 	}
@@ -169,13 +170,13 @@ func (n *Node) Advance() error {
 	return nil
 }
 
-// messageSlot is a message and what it points to.
+// messageSlot is a message and what it usually points to. It has 256 bytes: Go's allocator would
+// round any more up to 288, and messages are most of what a node allocates.
 type messageSlot struct {
-	message pb.Message
-	kind    pb.MessageType
-	reject  bool
-	// To, from, term, log term, index, commit, vote, reject hint.
-	numbers [8]uint64
+	message                                pb.Message
+	kind                                   pb.MessageType
+	reject                                 bool
+	to, from, term, logTerm, index, commit uint64
 }
 
 // entrySlot is an entry and what it points to.
@@ -384,6 +385,9 @@ func (x *entryIndex) copyMessages(first, then *C.raftcore_messages) ([]*pb.Messa
 }
 
 func (x *entryIndex) appendMessages(out []*pb.Message, list *C.raftcore_messages) []*pb.Message {
+	if list.count == 0 {
+		return out
+	}
 	slots := make([]messageSlot, int(list.count))
 	for i := range slots {
 		c := at[C.raftcore_message](unsafe.Pointer(list.items), list.stride, i)
@@ -440,17 +444,21 @@ func local(kind pb.MessageType, to, from uint64) *pb.Message {
 
 // message copies a message to a slot. Fields that are zero stay nil.
 func (x *entryIndex) message(slot *messageSlot, c *C.raftcore_message) *pb.Message {
-	m, n := &slot.message, &slot.numbers
+	m := &slot.message
 	slot.kind, slot.reject = pb.MessageType(c.kind), c.reject != 0
-	*n = [...]uint64{
-		uint64(c.to), uint64(c.from), uint64(c.term), uint64(c.log_term), uint64(c.index),
-		uint64(c.commit), uint64(c.vote), uint64(c.reject_hint),
-	}
-	m.Type, m.To, m.From = &slot.kind, &n[0], &n[1]
-	m.Term, m.LogTerm, m.Index = present(&n[2]), present(&n[3]), present(&n[4])
-	m.Commit, m.Vote, m.RejectHint = present(&n[5]), present(&n[6]), present(&n[7])
+	slot.to, slot.from, slot.term = uint64(c.to), uint64(c.from), uint64(c.term)
+	slot.logTerm, slot.index, slot.commit = uint64(c.log_term), uint64(c.index), uint64(c.commit)
+	m.Type, m.To, m.From = &slot.kind, &slot.to, &slot.from
+	m.Term, m.LogTerm = present(&slot.term), present(&slot.logTerm)
+	m.Index, m.Commit = present(&slot.index), present(&slot.commit)
 	if slot.reject {
 		m.Reject = &slot.reject
+	}
+	if c.reject_hint != 0 {
+		m.RejectHint = new(uint64(c.reject_hint))
+	}
+	if c.vote != 0 {
+		m.Vote = new(uint64(c.vote))
 	}
 	if isRead(c) {
 		m.Entries = []*pb.Entry{{Data: copyBytes(c.context)}}

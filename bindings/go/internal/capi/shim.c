@@ -56,6 +56,7 @@ rc_node rc_node_new(void)
 {
     struct node *node = calloc(1, sizeof *node);
     if (node == NULL) return 0;
+    node->box.head = (raftcore_message)RAFTCORE_MESSAGE_INIT;
     node->box.state.struct_size = sizeof node->box.state;
     node->box.proposed.struct_size = sizeof node->box.proposed;
     node->box.error.struct_size = sizeof node->box.error;
@@ -242,39 +243,17 @@ static void unpack(raftcore_entry *array, const uint8_t *packed, size_t count)
     }
 }
 
-static raftcore_message head_of(int32_t kind, uint64_t to, uint64_t from, uint64_t term,
-                                uint64_t log_term, uint64_t index, uint64_t commit)
-{
-    raftcore_message head = RAFTCORE_MESSAGE_INIT;
-    head.kind = kind;
-    head.to = to;
-    head.from = from;
-    head.term = term;
-    head.log_term = log_term;
-    head.index = index;
-    head.commit = commit;
-    return head;
-}
-
-int32_t rc_step_kept(rc_node ref, uint64_t to, uint64_t from, uint64_t term, uint64_t log_term,
-                     uint64_t index, uint64_t commit, const uint64_t *words, size_t count)
+int32_t rc_step_kept(rc_node ref, const uint64_t *words, size_t count)
 {
     struct node *node = of(ref);
-    raftcore_message head =
-        head_of(RAFTCORE_MESSAGE_APPEND, to, from, term, log_term, index, commit);
-    return leave(node, raftcore_node_step_kept(node->core, &head, words, words + count, count,
-                                   &node->box.taken, &node->box.error));
+    return leave(node, raftcore_node_step_kept(node->core, &node->box.head, words, words + count,
+                                               count, &node->box.taken, &node->box.error));
 }
 
-int32_t rc_step_plain(rc_node ref, int32_t kind, uint32_t reject, uint64_t to, uint64_t from,
-                      uint64_t term, uint64_t log_term, uint64_t index, uint64_t commit,
-                      uint64_t reject_hint)
+int32_t rc_step_plain(rc_node ref)
 {
     struct node *node = of(ref);
-    raftcore_message message = head_of(kind, to, from, term, log_term, index, commit);
-    message.reject = reject;
-    message.reject_hint = reject_hint;
-    return leave(node, raftcore_node_step_message(node->core, &message, &node->box.error));
+    return leave(node, raftcore_node_step_message(node->core, &node->box.head, &node->box.error));
 }
 
 int32_t rc_step_many(rc_node ref, const uint8_t *data, size_t len, const uint64_t *lengths,

@@ -25,6 +25,8 @@ typedef struct rc_box {
     int32_t has_ready;
     /* Whether the log ends with the entries of the last rc_step_kept. */
     int32_t taken;
+    /* The message for rc_step_plain and rc_step_kept. Go writes only its numbers. */
+    raftcore_message head;
     /* What rc_state wrote. */
     raftcore_node_state state;
     /* The result of the last proposal. */
@@ -72,13 +74,11 @@ int32_t rc_tick(rc_node ref);
 int32_t rc_tick_quiesced(rc_node ref);
 int32_t rc_campaign(rc_node ref);
 int32_t rc_step(rc_node ref, const uint8_t *data, size_t len);
-/* A message without entries, context and snapshot. */
-int32_t rc_step_plain(rc_node ref, int32_t kind, uint32_t reject, uint64_t to, uint64_t from,
-                      uint64_t term, uint64_t log_term, uint64_t index, uint64_t commit,
-                      uint64_t reject_hint);
-/* An append. words has the terms of its entries and then the lengths of their payloads. */
-int32_t rc_step_kept(rc_node ref, uint64_t to, uint64_t from, uint64_t term, uint64_t log_term,
-                     uint64_t index, uint64_t commit, const uint64_t *words, size_t count);
+/* Steps the box's head: a message without entries, context and snapshot. */
+int32_t rc_step_plain(rc_node ref);
+/* Steps the box's head, an append. words has the terms of its entries and then the lengths of their
+   payloads. */
+int32_t rc_step_kept(rc_node ref, const uint64_t *words, size_t count);
 int32_t rc_step_many(rc_node ref, const uint8_t *data, size_t len, const uint64_t *lengths,
                      size_t count, int32_t *statuses);
 int32_t rc_propose(rc_node ref, const uint8_t *data, size_t len);
