@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 )
 
 // What a payload is made of does not travel through the library: it is the very same that comes out
@@ -141,6 +142,32 @@ func TestEntriesThatAreStoredAsCopies(t *testing.T) {
 	}
 	if got := texts(t, node.storage); !slices.Equal(got, []string{"", "a", "b", "c", "d"}) {
 		t.Fatalf("stored %q", got)
+	}
+}
+
+// The storage has the hard state that was set last, whether it is the Ready's, a copy or another.
+func TestHardStatesThatAreStoredAsCopies(t *testing.T) {
+	for _, order := range [][]string{
+		{"copy"}, {"copy", "other"}, {"other", "copy"}, {"own", "other", "own"},
+		{"copy", "other", "copy"},
+	} {
+		node := newGroup(t, 3, nil).members[1]
+		must(t, node.Campaign())
+		rd := node.Ready()
+		states := map[string]*pb.HardState{
+			"own": rd.HardState, "copy": proto.CloneOf(rd.HardState),
+			"other": {Term: rd.HardState.Term, Vote: ref(uint64(2)), Commit: rd.HardState.Commit},
+		}
+		for _, name := range order {
+			must(t, node.storage.SetHardState(states[name]))
+		}
+		node.Advance(rd)
+		must(t, node.Err())
+		got, _, err := node.storage.InitialState()
+		must(t, err)
+		if want := states[order[len(order)-1]]; !proto.Equal(got, want) {
+			t.Errorf("%v: stored %v, not %v", order, got, want)
+		}
 	}
 }
 

@@ -90,12 +90,21 @@ func isShallowCopy(a, b *pb.Entry) bool {
 		(len(a.Data) == 0 || &a.Data[0] == &b.Data[0])
 }
 
-// StoreHardState is like StoreEntries, for the hard state.
+// StoreHardState is like StoreEntries, for the hard state or a copy of it.
 func (n *Node) StoreHardState(state *pb.HardState) bool {
 	if state == nil || n.enter() != nil {
 		return false
 	}
-	return n.store(C.RAFTCORE_PERSIST_HARD_STATE, n.handed.hardState == state)
+	isHanded := n.handed.hardState != nil && isEqual(n.box.ready.hard_state, state)
+	if isHanded {
+		n.handed.hardState = nil // The library stores it only once.
+	}
+	return n.store(C.RAFTCORE_PERSIST_HARD_STATE, isHanded)
+}
+
+func isEqual(c *C.raftcore_hard_state, state *pb.HardState) bool {
+	return uint64(c.term) == state.GetTerm() && uint64(c.vote) == state.GetVote() &&
+		uint64(c.commit) == state.GetCommit()
 }
 
 // StoreSnapshot is like StoreEntries, for the snapshot.
