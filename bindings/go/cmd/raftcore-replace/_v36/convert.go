@@ -50,24 +50,6 @@ func keepDefaults(c *Config, set *inner.Config) {
 
 func innerPeer(p Peer) inner.Peer { return inner.Peer(p) }
 
-func innerEntry(e pb.Entry) *ipb.Entry {
-	// One allocation has the entry and what it points to.
-	slot := &struct {
-		entry       ipb.Entry
-		term, index uint64
-		kind        ipb.EntryType
-	}{term: e.Term, index: e.Index, kind: ipb.EntryType(e.Type)}
-	slot.entry.Term, slot.entry.Index, slot.entry.Type = &slot.term, &slot.index, &slot.kind
-	slot.entry.Data = e.Data
-	return &slot.entry
-}
-
-func outerEntry(e *ipb.Entry) pb.Entry {
-	return pb.Entry{
-		Term: e.GetTerm(), Index: e.GetIndex(), Type: pb.EntryType(e.GetType()), Data: e.GetData(),
-	}
-}
-
 func innerHardState(h pb.HardState) *ipb.HardState {
 	return &ipb.HardState{Term: &h.Term, Vote: &h.Vote, Commit: &h.Commit}
 }
@@ -109,40 +91,11 @@ func outerSnapshot(s *ipb.Snapshot) pb.Snapshot {
 	}}
 }
 
-// innerMessage leaves out Responses: a node does not read them.
-func innerMessage(m pb.Message) *ipb.Message {
-	converted := &ipb.Message{
-		Type: ipb.MessageType(m.Type).Enum(), To: &m.To, From: &m.From, Term: &m.Term,
-		LogTerm: &m.LogTerm, Index: &m.Index, Entries: each(m.Entries, innerEntry),
-		Commit: &m.Commit, Vote: &m.Vote, Reject: &m.Reject, RejectHint: &m.RejectHint,
-		Context: m.Context,
-	}
-	// Members of version 3.5 send an empty snapshot with every message.
-	if m.Snapshot != nil && (m.Type == pb.MsgSnap || !IsEmptySnap(*m.Snapshot)) {
-		converted.Snapshot = innerSnapshot(*m.Snapshot)
-	}
-	return converted
-}
-
-func outerMessage(m *ipb.Message) pb.Message {
-	converted := pb.Message{
-		Type: pb.MessageType(m.GetType()), To: m.GetTo(), From: m.GetFrom(), Term: m.GetTerm(),
-		LogTerm: m.GetLogTerm(), Index: m.GetIndex(), Entries: each(m.Entries, outerEntry),
-		Commit: m.GetCommit(), Vote: m.GetVote(), Reject: m.GetReject(),
-		RejectHint: m.GetRejectHint(), Context: m.Context,
-		Responses: each(m.Responses, outerMessage),
-	}
-	if m.Snapshot != nil {
-		converted.Snapshot = new(outerSnapshot(m.Snapshot))
-	}
-	return converted
-}
-
 // innerProposal returns the proposal of a membership change, with the bytes of version 3.6.
 func innerProposal(cc pb.ConfChangeI) (*ipb.Message, error) {
 	kind, data, err := pb.MarshalConfChange(cc)
 	entries := []pb.Entry{{Type: kind, Data: data}}
-	return innerMessage(pb.Message{Type: pb.MsgProp, Entries: entries}), err
+	return innerMessage(&pb.Message{Type: pb.MsgProp, Entries: entries}), err
 }
 
 func innerConfChange(cc pb.ConfChangeI) *ipb.ConfChangeV2 {
@@ -161,15 +114,16 @@ func outerSoftState(s inner.SoftState) SoftState {
 
 func outerReadState(s inner.ReadState) ReadState { return ReadState(s) }
 
-func outerReady(rd inner.Ready) Ready {
-	converted := Ready{
-		HardState:        outerHardState(rd.HardState),
-		ReadStates:       each(rd.ReadStates, outerReadState),
-		Entries:          each(rd.Entries, outerEntry),
-		Snapshot:         outerSnapshot(rd.Snapshot),
-		CommittedEntries: each(rd.CommittedEntries, outerEntry),
-		Messages:         each(rd.Messages, outerMessage),
-		MustSync:         rd.MustSync,
+func outerReady(rd inner.Ready) (converted Ready) {
+	var lists entryLists
+	converted.HardState = outerHardState(rd.HardState)
+	converted.ReadStates = each(rd.ReadStates, outerReadState)
+	converted.CommittedEntries = lists.outer(rd.CommittedEntries)
+	converted.Entries = lists.outer(rd.Entries)
+	converted.Messages = outerMessages(rd.Messages, &lists)
+	converted.MustSync = rd.MustSync
+	if rd.Snapshot != nil {
+		converted.Snapshot = outerSnapshot(rd.Snapshot)
 	}
 	if rd.SoftState != nil {
 		converted.SoftState = new(outerSoftState(*rd.SoftState))

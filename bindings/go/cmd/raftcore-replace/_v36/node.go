@@ -66,7 +66,7 @@ func (n *node) Ready() <-chan Ready { return n.readies }
 func (n *node) Status() Status      { return n.limits.outerStatus(n.Node.Status()) }
 
 func (n *node) Step(ctx context.Context, m pb.Message) error {
-	return n.Node.Step(ctx, innerMessage(m))
+	return n.Node.Step(ctx, innerMessage(&m))
 }
 
 func (n *node) ProposeConfChange(ctx context.Context, cc pb.ConfChangeI) error {

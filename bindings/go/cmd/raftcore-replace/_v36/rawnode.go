@@ -33,7 +33,6 @@ func (rn *RawNode) ReadIndex(rctx []byte)       { rn.inner.ReadIndex(rctx) }
 func (rn *RawNode) Ready() Ready                { return outerReady(rn.inner.Ready()) }
 func (rn *RawNode) ReportUnreachable(id uint64) { rn.inner.ReportUnreachable(id) }
 func (rn *RawNode) Status() Status              { return rn.limits.outerStatus(rn.inner.Status()) }
-func (rn *RawNode) Step(m pb.Message) error     { return rn.inner.Step(innerMessage(m)) }
 func (rn *RawNode) Tick()                       { rn.inner.Tick() }
 func (rn *RawNode) TransferLeader(to uint64)    { rn.inner.TransferLeader(to) }
 
@@ -41,6 +40,15 @@ func (rn *RawNode) TransferLeader(to uint64)    { rn.inner.TransferLeader(to) }
 //
 // Deprecated: upstream will remove it.
 func (rn *RawNode) TickQuiesced() { rn.inner.TickQuiesced() }
+
+func (rn *RawNode) Step(m pb.Message) error {
+	s := scratches.Get().(*scratch)
+	defer s.release()
+	if m.Type == pb.MsgApp { // The node keeps the entries of an append, and nothing else.
+		return rn.inner.Step(s.message.set(&m, innerEntries(m.Entries)))
+	}
+	return rn.inner.Step(s.message.set(&m, s.entries.set(m.Entries)))
+}
 
 func (rn *RawNode) Bootstrap(peers []Peer) error {
 	return rn.inner.Bootstrap(each(peers, innerPeer))

@@ -32,7 +32,7 @@ func (ms *MemoryStorage) SetHardState(h pb.HardState) error {
 
 func (ms *MemoryStorage) Entries(lo, hi, maxSize uint64) ([]pb.Entry, error) {
 	found, err := ms.inner.Entries(lo, hi, maxSize)
-	entries := each(found, outerEntry)
+	entries := outerEntries(found)
 	// An entry of 3.6 has more bytes than the library counts, so fewer may fit.
 	var size uint64
 	for i := range entries {
@@ -44,7 +44,13 @@ func (ms *MemoryStorage) Entries(lo, hi, maxSize uint64) ([]pb.Entry, error) {
 }
 
 func (ms *MemoryStorage) Append(entries []pb.Entry) error {
-	return ms.inner.Append(each(entries, innerEntry))
+	if len(entries) == 0 {
+		return nil
+	}
+	// The storage keeps the node's own entries if these are equal to them, and otherwise copies.
+	s := scratches.Get().(*scratch)
+	defer s.release()
+	return ms.inner.Append(s.entries.set(entries))
 }
 
 func (ms *MemoryStorage) Snapshot() (pb.Snapshot, error) {
@@ -85,7 +91,7 @@ func (s ownStorage) InitialState() (*ipb.HardState, *ipb.ConfState, error) {
 
 func (s ownStorage) Entries(lo, hi, maxSize uint64) ([]*ipb.Entry, error) {
 	entries, err := s.Storage.Entries(lo, hi, maxSize)
-	return each(entries, innerEntry), err
+	return innerEntries(entries), err
 }
 
 func (s ownStorage) Snapshot() (*ipb.Snapshot, error) {
