@@ -148,6 +148,9 @@ func (a adapter) Apply(commands []capi.Command, applied []capi.Applied) error {
 	return nil
 }
 
+// shortAnswerBytes limits the memory that is reserved for each answer of a batch.
+const shortAnswerBytes = 32
+
 func applyEach(machine StateMachine, commands []capi.Command, applied []capi.Applied) {
 	var copies []byte
 	i := 0
@@ -162,6 +165,9 @@ func applyEach(machine StateMachine, commands []capi.Command, applied []capi.App
 			return
 		}
 		// The answers go to C after the batch, and the next command may change this one's memory.
+		if copies == nil && len(applied[i].Data) > 0 {
+			copies = make([]byte, 0, min(len(applied[i].Data), shortAnswerBytes)*(len(commands)-i))
+		}
 		start := len(copies)
 		copies = append(copies, applied[i].Data...)
 		applied[i].Data = copies[start:]

@@ -250,3 +250,50 @@ func TestAnswersStayWithTheirCallsWhileContextsEnd(t *testing.T) {
 	}
 	done.Wait()
 }
+
+// Callers that get their answers together have their next calls queued. Each begins a write and
+// waits only for a second one, until the host is closed under them.
+func TestManyCallersKeepTheirOrderUntilTheHostCloses(t *testing.T) {
+	h, group := open(t, t.TempDir(), alone(), &reusing{})
+	var warm, done sync.WaitGroup
+	for caller := range 64 {
+		warm.Add(1)
+		done.Go(func() {
+			isWarm := sync.OnceFunc(warm.Done)
+			defer isWarm()
+			for i := 0; ; i++ {
+				command := fmt.Sprint(caller, "/", i)
+				first := group.ProposeAsync(t.Context(), []byte("first"))
+				answer, err := group.Propose(t.Context(), []byte(command))
+				if err != nil {
+					if <-first.Done(); i <= 20 {
+						t.Errorf("%s: %v", command, err)
+					}
+					return
+				}
+				if string(answer) != command || !first.call().IsDone() {
+					t.Errorf("%s: %q, or it has overtaken the first", command, answer)
+				}
+				if i == 20 {
+					isWarm()
+				}
+			}
+		})
+	}
+	warm.Wait()
+	if err := h.Close(); err != nil {
+		t.Error(err)
+	}
+	done.Wait()
+}
+
+func TestAnswersToQueriesOfAllSizesArrive(t *testing.T) {
+	_, group := open(t, t.TempDir(), alone(), &list{})
+	for _, size := range []int{0, 1, 16 << 10, 16<<10 + 1, 1 << 20, 2} {
+		query := strings.Repeat("q", size)
+		answer, err := group.Read(t.Context(), []byte(query))
+		if err != nil || string(answer) != query {
+			t.Errorf("%d bytes: %d, %v", size, len(answer), err)
+		}
+	}
+}

@@ -18,7 +18,8 @@ type Answer struct {
 // because the public Pending is defined as a Call: so a call needs one allocation.
 type Call struct {
 	answer Answer
-	// These four belong to the caller. The library's side never touches them.
+	// These four belong to the caller, except that a queued read gets its number when it is
+	// submitted.
 	converter  any
 	isReadOnly bool
 	// group is nil unless the call can be cancelled. number is the library's name for the call.
@@ -67,12 +68,14 @@ func (c *Call) IsReadOnly() bool { return c.isReadOnly }
 
 func (c *Call) finish() {
 	c.mu.Lock()
-	defer c.mu.Unlock()
 	c.isDone = true
 	if c.done != nil {
 		close(c.done)
 	}
-	if c.hasWaiter {
+	hasWaiter := c.hasWaiter
+	c.mu.Unlock()
+	// An owner that does not wait may have recycled the call by now.
+	if hasWaiter {
 		c.wake <- struct{}{}
 	}
 }
@@ -128,9 +131,7 @@ func (c *Call) WaitAsOwner(cancel <-chan struct{}) bool {
 
 // Recycle lets a later call use this one's memory, after WaitAsOwner has returned true.
 func (c *Call) Recycle() {
-	c.mu.Lock()
 	c.answer, c.converter, c.isReadOnly, c.onAnswer = Answer{}, nil, false, nil
 	c.isDone, c.hasWaiter, c.group, c.session = false, false, nil, nil
-	c.mu.Unlock()
 	unusedCalls.Put(c)
 }

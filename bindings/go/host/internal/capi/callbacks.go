@@ -52,7 +52,7 @@ type Machine interface {
 	StateDigest() ([]byte, error)
 }
 
-// replica is a machine and C memory for the answers to its last batch.
+// replica is a machine and C memory for the answers to its last batch or query.
 type replica struct {
 	Machine
 	memory   unsafe.Pointer
@@ -97,28 +97,27 @@ func (c *copier) copy(data *C.uint8_t, length C.size_t) []byte {
 func raftcoreHostApply(machine C.uint64_t, commands *C.raftcore_commands,
 	applied *C.raftcore_applied) {
 	r := replicaOf(machine)
-	r.commands, r.applied = r.commands[:0], r.applied[:0]
+	count := int(commands.count)
+	// The last batch has left both cleared.
+	r.commands = slices.Grow(r.commands[:0], count)[:count]
+	r.applied = slices.Grow(r.applied[:0], count)[:count]
 	copier := copier{}
 	first, stride := unsafe.Pointer(commands.items), int(commands.stride)
-	for i := range int(commands.count) {
+	for i := range count {
 		copier.left += int((*C.raftcore_command)(unsafe.Add(first, i*stride)).data.len)
 	}
-	for i := range int(commands.count) {
+	for i := range count {
 		c := (*C.raftcore_command)(unsafe.Add(first, i*stride))
-		r.commands = append(r.commands, Command{
-			uint64(c.index), uint64(c.time_us), copier.copy(c.data.data, c.data.len)})
-		r.applied = append(r.applied, Applied{})
+		command := &r.commands[i]
+		command.Index, command.TimeMicros = uint64(c.index), uint64(c.time_us)
+		command.Data = copier.copy(c.data.data, c.data.len)
 	}
 	run(r.apply)
 	size := 0
 	for _, one := range r.applied {
 		size += len(one.Data)
 	}
-	if size > r.capacity {
-		C.free(r.memory)
-		r.capacity = 2 * size
-		r.memory = C.malloc(C.size_t(r.capacity))
-	}
+	r.reserve(size)
 	out, at := unsafe.Slice(applied, len(r.applied)), r.memory
 	for i, one := range r.applied {
 		out[i].status = C.raftcore_status(one.Status)
@@ -130,6 +129,15 @@ func raftcoreHostApply(machine C.uint64_t, commands *C.raftcore_commands,
 	}
 	clear(r.commands)
 	clear(r.applied)
+}
+
+// reserve allocates memory for answers of this size. Earlier ones are lost.
+func (r *replica) reserve(size int) {
+	if size > r.capacity {
+		C.free(r.memory)
+		r.capacity = 2 * size
+		r.memory = C.malloc(C.size_t(r.capacity))
+	}
 }
 
 func (r *replica) apply() error {
@@ -164,13 +172,23 @@ func save(to *C.raftcore_output, save func(io.Writer) error) C.int32_t {
 	return run(func() error { return withWriter(to, save) })
 }
 
+// raftcoreHostQuery returns a short answer for the shim to write, which saves a call into C.
+//
 //export raftcoreHostQuery
 func raftcoreHostQuery(machine C.uint64_t, query *C.uint8_t, length C.size_t,
-	answer *C.raftcore_output) {
+	answer *C.raftcore_output) (short C.raftcore_slice) {
+	r := replicaOf(machine)
 	run(func() error {
-		text := C.GoBytes(unsafe.Pointer(query), C.int(length))
-		return write(answer, replicaOf(machine).Query(text))
+		data := r.Query(C.GoBytes(unsafe.Pointer(query), C.int(length)))
+		if len(data) > blockBytes {
+			return write(answer, data)
+		}
+		r.reserve(len(data))
+		copy(unsafe.Slice((*byte)(r.memory), len(data)), data)
+		short = C.raftcore_slice{(*C.uint8_t)(r.memory), C.size_t(len(data))}
+		return nil
 	})
+	return short
 }
 
 //export raftcoreHostSave

@@ -1,8 +1,8 @@
 // Package capi calls the host's part of the C library.
 //
-// C calls Go once for a batch of commands, and Go takes a batch of answers with one call. What
-// crosses is copied: C keeps no pointer into Go memory, and Go none into C memory. C refers to a Go
-// value by a cgo handle.
+// C calls Go once for a batch of commands. Go takes a batch of answers with one call, and under
+// load begins a batch of calls with one. What crosses is copied: C keeps no pointer into Go memory,
+// and Go none into C memory. C refers to a Go value by a cgo handle.
 package capi
 
 /*
@@ -208,7 +208,7 @@ func (a *arena) free() {
 // Host is a raftcore_host. Its groups live as long at most.
 type Host struct {
 	// Held for reading while a call begins. Nobody waits for the library while holding it: a
-	// callback may need it.
+	// callback may need it. The order of the locks is this, that of the slots, that of the batcher.
 	mu       sync.RWMutex
 	isClosed bool
 	// Counts the groups that are being opened, which use pointer without the lock.
@@ -218,6 +218,7 @@ type Host struct {
 	closeErr error
 	pointer  *C.raftcore_host
 	slots    slots
+	batcher  batcher
 	groups   map[*Group]struct{}
 	sessions map[*Session]struct{}
 	// latest has the newest handle of each group that is not deleted.
@@ -226,11 +227,11 @@ type Host struct {
 	end func() error
 }
 
-func newHost() *Host {
-	h := &Host{slots: slots{queue: C.rh_queue_new()}, sessions: map[*Session]struct{}{}}
+func newHost() (*Host, error) {
+	h := &Host{sessions: map[*Session]struct{}{}}
 	h.groups, h.closed = map[*Group]struct{}{}, make(chan struct{})
 	h.latest = map[uint64]*Group{}
-	return h
+	return h, h.slots.open()
 }
 
 // checkPath refuses a path that C would cut, or would get as NULL.
@@ -286,17 +287,20 @@ func Open(path string, o Options) (*Host, error) {
 		max_request_bytes:         C.uint64_t(o.MaxRequestBytes),
 	}
 	options.struct_size = C.size_t(unsafe.Sizeof(options))
+	h, err := newHost()
+	if err != nil {
+		return nil, err
+	}
 	// The library frees the handle, also when opening fails.
 	C.rh_set_events(&options, C.uint64_t(cgo.NewHandle(o.OnEvent)))
-	h := newHost()
 	name := C.CString(path)
 	memory = append(memory, unsafe.Pointer(name))
 	var pointer *C.raftcore_host
-	err := do(func(e *C.raftcore_error) C.int32_t {
+	err = do(func(e *C.raftcore_error) C.int32_t {
 		return C.raftcore_host_open(name, &options, &pointer, e)
 	})
 	if err != nil {
-		C.rh_queue_free(h.slots.queue)
+		h.slots.close()
 		return nil, err
 	}
 	h.pointer = pointer
@@ -325,7 +329,7 @@ func (h *Host) Close() error {
 	}
 	h.mu.Lock()
 	isFirst := !h.isClosed
-	h.isClosed = true
+	h.markClosed(&h.isClosed)
 	h.mu.Unlock()
 	if isFirst {
 		h.closeErr = h.freeAfterOpening()
@@ -365,7 +369,7 @@ func (h *Host) free() error {
 	}
 	// After a failure a thread of the host still runs, and may put answers into the queue.
 	if err == nil {
-		C.rh_queue_close(h.slots.queue)
+		h.slots.finish()
 	}
 	return err
 }
@@ -380,6 +384,7 @@ func (h *Host) call(act func(e *C.raftcore_error) C.int32_t) error {
 	if h.isClosed {
 		return ErrClosed
 	}
+	h.submit()
 	return do(act)
 }
 

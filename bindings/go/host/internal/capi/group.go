@@ -25,7 +25,7 @@ type Group struct {
 	id   uint64
 	// The host's lock guards the rest. pointer is nil when the handle is freed.
 	pointer *C.raftcore_group
-	// isOutdated says that the group has a newer handle.
+	// Only markClosed sets isClosed. isOutdated says that the group has a newer handle.
 	isClosed, isOutdated bool
 }
 
@@ -79,7 +79,9 @@ func (h *Host) Open(groups []NewGroup) ([]*Group, error) {
 func (g *Group) onClosed(answer *Answer) {
 	g.host.mu.Lock()
 	defer g.host.mu.Unlock()
-	g.isClosed = g.isClosed || answer.Err == nil
+	if answer.Err == nil {
+		g.host.markClosed(&g.isClosed)
+	}
 }
 
 // onDeleted gets the answer of Delete.
@@ -97,8 +99,9 @@ func (g *Group) onDeleted(answer *Answer) {
 
 // free needs the host's lock.
 func (g *Group) free() {
+	g.host.markClosed(&g.isClosed)
 	C.raftcore_group_destroy(g.pointer)
-	g.pointer, g.isClosed = nil, true
+	g.pointer = nil
 	delete(g.host.groups, g)
 }
 
@@ -179,6 +182,9 @@ var (
 
 // Propose replicates a command.
 func (g *Group) Propose(ctx context.Context, command []byte) *Call {
+	if call := g.enqueue(ctx, command, false); call != nil {
+		return call
+	}
 	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
 		return C.rh_propose(g.pointer, bytes(command), C.size_t(len(command)), milliseconds(ctx),
 			slot)
@@ -242,6 +248,11 @@ func (l Locality) toC() C.rh_locality {
 
 // Read asks the state machine.
 func (g *Group) Read(ctx context.Context, locality Locality, query []byte) *Call {
+	if !locality.IsLocal {
+		if call := g.enqueue(ctx, query, true); call != nil {
+			return call
+		}
+	}
 	return g.startCancellable(ctx, func(slot *C.rh_slot) C.int32_t {
 		return C.rh_read(g.pointer, locality.toC(), bytes(query), C.size_t(len(query)),
 			milliseconds(ctx), slot)

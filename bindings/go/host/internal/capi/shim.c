@@ -7,8 +7,8 @@
 /* The functions of callbacks.go and backup.go. */
 extern void raftcoreHostApply(uint64_t machine, raftcore_commands *commands,
                               raftcore_applied *applied);
-extern void raftcoreHostQuery(uint64_t machine, uint8_t *query, size_t len,
-                              raftcore_output *answer);
+extern raftcore_slice raftcoreHostQuery(uint64_t machine, uint8_t *query, size_t len,
+                                        raftcore_output *answer);
 extern int32_t raftcoreHostSave(uint64_t machine, raftcore_output *output);
 extern int32_t raftcoreHostRestore(uint64_t machine, raftcore_input *input);
 extern uint64_t raftcoreHostFreeze(uint64_t machine);
@@ -29,7 +29,6 @@ extern void raftcoreHostRelease(uint64_t handle);
 
 struct rh_queue {
     pthread_mutex_t lock;
-    pthread_cond_t changed;
     /* What gathers, and what Go reads. */
     struct buffer {
         uint8_t *data;
@@ -37,15 +36,17 @@ struct rh_queue {
     } next, taken;
     rh_slot **slots;
     size_t slot_count;
-    int is_closed, is_waiting;
+    /* The pipe on which Go waits, and whether it does. */
+    uintptr_t writer;
+    int is_waiting;
 };
 
-rh_queue *rh_queue_new(void)
+rh_queue *rh_queue_new(uintptr_t writer)
 {
     rh_queue *queue = calloc(1, sizeof *queue);
     if (queue == NULL) return NULL;
     pthread_mutex_init(&queue->lock, NULL);
-    pthread_cond_init(&queue->changed, NULL);
+    queue->writer = writer;
     return queue;
 }
 
@@ -56,7 +57,7 @@ rh_slot *rh_slot_new(rh_queue *queue, uint64_t number)
     queue->slots = slots;
     rh_slot *slot = malloc(sizeof *slot);
     if (slot == NULL) return NULL;
-    *slot = (rh_slot){queue, number, RAFTCORE_ERROR_INIT, 0, NULL};
+    *slot = (rh_slot){RAFTCORE_ERROR_INIT, queue, number};
     slots[queue->slot_count++] = slot;
     return slot;
 }
@@ -67,12 +68,13 @@ static uint8_t *put(uint8_t *to, const void *from, size_t len)
     return to + len;
 }
 
-void rh_answered(void *user_data, const raftcore_answer *answer)
+static void push(const rh_slot *slot, const raftcore_answer *answer, uint64_t value,
+                 raftcore_session *session)
 {
-    const rh_slot *slot = user_data;
     rh_queue *queue = slot->queue;
-    const rh_answer head = {slot->number, answer->data.len, strlen(answer->message),
-                            answer->silent.count, answer->status, answer->detail};
+    const rh_answer head = {slot->number, value, session, answer->data.len,
+                            strlen(answer->message), answer->silent.count, answer->status,
+                            answer->detail};
     size_t len = sizeof head + head.data_len + head.message_len + head.silent_count * 8;
     len = (len + 7) & ~(size_t)7;
     pthread_mutex_lock(&queue->lock);
@@ -90,19 +92,22 @@ void rh_answered(void *user_data, const raftcore_answer *answer)
     int is_waiting = queue->is_waiting;
     queue->is_waiting = 0;
     pthread_mutex_unlock(&queue->lock);
-    if (is_waiting) pthread_cond_signal(&queue->changed);
+    if (is_waiting) rh_wake(queue->writer);
+}
+
+void rh_answered(void *user_data, const raftcore_answer *answer)
+{
+    push(user_data, answer, 0, NULL);
 }
 
 void rh_number_answered(void *user_data, const raftcore_answer *answer, uint64_t number)
 {
-    ((rh_slot *)user_data)->value = number;
-    rh_answered(user_data, answer);
+    push(user_data, answer, number, NULL);
 }
 
 void rh_session_opened(void *user_data, const raftcore_answer *answer, raftcore_session *session)
 {
-    ((rh_slot *)user_data)->session = session;
-    rh_answered(user_data, answer);
+    push(user_data, answer, 0, session);
 }
 
 void rh_verified(void *user_data, const raftcore_answer *answer, const raftcore_verification *found)
@@ -116,13 +121,10 @@ void rh_verified(void *user_data, const raftcore_answer *answer, const raftcore_
     rh_number_answered(user_data, &packed, found != NULL ? found->index : 0);
 }
 
-size_t rh_queue_take(rh_queue *queue, const uint8_t **batch)
+size_t rh_queue_take(rh_queue *queue, int32_t will_wait, const uint8_t **batch)
 {
     pthread_mutex_lock(&queue->lock);
-    while (queue->next.len == 0 && !queue->is_closed) {
-        queue->is_waiting = 1;
-        pthread_cond_wait(&queue->changed, &queue->lock);
-    }
+    queue->is_waiting = will_wait && queue->next.len == 0;
     struct buffer taken = queue->next;
     queue->next = queue->taken;
     queue->next.len = 0;
@@ -132,22 +134,12 @@ size_t rh_queue_take(rh_queue *queue, const uint8_t **batch)
     return taken.len;
 }
 
-void rh_queue_close(rh_queue *queue)
-{
-    pthread_mutex_lock(&queue->lock);
-    queue->is_closed = 1;
-    /* Signal under the lock: the reader frees the queue as soon as it sees the flag. */
-    pthread_cond_signal(&queue->changed);
-    pthread_mutex_unlock(&queue->lock);
-}
-
 void rh_queue_free(rh_queue *queue)
 {
     for (size_t i = 0; i < queue->slot_count; i++) free(queue->slots[i]);
     free(queue->slots);
     free(queue->next.data);
     free(queue->taken.data);
-    pthread_cond_destroy(&queue->changed);
     pthread_mutex_destroy(&queue->lock);
     free(queue);
 }
@@ -171,6 +163,20 @@ int32_t rh_propose(raftcore_group *group, const uint8_t *data, size_t len, uint3
 {
     return raftcore_group_propose_async(group, data, len, timeout_ms, rh_answered, slot,
                                         &slot->error);
+}
+
+void rh_submit(rh_request *requests, size_t count, const uint8_t *data)
+{
+    raftcore_error error = RAFTCORE_ERROR_INIT;
+    for (rh_request *one = requests; one < requests + count; one++) {
+        rh_slot *slot = (rh_slot *)one->slot;
+        int32_t status = (one->is_read ? raftcore_group_read_async : raftcore_group_propose_async)(
+            (raftcore_group *)one->group, one->len > 0 ? data + one->offset : NULL, one->len,
+            one->timeout_ms, rh_answered, slot, &error);
+        if (one->is_read) one->number = raftcore_binding_take_call();
+        if (status != RAFTCORE_OK)
+            rh_answered(slot, &(raftcore_answer){.status = status, .message = error.message});
+    }
 }
 
 int32_t rh_propose_once(raftcore_group *group, const uint8_t *id, size_t id_len,
@@ -222,8 +228,10 @@ static void apply(void *user_data, const raftcore_commands *commands, raftcore_a
 static void query(void *user_data, raftcore_slice about, raftcore_output *answer)
 {
     inside++;
-    raftcoreHostQuery(HANDLE(user_data), (uint8_t *)about.data, about.len, answer);
+    raftcore_slice unwritten =
+        raftcoreHostQuery(HANDLE(user_data), (uint8_t *)about.data, about.len, answer);
     inside--;
+    raftcore_output_write(answer, unwritten.data, unwritten.len, NULL);
 }
 
 static raftcore_status save(void *user_data, raftcore_output *output)

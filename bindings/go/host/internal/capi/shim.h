@@ -17,19 +17,20 @@ typedef struct rh_queue rh_queue;
 
 /* Where the answer to a call goes. One is used for many calls, one after the other. */
 typedef struct rh_slot {
-    rh_queue *queue;
-    uint64_t number;
     /* Why the last call could not begin. */
     raftcore_error error;
-    /* What the last call has made: a number, or a session that Go must take. */
-    uint64_t value;
-    raftcore_session *session;
+    /* These never change, so all processors can keep them in their caches. */
+    rh_queue *queue;
+    uint64_t number;
 } rh_slot;
 
 /* An answer in a batch. Its data, its message and the ids of the silent hosts follow, and up to
    seven bytes until the next answer. */
 typedef struct rh_answer {
     uint64_t slot;
+    /* What the call has made: a number, or a session that Go must take. */
+    uint64_t value;
+    raftcore_session *session;
     uint64_t data_len;
     uint64_t message_len;
     uint64_t silent_count;
@@ -43,13 +44,26 @@ typedef struct rh_locality {
     int32_t is_local;
 } rh_locality;
 
-/* NULL without memory. */
-rh_queue *rh_queue_new(void);
+/* A command or a linearizable query in a batch. */
+typedef struct rh_request {
+    /* A raftcore_group and an rh_slot. cgo would check each pointer of a batch. */
+    uintptr_t group, slot;
+    /* Its place in the bytes of the batch. */
+    size_t offset, len;
+    uint32_t timeout_ms, is_read;
+    /* Written for a query: the library's name for the call. */
+    uint64_t number;
+} rh_request;
+
+/* Writes a zero byte to a pipe. writer is a file descriptor, or on Windows a handle. */
+void rh_wake(uintptr_t writer);
+
+/* NULL without memory. writer is the pipe for rh_wake, and stays with the caller. */
+rh_queue *rh_queue_new(uintptr_t writer);
 rh_slot *rh_slot_new(rh_queue *queue, uint64_t number);
-/* Waits for answers and returns the length of the batch, which is valid until the next call. 0: the
-   queue is closed and empty. */
-size_t rh_queue_take(rh_queue *queue, const uint8_t **batch);
-void rh_queue_close(rh_queue *queue);
+/* Returns the length of the batch of answers, which is valid until the next call. If that is 0 and
+   will_wait is set, the next answer writes a zero byte to the pipe. */
+size_t rh_queue_take(rh_queue *queue, int32_t will_wait, const uint8_t **batch);
 /* Also frees the slots. */
 void rh_queue_free(rh_queue *queue);
 
@@ -63,8 +77,8 @@ void rh_add_inside(int32_t change);
 void rh_answered(void *slot, const raftcore_answer *answer);
 void rh_number_answered(void *slot, const raftcore_answer *answer, uint64_t number);
 void rh_session_opened(void *slot, const raftcore_answer *answer, raftcore_session *session);
-/* A raftcore_verification_fn. The index becomes the slot's value, and the hosts that differ the
-   answer's data. */
+/* A raftcore_verification_fn. The index becomes the answer's value, and the hosts that differ its
+   data. */
 void rh_verified(void *slot, const raftcore_answer *answer, const raftcore_verification *found);
 
 /* The calls that take bytes from Go. Go makes the others directly.
@@ -73,6 +87,8 @@ void rh_verified(void *slot, const raftcore_answer *answer, const raftcore_verif
    object around them, which may hold pointers. */
 int32_t rh_propose(raftcore_group *group, const uint8_t *data, size_t len, uint32_t timeout_ms,
                    rh_slot *slot);
+/* Begins requests in their order. Each gets an answer, also one that cannot begin. */
+void rh_submit(rh_request *requests, size_t count, const uint8_t *data);
 int32_t rh_propose_once(raftcore_group *group, const uint8_t *id, size_t id_len,
                         const uint8_t *data, size_t len, uint32_t timeout_ms, rh_slot *slot);
 int32_t rh_read(raftcore_group *group, rh_locality locality, const uint8_t *data, size_t len,
