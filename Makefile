@@ -179,7 +179,7 @@ ifneq ($(filter $(or $(WORKLOAD),host),host),)
 	benches/host/run
 endif
 ifneq ($(filter $(or $(WORKLOAD),groups),groups),)
-	benches/host/goals
+	benches/host/groups
 endif
 
 bench-check: ### instructions per entry, read and tick against the committed baseline, within 3 %

@@ -103,7 +103,7 @@ PARTS = [
     Part("benches", ci=f"""
         {BENCH_LINTS}
         benches/test_bench.py
-        benches/host/test_goals.py
+        benches/host/test_host.py
         test -z "$(gofmt -l benches/host/go)"
         benches/bench.py --smoke --only raftcore,raftcore-c
         make --silent bench-check"""),

@@ -1,4 +1,4 @@
-//! A host with many groups, for `benches/host/goals`: `groups ID FOLDER PORT`, three times. Host N
+//! A host with many groups, for `benches/host/groups`: `groups ID FOLDER PORT`, three times. Host N
 //! listens at PORT + N.
 //!
 //! It takes orders from standard input, and its answers are those of `examples/host/load.rs`:
