@@ -20,6 +20,19 @@ def run(*command, cwd=ROOT, **environment):
     subprocess.run(command, cwd=cwd, check=True, env=dict(os.environ, **environment))
 
 
+def static_library() -> list[str]:
+    """Builds the C library, and returns what links it."""
+    run("cargo", "build", "--release", "--locked", "--quiet", "-p", "raftcore-ffi",
+        "--target-dir", str(ROOT / "target"))
+    return [str(ROOT / "target/release/libraftcore.a"), "-lpthread", "-ldl", "-lm"]
+
+
+def compile_c(path: Path, *arguments: str) -> None:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    run("cc", "-O2", "-std=c11", "-Wall", "-Wextra", "-Werror", "-pedantic", "-Iinclude",
+        "-o", str(path), *arguments)
+
+
 @dataclass(frozen=True)
 class Build:
     """How a program comes about: the timed one in `path`, the counting one in `counted`."""
@@ -55,15 +68,9 @@ class Gcc(Build):
 
     def make(self):
         source = HERE / "c" / f"{self.path.name.replace('-', '_')}.c"
-        libraries = ["-lraft"]
-        if self.path.name == "raftcore-c":
-            run("cargo", "build", "--release", "--locked", "--quiet", "-p", "raftcore-ffi",
-                "--target-dir", str(ROOT / "target"))
-            libraries = [str(ROOT / "target/release/libraftcore.a"), "-lpthread", "-ldl", "-lm"]
+        libraries = static_library() if self.path.name == "raftcore-c" else ["-lraft"]
         for path, flags in ((self.path, []), (self.counted[0], ["-DCOUNT"])):
-            path.parent.mkdir(parents=True, exist_ok=True)
-            run("cc", "-O2", "-std=c11", "-Wall", "-Wextra", "-Werror", "-pedantic", "-Iinclude",
-                *flags, "-o", str(path), str(source), "benches/c/bench.c", *libraries)
+            compile_c(path, *flags, str(source), "benches/c/bench.c", *libraries)
 
 
 class Go(Build):
@@ -79,6 +86,7 @@ class Go(Build):
             prefix = ROOT / "target/go/prefix"
             run("make", "--silent", "lib")
             run("tools/install", PREFIX=str(prefix))
+            self.path.unlink(missing_ok=True)  # the library may be new, which Go does not notice
             tags = ["-tags", "raftcore_static"]
             environment["PKG_CONFIG_PATH"] = f"{prefix}/lib/pkgconfig"
         run("go", "build", *tags, "-o", str(self.path), ".", cwd=HERE / "go" / self.path.name,
@@ -162,12 +170,12 @@ CONTENDERS = [
               C_RAFT, (), frozenset(["W1", "W3"])),
     Contender("floor", "the driver loop and a log that is passed on: no Raft",
               Cargo.of("bench-floor"), workloads=frozenset(["W1", "W4"])),
-    *(Contender(name, about, Services.all(), (f"system={name}",), frozenset(["W7"]))
+    *(Contender(name, about, Services.all(), (f"system={name}",),
+                frozenset(["W7"]))
       for name, about in (
           ("kv-c", "three nodes of examples/core/kv-c"),
           ("kv-go", "three nodes of examples/core/kv-go"),
           ("kv-python", "three nodes of examples/core/kv-python"),
-          ("mixed", "a node of each"),
           ("etcd", "etcd 3.6.8 itself, over gRPC"),
           ("raftexample", "etcd's contrib/raftexample 3.6.8; a write counts when it can be read"),
       )),

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
-"""Counts the instructions that the core takes per unit of work, and compares with a baseline.
+"""Counts the instructions of core and host per unit of work, and compares with a baseline.
 
     benches/instructions.py            compare; fails when something got 3 % dearer
     benches/instructions.py --write    write benches/baseline.json
 
-Instructions, because they are the same on a busy machine. Each figure is the difference of two
-runs under callgrind, a longer and a shorter one, so that start and end cancel out.
+Instructions, because they are the same on a busy machine. A figure of the core is the difference of
+two runs under callgrind, a longer and a shorter one, so that start and end cancel out. One of the
+host is the sum of three hosts that run in lockstep (c/host_calls.c).
 
 They do depend on the compiler, on glibc and on valgrind, whose versions are in the baseline. With
 the same ones the tolerance is 3 %. With others it is 15 %: that still finds a blunder, and the
@@ -19,11 +20,16 @@ import platform
 import re
 import subprocess
 import sys
+import tempfile
 from concurrent.futures import ThreadPoolExecutor
 
-from contenders import CORE, HERE, ROOT
+from contenders import CORE, HERE, OUT, ROOT, compile_c, static_library
+
+sys.path.append(str(ROOT / "tests/support/python"))
+from processes import free_port
 
 BASELINE = HERE / "baseline.json"
+HOST_CALLS = OUT / "c" / "host-calls"
 TOLERANCE = 0.03
 TOLERANCE_OTHER_TOOLS = 0.15
 # Valgrind shows the program the host's vector units, and glibc picks its memcpy by them.
@@ -44,15 +50,19 @@ FIGURES = {
     "W8 batch=1, a read": ("batch=1 reads reads", 1024, 3072),
     "W8 batch=16, a read": ("batch=16 reads reads", 1024, 3072),
 }
+# name: the kind of call, the groups, the calls in flight, and the calls that are counted
+HOST_FIGURES = {
+    "host, a write alone": ("write", 1, 1, 200),
+    "host, a write of 256": ("write", 1, 256, 10_240),
+    "host, a read alone": ("read", 1, 1, 200),
+    "host, a read of 256": ("read", 1, 256, 10_240),
+    "host, a write in one of 1,000 groups": ("write", 1000, 256, 2000),
+}
 
 
-def count(arguments, number):
-    """The instructions of one run."""
-    words = f"{arguments}={number}".split()
-    # The workload comes first on the command line.
-    words.sort(key=lambda word: "=" in word)
-    command = ["valgrind", "--tool=callgrind", "--callgrind-out-file=/dev/null", str(CORE.path),
-               *words]
+def count(*words):
+    """The instructions of one run. `words` end the command line of callgrind."""
+    command = ["valgrind", "--tool=callgrind", "--callgrind-out-file=/dev/null", *map(str, words)]
     environment = {"PATH": os.environ["PATH"], "GLIBC_TUNABLES": PLAIN_CPU}
     done = subprocess.run(command, capture_output=True, text=True, env=environment, timeout=900,
                           check=False)
@@ -64,7 +74,25 @@ def count(arguments, number):
 
 def figure(definition):
     arguments, low, high = definition
-    return (count(arguments, high) - count(arguments, low)) / (high - low)
+
+    def count_of(number):
+        # The workload comes first on the command line.
+        return count(CORE.path, *sorted(f"{arguments}={number}".split(), key=lambda w: "=" in w))
+    return (count_of(high) - count_of(low)) / (high - low)
+
+
+def host_figure(definition: tuple[str, int, int, int]) -> float:
+    with tempfile.TemporaryDirectory(dir=OUT) as folder:
+        total = count("--instr-atstart=no", HOST_CALLS, folder, free_port(), *definition)
+    return total / definition[-1]
+
+
+def measure() -> dict[str, float]:
+    with ThreadPoolExecutor(max_workers=os.cpu_count()) as pool:
+        core = pool.map(figure, FIGURES.values())
+        host = pool.map(host_figure, HOST_FIGURES.values())
+        values = zip([*FIGURES, *HOST_FIGURES], [*core, *host], strict=True)
+    return {name: round(value, 1) for name, value in values}
 
 
 def tools():
@@ -105,9 +133,8 @@ def compare(now, baseline):
 
 def main():
     CORE.make_timed()
-    with ThreadPoolExecutor(max_workers=os.cpu_count()) as pool:
-        now = dict(zip(FIGURES, pool.map(figure, FIGURES.values())))
-    now = {name: round(value, 1) for name, value in now.items()}
+    compile_c(HOST_CALLS, "benches/c/host_calls.c", "benches/c/lockstep.c", *static_library())
+    now = measure()
     if sys.argv[1:] == ["--write"]:
         BASELINE.write_text(json.dumps({"tools": tools(), "instructions": now}, indent=2) + "\n")
         for name, value in now.items():
