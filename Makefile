@@ -6,6 +6,9 @@ KV_C := target/kv-c/kv-c
 KV_GO := target/kv-go/kv-go
 QUEUE_C := target/queues/queue-c
 QUEUE_GO := target/queues/queue-go
+BENCH_host := benches/host/run
+BENCH_groups := benches/host/groups
+BENCH_log := benches/log/run
 export PYTHONDONTWRITEBYTECODE := 1
 export PREFIX LIBDIR MANDIR DESTDIR
 
@@ -169,20 +172,17 @@ coverage: ### which lines of raft-core the tests run; fails below 95 %: LINES=1 
 	tools/setup coverage
 	tools/coverage $(if $(LINES),--lines)
 
-bench: ## side by side with the peers, 35 minutes when idle; WORKLOAD=W1, host or groups runs one
+bench: ## measure all beside the peers, 20 minutes: RESUME=1, WITHOUT=dragonboat; or one WORKLOAD=W1
+	tools/setup bench
+	$(if $(WORKLOAD),$(or $(BENCH_$(WORKLOAD)),benches/bench.py $(WORKLOAD)),benches/measure.py) \
+		$(if $(RESUME),--resume) $(if $(WITHOUT),--without $(WITHOUT))
+
+bench-publish: ### write the result pages, the plots and README's tables from the last make bench
 	tools/setup bench
 	benches/venv
-ifeq ($(filter host groups,$(WORKLOAD)),)
-	target/bench/venv/bin/python benches/bench.py $(WORKLOAD)
-endif
-ifneq ($(filter $(or $(WORKLOAD),host),host),)
-	benches/host/run
-endif
-ifneq ($(filter $(or $(WORKLOAD),groups),groups),)
-	benches/host/groups
-endif
+	target/bench/venv/bin/python benches/publish.py
 
-bench-check: ### instructions per entry, read and tick against the committed baseline, within 3 %
+bench-check: ### instructions of core and host against the committed baseline, within 3 %
 	benches/instructions.py
 
 bench-baseline: ### write what bench-check compares with: commit it with the reason

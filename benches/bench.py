@@ -1,33 +1,29 @@
 #!/usr/bin/env python3
-"""Runs the contenders side by side, and reports.
+"""Runs the contenders of the core and of the services side by side, and prints tables.
 
-    benches/bench.py                everything, under twenty minutes
-    benches/bench.py W1 W4          only these workloads
+    benches/bench.py                all workloads
+    benches/bench.py W1 W4          only these
     benches/bench.py --rounds 9     more rounds, for a busy machine
     benches/bench.py --only raftcore,raft-rs
-    benches/bench.py --keep W1      keep what target/bench.json has of the other workloads
-    benches/bench.py --smoke        each once, small: that they run, not how fast; writes nothing
 
 The contenders take turns (A B A B ...), so that a machine that slows down slows all of them. CPU
-time is the figure to look at where others use the machine too. Writes target/bench.json, a table
-in target/bench.md, and plots beside them.
+time is the figure to look at where others use the machine too.
 """
 
-import argparse
 import json
 import subprocess
 import sys
 from statistics import median
 
 import report
-from contenders import CONTENDERS, ROOT
+from contenders import CONTENDERS
+from options import parser_of
 from workloads import WORKLOADS, unit
 
-JSON = ROOT / "target" / "bench.json"
-SERVICES_PAGE = ROOT / "target" / "bench-services.md"
 # What does not change from run to run, so that it must not be a rate.
 CHECKED = "check_sum"
 SMOKE = ["entries=1000", "reads=1000", "groups=50", "seconds=0.2"]
+SMOKE_OF_LARGE_ENTRIES = ["entries=20"]
 
 
 def figures_of(command):
@@ -43,7 +39,8 @@ def figures_of(command):
 
 def call(program, workload, variant, contender, smoke):
     # Of arguments with the same name the first counts.
-    return [*program[:1], workload.command, *(SMOKE if smoke else []), *variant.split(),
+    small = SMOKE_OF_LARGE_ENTRIES if workload.command == "large" else SMOKE
+    return [*program[:1], workload.command, *(small if smoke else []), *variant.split(),
             *workload.fixed.split(), *contender.args, *program[1:]]
 
 
@@ -71,7 +68,7 @@ def play(workload, variant, contenders, rounds, smoke):
                 yield {"workload": workload.name, "variant": variant,
                        "contender": contender.name, "metric": metric, "unit": unit(metric),
                        "median": median(found), "min": min(found), "max": max(found),
-                       "by_round": by_round.get(metric)}
+                       "rounds": found, "by_round": by_round.get(metric)}
 
 
 def times_ours(runs, ours, metric):
@@ -83,9 +80,9 @@ def times_ours(runs, ours, metric):
     return median(one / our for one, our in pairs)
 
 
-def chosen(names, only):
-    """The workloads and contenders that are asked for."""
-    known = {workload.name for workload in WORKLOADS} | {"W7", "W9"}
+def chosen(names, only, needs_all):
+    """The workloads and contenders that are asked for, and that this machine can run."""
+    known = {workload.name for workload in WORKLOADS} | {"W9"}
     for name in set(names) - known:
         raise SystemExit(f"bench: no workload {name}; there are {', '.join(sorted(known))}")
     for name in set(only) - {contender.name for contender in CONTENDERS}:
@@ -98,6 +95,8 @@ def chosen(names, only):
         if only and contender.name not in only or not families & contender.workloads:
             continue
         reason = contender.available()
+        if reason and needs_all:
+            raise SystemExit(f"bench: {contender.name}: {reason}")
         if reason:
             print(f"bench: NOT RUN: {contender.name}: {reason}", flush=True)
         else:
@@ -106,45 +105,33 @@ def chosen(names, only):
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser = parser_of(__doc__)
     parser.add_argument("workloads", nargs="*")
-    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--rounds", type=int, help="instead of those in workloads.py")
     parser.add_argument("--only", default="")
-    parser.add_argument("--keep", action="store_true")
-    parser.add_argument("--smoke", action="store_true")
     options = parser.parse_args()
-    options.rounds = 1 if options.smoke else options.rounds
-    workloads, contenders = chosen(options.workloads, [n for n in options.only.split(",") if n])
-    for build in dict.fromkeys(contender.build for contender in contenders):
+    only = [name for name in options.only.split(",") if name]
+    workloads, contenders = chosen(options.workloads, only, needs_all=bool(options.json))
+    builds = [] if options.built else [contender.build for contender in contenders]
+    for build in dict.fromkeys(builds):
         print(f"building {build.path.name}", flush=True)
         build.make()
-    rows = []
+    if options.build:
+        return 0
+    rows, settings = [], {}
     for workload in workloads:
         family = workload.name.partition("-")[0]
         taking_part = [c for c in contenders if family in c.workloads]
+        rounds = 1 if options.smoke else options.rounds or workload.rounds
+        settings[workload.name] = {"rounds": rounds, "arguments": workload.fixed}
         for variant in workload.variants:
-            rows += play(workload, variant, taking_part, options.rounds, options.smoke)
+            rows += play(workload, variant, taking_part, rounds, options.smoke)
         if not options.smoke:
-            print(report.table(workload, rows), flush=True)
+            print(f"\n{report.heading(workload)}\n\n{report.table(workload, rows)}", flush=True)
     if options.smoke:
         print(f"{len(contenders)} contenders ran {len(workloads)} workloads, small, and agree")
-        return 0
-    if options.keep and JSON.exists():
-        ran = {workload.name for workload in workloads}
-        rows += [row for row in json.loads(JSON.read_text()) if row["workload"] not in ran]
-        workloads = [w for w in WORKLOADS if any(row["workload"] == w.name for row in rows)]
-        contenders = [c for c in CONTENDERS if any(row["contender"] == c.name for row in rows)]
-    JSON.parent.mkdir(exist_ok=True)
-    JSON.write_text(json.dumps(rows, indent=1) + "\n")
-    of_core = [w for w in workloads if not w.name.startswith("W7")]
-    page = report.page(of_core, rows, contenders, options.rounds)
-    JSON.with_suffix(".md").write_text(page)
-    of_services = [w for w in workloads if w.name.startswith("W7")]
-    if of_services:
-        SERVICES_PAGE.write_text(report.services_page(of_services, rows, contenders,
-                                                      options.rounds))
-    plots = report.plot(workloads, rows, JSON.parent)
-    print(f"wrote {', '.join(str(p.relative_to(ROOT)) for p in [JSON, *plots])}")
+    if options.json:
+        options.json.write_text(json.dumps({"settings": settings, "rows": rows}))
     return 0
 
 

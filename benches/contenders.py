@@ -170,7 +170,7 @@ CONTENDERS = [
               C_RAFT, (), frozenset(["W1", "W3"])),
     Contender("floor", "the driver loop and a log that is passed on: no Raft",
               Cargo.of("bench-floor"), workloads=frozenset(["W1", "W4"])),
-    *(Contender(name, about, Services.all(), (f"system={name}",),
+    *(Contender(name, about, Services.all(), (f"system={name}", f"root={ROOT}"),
                 frozenset(["W7"]))
       for name, about in (
           ("kv-c", "three nodes of examples/core/kv-c"),

@@ -8,7 +8,6 @@ import unittest
 
 import bench
 import instructions
-import publish
 import report
 from workloads import WORKLOADS
 
@@ -66,14 +65,6 @@ class Report(unittest.TestCase):
         self.assertIsNone(bench.times_ours(other, [{"ns": 0.0}] * 5, "ns"))
         row = {"median": 11.0, "by_round": 1.1}
         self.assertEqual(report.ratio(row, {"median": 30.0}), "0.37 (1.10)")
-
-    def test_the_short_table_names_machine_tools_and_peers(self):
-        page = report.page([], [], bench.CONTENDERS, 5)
-        text = " ".join(publish.short_origin(page).split())
-        self.assertRegex(text, r"\d cores")
-        self.assertRegex(text, r"rustc \d")
-        for peer in ("; raft 0.7.0;", "go.etcd.io/raft/v3 3.7.0;", "libraft 0.15."):
-            self.assertIn(peer, text)
 
     def test_a_program_that_fails_ends_the_bench(self):
         with self.assertRaises(SystemExit):

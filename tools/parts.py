@@ -102,7 +102,9 @@ PARTS = [
         raft-ffi/tests/cpp/run"""),
     Part("benches", ci=f"""
         {BENCH_LINTS}
+        cargo update --workspace --locked --quiet --manifest-path benches/log/Cargo.toml
         benches/test_bench.py
+        benches/test_publish.py
         benches/host/test_host.py
         test -z "$(gofmt -l benches/host/go)"
         benches/bench.py --smoke --only raftcore,raftcore-c

@@ -105,7 +105,7 @@ class Checks(unittest.TestCase):
         self.check(reference("| `id` |", ""), "no longer found")
 
     def test_headline_figures(self):
-        readme = "**The host**, three processes\n| writes/s | 1,200 |\n"
+        readme = "<!-- bench -->\n| writes/s | 1,200 |\n"
         self.check(tidy.check_headline(readme, "| ours | 1,200 |"))
         self.check(tidy.check_headline(readme, "| ours | 1,300 |"), "1,200 is not in")
         self.check(tidy.check_headline("", ""), "no figures")

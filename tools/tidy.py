@@ -383,14 +383,14 @@ def check_reference(page, text, source, pattern):
 
 
 def check_headline(readme, results):
-    """README's figures of the host are those of the benchmark's page."""
-    table = readme.partition("**The host**, three processes")[2].partition("\n## ")[0]
-    figures = re.findall(r"(?<=\| )[\d.,]+(?= \|)", table)
+    """README's figures are those of the benchmark's pages."""
+    tables = readme.partition("<!-- bench -->")[2].partition("<!-- end of bench -->")[0]
+    figures = re.findall(r"(?<=\| )[\d.,]+(?= \|)", tables)
     if not figures:
-        yield "README.md: no figures of the host"
+        yield "README.md: no figures of the benchmark"
     for figure in figures:
-        if f"| {figure} |" not in results:
-            yield f"README.md: {figure} is not in benches/RESULTS-groups.md"
+        if f"| {figure} " not in results:
+            yield f"README.md: {figure} is not in the results of the benchmark"
 
 
 def check_symlink(name, target):
@@ -428,7 +428,8 @@ def problems():
     yield from check_promises(read("docs/src/behaviour.md"), tests)
     for page, source, pattern in REFERENCES:
         yield from check_reference(page, read(page), read(source), pattern)
-    yield from check_headline(read("README.md"), read("benches/RESULTS-groups.md"))
+    results = "".join(read(name) for name in files if name.startswith("benches/RESULTS"))
+    yield from check_headline(read("README.md"), results)
     yield from check_architecture(read("ARCHITECTURE.md"), files)
 
 

@@ -8,9 +8,12 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
+# Every script of this folder imports this module first.
+sys.path += [str(ROOT / folder) for folder in ("benches", "tools", "tests/support/python")]
+
 BUILT = ROOT / "target" / "host-bench"
 RELEASE = "d8f9060"
-"""The release that today's host is compared with."""
+"""The release that the host is compared with. Its figures are not published."""
 PROGRAMS: dict[str, list[Path | str]] = {
     "floor": [BUILT / "floor"],
     "raftcore": [BUILT / "load"],
@@ -52,7 +55,6 @@ def build(names: Collection[str]) -> None:
 
 
 def release_sources() -> Path:
-    sys.path.append(str(ROOT / "tools"))
     import releases  # noqa: PLC0415
 
     return releases.sources(RELEASE)

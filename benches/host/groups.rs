@@ -7,6 +7,7 @@
 //! |---|---|
 //! | `open COUNT` | opens the groups 1 to COUNT |
 //! | `leaders DEAD` | waits until every group has a leader but DEAD; says how many it leads |
+//! | `rest SECONDS` | waits so long at most until every group rests; says how many are awake |
 //! | `leader` | says whether it leads group 1 |
 //! | `write FLIGHT BYTES SECONDS` | writes to group 1 |
 //! | `spread FLIGHT BYTES SECONDS` | writes to the groups that it leads, each in turn |
@@ -184,6 +185,23 @@ fn wait_for_leaders(groups: &[Group], dead: u64) {
     }
 }
 
+/// Returns how many groups are awake: none, unless the time is over.
+fn wait_for_rest(groups: &[Group], limit: Duration) -> usize {
+    let (began, is_awake) = (Instant::now(), |group: &&Group| !group.status().is_resting);
+    loop {
+        // One group at a time: a pass over very many would take the CPU that they need.
+        for group in groups {
+            while is_awake(&group) && began.elapsed() < limit {
+                sleep(Duration::from_millis(10));
+            }
+        }
+        let awake = groups.iter().filter(is_awake).count();
+        if awake == 0 || began.elapsed() >= limit {
+            return awake;
+        }
+    }
+}
+
 fn say(line: &str) {
     println!("@{line}");
 }
@@ -200,6 +218,7 @@ fn obey(order: &str, host: &Host, groups: &mut Vec<Group>) -> Result<(), Box<dyn
             wait_for_leaders(groups, dead.parse()?);
             say(&groups.iter().filter(|group| leads(group)).count().to_string());
         }
+        ["rest", seconds] => say(&wait_for_rest(groups, time(seconds)?).to_string()),
         ["leader"] => say(&leads(&groups[0]).to_string()),
         ["write", flight, bytes, seconds] => {
             measure(groups[..1].to_vec(), flight.parse()?, Some(bytes.parse()?), time(seconds)?);

@@ -6,27 +6,17 @@ import json
 import os
 import shutil
 import statistics
-import sys
 import time
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any, Self
 
-sys.path.append(str(Path(__file__).resolve().parents[2] / "tests/support/python"))
-
 from builds import PROGRAMS
 from processes import Process, wait_until
+from tables import Figures
 
 GOMAXPROCS = os.environ.get("GOMAXPROCS") or str(len(os.sched_getaffinity(0)))
-# What is measured in one group, and the order for it.
-WORKLOADS = {
-    "one writer, 16 bytes": "write 1 16",
-    "256 writes in flight, 16 bytes": "write 256 16",
-    "256 writes in flight, 1 KiB": "write 256 1024",
-    "256 reads in flight": "read 256",
-}
 
-Figures = dict[str, float]
 Turn = Callable[[float], Figures]
 """Measures a contender for so many seconds."""
 
@@ -187,9 +177,3 @@ def add_up(turns: list[Figures]) -> Figures:
         **{key: total[key] * 1e6 / calls for key in ("cpu", "workers")},
         **{key: statistics.median(turn[key] for turn in turns) / 1000 for key in ("p50", "p99")},
     }
-
-
-def medians(rounds: list[Figures]) -> Figures:
-    """The median of each figure, and all failed calls."""
-    middle = {key: statistics.median(one[key] for one in rounds) for key in rounds[0]}
-    return {**middle, "fails": sum(one["fails"] for one in rounds)}

@@ -1,39 +1,61 @@
 #!/usr/bin/env python3
-"""Shows that the page of the host's goals reports a goal that is missed or not measured."""
+"""Shows how the host's benchmarks add up their figures, and that a failed call is not lost."""
 
 import unittest
+from pathlib import Path
+from tempfile import TemporaryDirectory
 
-from members import add_up, medians
-from page import Page
-from rows import ratios
+from members import Turn, add_up
+from rows import Run
+from tables import Results, medians, ratios, table
+
+TURN = {
+    "calls": 100,
+    "fails": 0,
+    "seconds": 0.5,
+    "cpu": 0.001,
+    "workers": 0,
+    "p50": 500,
+    "p99": 900,
+}
 
 
-class Verdicts(unittest.TestCase):
+def turn_with(**figures: float) -> Turn:
+    return lambda _: {**TURN, **figures}
+
+
+class Figures(unittest.TestCase):
     """No process is started."""
 
-    def verdict(self, goal: str, values: list[float], fails: int = 0) -> str:
-        page = Page(10_000)
-        page.score(goal, values, [{"fails": fails}])
-        return page.verdict(goal)
-
-    def test_the_median_is_compared_in_the_direction_of_the_goal(self) -> None:
-        self.assertEqual(self.verdict("writer", [1.0, 1.2, 9.0]), "met")
-        self.assertEqual(self.verdict("writer", [1.0, 1.21, 1.3]), "**missed**")
-        self.assertEqual(self.verdict("dragonboat", [10.0]), "met")
-        self.assertEqual(self.verdict("dragonboat", [9.9]), "**missed**")
-
-    def test_one_failed_call_misses_the_goal(self) -> None:
-        self.assertEqual(self.verdict("slow", [1.0], fails=1), "**missed**: calls failed")
-        self.assertEqual(medians([{"fails": 0}, {"fails": 0}, {"fails": 1}])["fails"], 1)
-
-    def test_a_goal_without_a_value_is_not_met(self) -> None:
-        self.assertNotIn("| met |", Page(10_000).text("settings"))
-
     def test_turns_add_up_and_ratios_go_round_by_round(self) -> None:
-        turn = {"calls": 100, "fails": 0, "seconds": 0.5, "cpu": 0.001, "workers": 0}
-        found = add_up([{**turn, "p50": 500, "p99": 900}] * 2)
+        found = add_up([TURN] * 2)
         self.assertEqual((found["rate"], found["cpu"], found["p50"]), (200, 10, 0.5))
         self.assertEqual(ratios("rate", [found, {"rate": 3}], [{"rate": 100}, {"rate": 1}]), [2, 3])
+
+    def test_one_failed_call_of_ours_saves_nothing(self) -> None:
+        results = Results({})
+        results.add("reads", "raftcore-go", [{"fails": 0}, {"fails": 0}, {"fails": 1}])
+        with TemporaryDirectory() as folder:
+            with self.assertRaisesRegex(SystemExit, "calls failed: raftcore-go"):
+                results.finish(Path(folder) / "results")
+            self.assertEqual(list(Path(folder).iterdir()), [])
+
+    def test_failed_calls_of_a_peer_are_shown(self) -> None:
+        results = Results({})
+        results.add("reads", "dragonboat", [{"fails": 3}, {"fails": 0}, {"fails": 1}])
+        results.finish(None)
+        self.assertIn("| dragonboat | 4 |", table(results.tables["reads"]))
+
+    def test_a_lone_group_leaves_its_ratio_and_its_failed_calls(self) -> None:
+        run = Run([], Path(), many=20, rounds=3, seconds=1)
+        run.compare("spread", "rate", {"many": turn_with(), "lone": turn_with(calls=400, fails=1)})
+        [(label, rounds)] = run.results.tables["spread"].items()
+        found = medians(rounds)
+        self.assertEqual((label, found["rate of lone"], found["fails"]), ("many", 0.25, 3))
+
+    def test_groups_that_stay_awake_are_shown(self) -> None:
+        self.assertNotIn("awake", table({"ours": [{"rest cpu": 1, "awake": 0}]}))
+        self.assertIn("groups still awake", table({"ours": [{"rest cpu": 70, "awake": 9}]}))
 
 
 if __name__ == "__main__":

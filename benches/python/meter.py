@@ -6,7 +6,7 @@ import time
 
 def arguments():
     """The workload, and name=value as numbers where they are numbers."""
-    values = dict(word.split("=", 1) for word in sys.argv[2:])
+    values = dict(word.split("=", 1) for word in reversed(sys.argv[2:]))  # the first counts
     numbers = {name: int(value) for name, value in values.items() if value.isdecimal()}
     return sys.argv[1], {**values, **numbers}
 

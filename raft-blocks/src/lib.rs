@@ -4,9 +4,9 @@
 //! for any type: a [`Writer`] appends values to a block of fixed capacity, and a [`Shared`] is a
 //! counted reference to some of its values, one after another. A block is one allocation.
 //!
-//! raftcore keeps its log in such blocks. With an `Arc<[T]>` for each proposal a single member took
-//! 19 % more instructions per proposal, and three members twice as many for 16 proposals that came
-//! one by one. The core itself has no unsafe code, so the blocks are a crate of their own.
+//! raftcore keeps its log in such blocks. An `Arc<[T]>` for each proposal would cost an allocation
+//! and a block in each log. The core itself has no unsafe code, so the blocks are a crate of their
+//! own.
 //!
 //! ```
 //! use raftcore_blocks::Writer;

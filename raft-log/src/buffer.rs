@@ -10,7 +10,7 @@ use crate::platform;
 const HUGE_PAGE: usize = 2 << 20;
 
 /// A buffer that is aligned for direct I/O. It uses huge pages where the system has them, so that
-/// the disk gets one contiguous request. That makes a batch of 36 KiB durable in 15 % less time.
+/// the disk gets one contiguous request. That makes a large batch durable sooner.
 pub(crate) struct AlignedBytes {
     bytes: Option<MmapMut>,
 }

@@ -89,18 +89,15 @@ const (
 	kvPython = "examples/core/kv-python/main.py"
 )
 
-// systemOf says how the node with this number runs: of the mixed cluster each is another.
-func systemOf(name string, number int) (*system, error) {
-	three := []*system{ours(kvC), ours(kvGo), ours(python, kvPython)}
+// systemOf says how the nodes of a contender run.
+func systemOf(name string) (*system, error) {
 	switch name {
 	case "kv-c":
-		return three[0], nil
+		return ours(kvC), nil
 	case "kv-go":
-		return three[1], nil
+		return ours(kvGo), nil
 	case "kv-python":
-		return three[2], nil
-	case "mixed":
-		return three[number%members], nil
+		return ours(python, kvPython), nil
 	case "raftexample":
 		return raftexample, nil
 	case "etcd":
@@ -123,19 +120,18 @@ type cluster struct {
 }
 
 func startCluster(name, root, folder string) (*cluster, error) {
-	c := &cluster{folder: folder}
+	s, err := systemOf(name)
+	if err != nil {
+		return nil, err
+	}
+	c := &cluster{system: s, folder: folder}
 	for number := range members {
 		n := &node{id: number + 1, url: processes.FreeURL(), peer: processes.FreeURL()}
 		n.folder = filepath.Join(folder, fmt.Sprintf("node%d", n.id))
 		n.Log = n.folder + ".log"
 		c.nodes = append(c.nodes, n)
 	}
-	for number, n := range c.nodes {
-		s, err := systemOf(name, number)
-		if err != nil {
-			return nil, err
-		}
-		c.system = s
+	for _, n := range c.nodes {
 		words := append(s.command(root), s.flags(n, c.nodes)...)
 		process := exec.Command(words[0], words[1:]...)
 		process.Dir = folder

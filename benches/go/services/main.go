@@ -1,7 +1,7 @@
 // services is W7: whole services as three processes on the loopback, under clients that each wait
 // for an answer before they ask again. Called as the other programs of the benchmarks:
 //
-//	services W7 system=kv-c root=DIR store=disk|memory seconds=1.5
+//	services W7 system=kv-c root=DIR store=disk|memory seconds=1
 //
 // README.md of benches/ says what is measured.
 package main

@@ -13,11 +13,6 @@ import (
 
 	"github.com/hashicorp/raft"
 	raftwal "github.com/hashicorp/raft-wal"
-	"github.com/lni/dragonboat/v4/config"
-	"github.com/lni/dragonboat/v4/logger"
-	"github.com/lni/dragonboat/v4/plugin/tan"
-	"github.com/lni/dragonboat/v4/raftio"
-	"github.com/lni/dragonboat/v4/raftpb"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	etcdpb "go.etcd.io/raft/v3/raftpb"
@@ -34,6 +29,9 @@ type work struct {
 // A contender makes a batch of entries from an index on. What it returns appends the batch and ends
 // when it is durable. Only that is measured.
 type contender func(first uint64) func() error
+
+// optional has the actions of the contenders that a build tag can leave out.
+var optional = map[string]func(work){}
 
 func check(err error) {
 	if err != nil {
@@ -59,8 +57,6 @@ func main() {
 		measure(w, etcd(w))
 	case "raft-wal append":
 		measure(w, hashicorp(w))
-	case "dragonboat append":
-		measure(w, dragonboat(w))
 	case "etcd open":
 		open(func() uint64 {
 			log, err := wal.Open(zap.NewNop(), filepath.Join(w.folder, "wal"), &walpb.Snapshot{})
@@ -81,14 +77,12 @@ func main() {
 			}
 			return last
 		})
-	case "dragonboat open":
-		open(func() uint64 {
-			state, err := tanLog(w).ReadRaftState(1, 1, 0)
-			check(err)
-			return state.FirstIndex + state.EntryCount - 1
-		})
 	default:
-		check(fmt.Errorf("no such contender or action"))
+		action, exists := optional[os.Args[1]+" "+os.Args[2]]
+		if !exists {
+			check(fmt.Errorf("no such contender or action"))
+		}
+		action(w)
 	}
 }
 
@@ -169,32 +163,5 @@ func hashicorp(w work) contender {
 			entries[i] = &raft.Log{Term: 1, Index: first + uint64(i), Data: w.data}
 		}
 		return func() error { return log.StoreLogs(entries) }
-	}
-}
-
-func tanLog(w work) raftio.ILogDB {
-	for _, name := range []string{"tan", "logdb", "config", "settings"} {
-		logger.GetLogger(name).SetLevel(logger.ERROR)
-	}
-	// The address is a name in its files; nothing listens there.
-	host := config.NodeHostConfig{NodeHostDir: w.folder, RaftAddress: "localhost:1"}
-	host.RTTMillisecond = 100
-	check(host.Prepare())
-	ignore := func(config.LogDBInfo) {}
-	log, err := tan.Factory.Create(host, ignore, []string{w.folder}, []string{})
-	check(err)
-	return log
-}
-
-func dragonboat(w work) contender {
-	log := tanLog(w)
-	return func(first uint64) func() error {
-		entries := make([]raftpb.Entry, w.batch)
-		for i := range entries {
-			entries[i] = raftpb.Entry{Term: 1, Index: first + uint64(i), Cmd: w.data}
-		}
-		update := raftpb.Update{ShardID: 1, ReplicaID: 1, EntriesToSave: entries}
-		update.State = raftpb.State{Term: 1, Commit: first - 1}
-		return func() error { return log.SaveRaftState([]raftpb.Update{update}, 1) }
 	}
 }

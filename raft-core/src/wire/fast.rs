@@ -1,8 +1,7 @@
 //! The fast path for appends, heartbeats and the answers to them, which are nearly all messages of
-//! a group. They are encoded and decoded without the flat form: that takes a third off the
-//! instructions of a proposal, from `propose` to the commit on three members. All other messages,
-//! and those that another program wrote in another way, take the general path in `encode` and
-//! `decode`.
+//! a group. They are encoded and decoded without the flat form: that saves much of the work for a
+//! proposal. All other messages, and those that another program wrote in another way, take the
+//! general path in `encode` and `decode`.
 
 use bytes::Bytes;
 

@@ -1,5 +1,5 @@
 //! A hash map for the ids of groups. Each write looks its group up dozens of times, and the
-//! standard hasher would take a tenth of its instructions. Only the program chooses the keys.
+//! standard hasher would be a large part of its cost. Only the program chooses the keys.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasherDefault, Hasher};

@@ -1,0 +1,17 @@
+"""The options that all benchmarks have. measure.py calls each of them with these."""
+
+import argparse
+from pathlib import Path
+
+
+def parser_of(description: str | None) -> argparse.ArgumentParser:
+    parser = argparse.ArgumentParser(
+        description=description, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    building = parser.add_mutually_exclusive_group()
+    building.add_argument("--build", action="store_true", help="only build")
+    building.add_argument("--built", action="store_true", help="build nothing")
+    parser.add_argument("--smoke", action="store_true", help="once and small, to see that it runs")
+    parser.add_argument("--without", choices=["dragonboat"], help="leave out this peer")
+    parser.add_argument("--json", type=Path, help="where to save the figures if nothing fails")
+    return parser

@@ -1,0 +1,306 @@
+"""The text of the published pages. Every figure and every setting in braces comes from the run."""
+
+import textwrap
+from collections.abc import Iterator
+
+import report
+from contenders import CONTENDERS
+from record import Run
+from tables import grid, medians, number, table
+from workloads import WORKLOADS
+
+CORE = """One process and one thread, without network and disk. [README.md](README.md#the-workloads)
+defines the workloads. The contenders take turns. Times are CPU time of the process, for all members
+together: the medians of the rounds, with their range. A ratio is that of the medians; in brackets
+stands the median of the ratios round by round. Allocations are counted in a run of their own."""
+
+SERVICES = """Three processes on the loopback, with every write synced to the disk.
+[README.md](README.md#the-services) defines the workload. The contenders take turns, and the table
+has the medians of the rounds, with their range. `_c16` is with 16 clients, each of which waits for
+an answer before it asks again. `cpu_us` is the CPU time of the three nodes together. The clients
+run on the same cores."""
+
+CALLS = """The tables have the medians of the rounds, some with their range. CPU time for a call is
+that of all three processes. "Kernel workers" is the CPU time of the kernel's worker threads, which
+finish asynchronous writes, and for which no process is charged."""
+
+HOST = (
+    """One group of three processes on the loopback, with a counter as state machine. A write is
+acknowledged when a quorum has synced it, and a read is linearizable. The leader's process makes the
+calls. "In flight" means calls that are started from the callbacks of others; in Go and Python,
+goroutines or tasks that wait. All contenders in Go have GOMAXPROCS {gomaxprocs}.
+
+All contenders are up at the same time, and take turns: {rounds} rounds of {seconds:g} s. For one
+writer a round is split into ten turns, because a machine's speed drifts by more than some
+contenders differ. Each turn follows a warm-up of half its length.
+
+"""
+    + CALLS
+)
+HOST_CONTENDERS = {
+    "floor": "no Raft, only what every replicated log must do (`benches/host/floor.c`)",
+    "raftcore": "the host in Rust, with its default options",
+    "raftcore-go": "the host in Go",
+    "raftcore-go, asynchronous": "one goroutine waits for its oldest `Pending`, then writes",
+    "raftcore-python": "the host in Python",
+    "libraft": "libraft 0.15 with libuv; it has no reads",
+    "dragonboat": "dragonboat v4 with its log Tan",
+    "hashicorp": "hashicorp/raft 1.7.2 with raft-wal; its reads only check who leads",
+}
+
+GROUPS = (
+    """Three processes on the loopback, with groups of three and a counter as state machine. A
+write is acknowledged when a quorum has synced it. raftcore has its default options: the election
+timeout is 1 s.
+
+A "lone group" is a second cluster with one group. It takes turns with the first: {rounds} rounds of
+{seconds:g} s, each turn after a warm-up of half its length. Ratios are taken round by round.
+[RESULTS-host.md](RESULTS-host.md) has the figures of one group.
+
+"""
+    + CALLS
+)
+GROUPS_OF_DRAGONBOAT = """dragonboat v4 has the same election timeout, quiescence, and its default
+log Pebble: Tan allocates 64 MiB for each group. It runs alone, because its idle groups would take
+the others' CPU time. Its groups count as resting after {settle_dragonboat} s. Writes wake them
+before the kill, because quiesced groups do not notice a dead leader. It has no callbacks of writes.
+Its writes over many groups have 3 rounds of 2 s."""
+# The title and the method of each table.
+GROUPS_SECTIONS = {
+    "groups": (
+        "Start, rest and kill",
+        """One measurement each. The clock starts before the processes, on empty folders. It stops
+        when every process knows a leader of every group. raftcore's first start includes its wait
+        of 2.5 election timeouts, so the CPU time (of all three processes) shows the growth better.
+
+        Then the benchmark waits until the status of every group in every process says that it
+        rests, for {rest_limit} s at most, and {settle} s more. The figures at rest are those of the
+        most expensive process: its CPU time during the next {rest_seconds:g} s, and the growth of
+        its resident memory since before it opened the groups. A KB is 1,000 bytes.
+
+        At last the process that leads most groups is killed, after the same wait for rest. The
+        clock stops when both survivors know a live leader of every group.""",
+    ),
+    "slow": (
+        "Writes beside a slow callback",
+        """One measurement each. Group 2 sleeps for {slow_seconds:g} s in `apply` (on all members),
+        in a read, or in the callback of a write. Meanwhile the same process writes to group 1,
+        which it leads, every 2 ms. It does not wait for answers, and a latency counts from the time
+        at which the write was due.""",
+    ),
+    "writer": (
+        "One writer beside resting groups",
+        "One write of 16 bytes at a time, on the leader of group 1.",
+    ),
+    "spread": (
+        "256 writes in flight over many groups",
+        """Each process writes 16 bytes to the groups that it leads, and has their share of the 256
+        callers. A caller moves to the next group after each write, so writes rarely share an entry.
+        The latencies are those of the slowest process.""",
+    ),
+    "local": (
+        "Local reads",
+        """One measurement of {seconds:g} s each. A follower makes one read at a time, so that reads
+        cannot share messages. Syncs and TCP packets with data are those of all three processes,
+        which also exchange heartbeats.""",
+    ),
+}
+
+LOG = """Each log appends {batches} batches of entries of {bytes} bytes to an empty folder, with one
+sync for each batch. The logs take turns for {rounds} rounds, and the tables have the medians, some
+with their range. Times in microseconds are those of a batch."""
+LOG_CONTENDERS = {
+    "floor": "one direct `RWF_DSYNC` write from a huge page into a preallocated file",
+    "raftcore-log": "[the durable log](../docs/src/log-format.md)",
+    "dragonboat": "Tan, the log of dragonboat v4",
+    "etcd": "the write-ahead log of etcd 3.7.4",
+    "raft-wal": "hashicorp/raft-wal 0.4.0",
+    "sqlite": "SQLite in WAL mode with `synchronous=FULL`",
+}
+LOG_SECTIONS = {
+    "floor": (
+        "In short turns with the floor",
+        """A disk changes its speed from moment to moment. So raftcore-log and the floor also take
+        turns of 25 batches, {compared:,} batches each in a round. The log is compacted now and
+        then, so that it uses its files again, as in a running service.""",
+    ),
+    "open": (
+        "Opening",
+        "A log of {entries:,} entries is written, and then opened {openings} times.",
+    ),
+}
+
+README_CORE = """**The core**, three members in one process without disk and network, with entries
+of 128 bytes, beside {peers} ([all figures](benches/RESULTS.md)):"""
+README_HOST = """**The host**, three processes on one machine, with synced writes of 16 bytes
+([one group](benches/RESULTS-host.md), [many](benches/RESULTS-groups.md)):"""
+# The lines of README's table of the core: title, workload, variant.
+SHORT_CORE = [
+    ("commit an entry, 1 at a time", "W1", "batch=1"),
+    ("16 in one call", "W1", "batch=16"),
+    ("16 in 16 calls", "W1", "batch=16 mode=each"),
+    ("one member alone", "W4", "batch=1"),
+    ("a linearizable read, 16 at a time", "W8", "batch=16"),
+]
+SHORT_CORE_NAMES = ["raftcore", "c-raft", "raft-rs", "etcd-raft"]
+# The lines of README's table of the host: title, part, table, figure.
+SHORT_HOST = [
+    ("one writer: median latency, ms", "host", "one writer, 16 bytes", "p50"),
+    ("256 reads in flight: reads/s", "host", "256 reads in flight", "rate"),
+    ("256 writes in flight: writes/s", "host", "256 writes in flight, 16 bytes", "rate"),
+    ("the same over {few} groups", "groups", "spread", "rate"),
+    ("{few} groups at rest: % of a core", "groups", "groups", "rest cpu"),
+]
+SHORT_HOST_NAMES = ["raftcore", "libraft", "dragonboat", "hashicorp"]
+MISSING = "\N{EN DASH}"
+
+
+def prose(text: str, /, **settings: object) -> str:
+    wrapper = textwrap.TextWrapper(100, break_on_hyphens=False, break_long_words=False)
+    paragraphs = text.format(**settings).split("\n\n")
+    return "\n\n".join(wrapper.fill(" ".join(one.split())) for one in paragraphs)
+
+
+def listed(abouts: dict[str, str]) -> str:
+    return "\n".join(f"- {name}: {about}" for name, about in abouts.items())
+
+
+def origin(run: Run) -> str:
+    """The one statement of where all figures come from."""
+    found = run["origin"]
+    return (
+        f"One run of `make bench` on {run['date']}, at commit {found['commit'][:7]}: "
+        f"{found['machine']}; {', '.join(found['tools'])}."
+    )
+
+
+def circumstances(run: Run) -> str:
+    seconds, others = (
+        sum(part[key] for part in run["parts"].values()) for key in ("seconds", "others")
+    )
+    text = (
+        f"The run took {seconds / 60:.0f} minutes, in which other programs and the kernel's "
+        f"threads used {100 * others / seconds:.0f} % of a core."
+    )
+    if run["failures"]:
+        text += f" Measured again after a failure: {', '.join(dict.fromkeys(run['failures']))}."
+    return text + (f" The run left out {run['without']}." if run["without"] else "")
+
+
+def of_workloads(method: str, results: dict) -> Iterator[str]:
+    names = {row["contender"] for row in results["rows"]}
+    yield prose(method)
+    yield listed({one.name: one.about for one in CONTENDERS if one.name in names})
+    for workload in WORKLOADS:
+        if settings := results["settings"].get(workload.name):
+            arguments = settings["arguments"] and f", with `{settings['arguments']}`"
+            yield f"## {report.heading(workload)}"
+            yield f"{settings['rounds']} rounds{arguments}."
+            yield report.table(workload, results["rows"])
+
+
+def of_contenders(
+    method: str, abouts: dict[str, str], results: dict, sections: dict
+) -> Iterator[str]:
+    """The tables that `sections` does not describe, with the lines that `abouts` names."""
+    tables = {title: lines for title, lines in results["tables"].items() if title not in sections}
+    names = {name for lines in tables.values() for name in lines}
+    yield prose(method, **results["settings"])
+    yield listed({name: about for name, about in abouts.items() if name in names})
+    for title, lines in tables.items():
+        yield f"## {title[0].upper()}{title[1:]}"
+        yield table({name: lines[name] for name in abouts if name in lines})
+    yield from of_sections(sections, results)
+
+
+def of_sections(sections: dict[str, tuple[str, str]], results: dict) -> Iterator[str]:
+    for key, (title, method) in sections.items():
+        yield from (f"## {title}", prose(method, **results["settings"]))
+        yield table(results["tables"][key])
+
+
+def of_groups(results: dict, has_dragonboat: bool) -> Iterator[str]:
+    method = f"{GROUPS}\n\n{GROUPS_OF_DRAGONBOAT}" if has_dragonboat else GROUPS
+    yield prose(method, **results["settings"])
+    yield from of_sections(GROUPS_SECTIONS, results)
+
+
+def every(run: Run) -> Iterator[tuple[str, str]]:
+    """The name and the text of each page."""
+    results = {name: part["results"] for name, part in run["parts"].items()}
+    for name, title, body in (
+        ("RESULTS.md", "The core beside others", of_workloads(CORE, results["core"])),
+        (
+            "RESULTS-services.md",
+            "The example services beside etcd",
+            of_workloads(SERVICES, results["services"]),
+        ),
+        (
+            "RESULTS-host.md",
+            "The host beside others",
+            of_contenders(HOST, HOST_CONTENDERS, results["host"], {}),
+        ),
+        (
+            "RESULTS-groups.md",
+            "The host with many groups and slow callbacks",
+            of_groups(results["groups"], run["without"] != "dragonboat"),
+        ),
+        (
+            "RESULTS-log.md",
+            "The durable log beside others",
+            of_contenders(LOG, LOG_CONTENDERS, results["log"], LOG_SECTIONS),
+        ),
+    ):
+        head = [
+            "<!-- Written by benches/publish.py. The wording is in benches/pages.py. -->",
+            f"# {title}",
+            prose("{text}", text=f"{origin(run)} {circumstances(run)}"),
+        ]
+        yield name, "\n\n".join([*head, *body]) + "\n"
+
+
+def short_core(rows: list[dict]) -> str:
+    metrics, lines = {workload.name: workload.metric for workload in WORKLOADS}, []
+    for title, workload, variant in SHORT_CORE:
+        found = report.pick(rows, workload, variant, metrics[workload])
+        lines.append(
+            [
+                title,
+                *(
+                    report.number(found[name]["median"]) if name in found else MISSING
+                    for name in SHORT_CORE_NAMES
+                ),
+            ]
+        )
+    return grid(["CPU ns", *SHORT_CORE_NAMES], lines)
+
+
+def short_host(run: Run) -> str:
+    few = f"{run['parts']['groups']['results']['settings']['groups'] // 10:,}"
+    names, lines = [name for name in SHORT_HOST_NAMES if name != run["without"]], []
+    for title, part, section, figure in SHORT_HOST:
+        found = run["parts"][part]["results"]["tables"][section]
+        labels = [f"{name}, {few} groups" if part == "groups" else name for name in names]
+        lines.append(
+            [
+                title.format(few=few),
+                *(
+                    number(medians(found[label])[figure]) if label in found else MISSING
+                    for label in labels
+                ),
+            ]
+        )
+    return grid(["", *names], lines)
+
+
+def readme(run: Run) -> str:
+    """What stands between the marks in README.md."""
+    abouts = {one.name: one.about.partition(",")[0] for one in CONTENDERS}
+    parts = [
+        prose(README_CORE, peers=", ".join(abouts[name] for name in SHORT_CORE_NAMES[1:])),
+        short_core(run["parts"]["core"]["results"]["rows"]),
+        prose(README_HOST),
+        short_host(run),
+        prose("{origin} [Performance](docs/src/performance.md) says more.", origin=origin(run)),
+    ]
+    return "\n\n".join(parts) + "\n"

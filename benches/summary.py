@@ -1,0 +1,69 @@
+"""The ratios that matter most for tuning. A run prints them at its end; they are not published."""
+
+from collections.abc import Iterator
+
+import report
+from host.builds import RELEASE
+from record import Run
+from tables import grid, number, ratios, with_range
+from workloads import WORKLOADS
+
+SMALL, LARGE = "256 writes in flight, 16 bytes", "256 writes in flight, 1 KiB"
+READS = "256 reads in flight"
+# The table, the figure, and the two contenders whose figures are divided.
+OF_HOST = [
+    (LARGE, "p99", "raftcore", "floor"),
+    (LARGE, "rate", "raftcore", "floor"),
+    # The inverse ratio of the rates is that of the times.
+    (READS, "rate", RELEASE, "raftcore"),
+    (SMALL, "rate", "raftcore-go", "raftcore"),
+    (SMALL, "rate", "raftcore-go, asynchronous", "raftcore"),
+    (READS, "rate", "raftcore-go", "raftcore"),
+]
+
+
+def of_go(rows: list[dict]) -> Iterator[list[str]]:
+    for workload in (workload for workload in WORKLOADS if workload.name in ("W1", "W2")):
+        for variant in workload.variants:
+            found = report.pick(rows, workload.name, variant, workload.metric)
+            pairs = zip(found["raftcore-go"]["rounds"], found["etcd-raft-3.6"]["rounds"])
+            yield [
+                f"{workload.name} {variant}: CPU of raftcore-go / etcd-raft-3.6",
+                with_range([ours / theirs for ours, theirs in pairs]),
+            ]
+
+
+def of_host(tables: dict) -> Iterator[list[str]]:
+    for title, figure, above, below in OF_HOST:
+        values = ratios(figure, tables[title][above], tables[title][below])
+        name = (
+            f"time of {below} / {above}" if above == RELEASE else f"{figure} of {above} / {below}"
+        )
+        yield [f"{title}: {name}", with_range(values)]
+
+
+def of_groups(results: dict) -> Iterator[list[str]]:
+    tables, many = results["tables"], results["settings"]["groups"]
+    spread = tables["spread"][f"raftcore, {many // 10:,} groups"]
+    yield [
+        f"256 writes over {many // 10:,} groups: rate / that of one group",
+        with_range([one["rate of lone"] for one in spread]),
+    ]
+    [most] = tables["groups"][f"raftcore, {many * 10:,} groups"]
+    yield [
+        f"{many * 10:,} groups at rest: % of a core",
+        f"{number(most['rest cpu'])} (after a wait of {number(most['rested'])} s; "
+        f"{most['awake']} still awake)",
+    ]
+
+
+def text(run: Run) -> str:
+    results = {name: part["results"] for name, part in run["parts"].items()}
+    rows = [
+        *of_go(results["core"]["rows"]),
+        *of_host(results["host"]["tables"]),
+        *of_groups(results["groups"]),
+    ]
+    return (
+        grid([f"commit {run['origin']['commit'][:7]}", "median of the rounds (range)"], rows) + "\n"
+    )

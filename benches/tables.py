@@ -1,0 +1,116 @@
+"""The figures of the benchmarks of host and log, round by round, and their Markdown tables."""
+
+import json
+import statistics
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import asdict, dataclass, field
+from pathlib import Path
+
+Figures = dict[str, float]
+Rounds = list[Figures]
+
+COLUMNS = {
+    "rate": "calls/s",
+    "cpu": "CPU a call, us",
+    "workers": "kernel workers, us",
+    "p50": "median, ms",
+    "p99": "99 %, ms",
+    "p50 of lone": "median / that of a lone group",
+    "rate of lone": "rate / that of a lone group",
+    "opened": "open, s",
+    "led": "all have leaders, s",
+    "start cpu": "CPU until then, s",
+    "rested": "then all rest, s",
+    "awake": "groups still awake",
+    "rest cpu": "at rest, % of a core",
+    "rest memory": "KB a group",
+    "kill": "leaders after a kill, s",
+    "packets": "packets for 1,000 reads",
+    "syncs": "syncs",
+    "fails": "failed calls",
+    "cpu_ns_per_entry": "CPU an entry, ns",
+    "p50_us": "median, us",
+    "p99_us": "99 %, us",
+    "mean_us": "mean, us",
+    "ratio": "median / the floor's",
+    "fast_ratio": "fastest tenth / the floor's",
+    "open_ms": "time, ms",
+    "cpu_ms": "CPU, ms",
+    "peak_mb": "peak memory, MB",
+}
+SHOWN_WITH_RANGE = {"rate", "p99", "p50 of lone", "rate of lone", "p50_us", "ratio"}
+HIDDEN_IF_ZERO = {"fails", "awake", "workers"}
+
+
+@dataclass
+class Results:
+    """What a benchmark has measured: for each table and each of its lines, all rounds."""
+
+    settings: dict[str, float]
+    tables: dict[str, dict[str, Rounds]] = field(default_factory=dict)
+
+    def add(self, section: str, label: str, rounds: Rounds) -> None:
+        """Adds figures to a line of a table."""
+        line = self.tables.setdefault(section, {}).setdefault(label, [{} for _ in rounds])
+        for figures, more in zip(line, rounds, strict=True):
+            figures.update(more)
+
+    def show(self, section: str) -> None:
+        print(f"\n{section}\n\n{table(self.tables[section])}", flush=True)
+
+    def finish(self, path: Path | None) -> None:
+        """Saves the results. Failed calls of a peer are a result, but ours are an error."""
+        for section, lines in self.tables.items():
+            for label, rounds in lines.items():
+                if label.startswith("raftcore") and medians(rounds).get("fails"):
+                    raise SystemExit(f"{section}: calls failed: {label}")
+        if path:
+            path.write_text(json.dumps(asdict(self)))
+
+
+def medians(rounds: Rounds) -> Figures:
+    """The median of each figure, and the sum of the failed calls."""
+    return {
+        key: (sum if key == "fails" else statistics.median)([one[key] for one in rounds])
+        for key in rounds[0]
+    }
+
+
+def ratios(figure: str, above: Rounds, below: Rounds) -> list[float]:
+    """Round by round, because the speed of a shared machine drifts."""
+    pairs = zip(above, below, strict=True)
+    return [a[figure] / b[figure] if b[figure] else float("inf") for a, b in pairs]
+
+
+def number(value: float) -> str:
+    return f"{value:,.0f}" if value >= 100 or value == 0 else f"{round(value, 4):.3g}"
+
+
+def with_range(values: Sequence[float]) -> str:
+    middle, low, high = (number(of(values)) for of in (statistics.median, min, max))
+    return middle if low == high else f"{middle} ({low}\N{EN DASH}{high})"
+
+
+def grid(head: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
+    lines = ["| " + " | ".join(cells) + " |" for cells in (head, *rows)]
+    return "\n".join([lines[0], "|---" * len(head) + "|", *lines[1:]])
+
+
+def cell(key: str, rounds: Rounds) -> str:
+    if key not in rounds[0]:
+        return ""
+    if key in SHOWN_WITH_RANGE:
+        return with_range([one[key] for one in rounds])
+    return number(medians(rounds)[key])
+
+
+def table(lines: Mapping[str, Rounds]) -> str:
+    present = {
+        key
+        for rounds in lines.values()
+        for key, value in medians(rounds).items()
+        if value or key not in HIDDEN_IF_ZERO
+    }
+    keys = [key for key in COLUMNS if key in present]
+    rows = [[label, *(cell(key, rounds) for key in keys)] for label, rounds in lines.items()]
+    return grid(["", *(COLUMNS[key] for key in keys)], rows)

@@ -1,0 +1,197 @@
+#!/usr/bin/env python3
+"""Shows that only a whole run of one commit is published, and that its pages have its figures."""
+
+import argparse
+import contextlib
+import io
+import tempfile
+import unittest
+from pathlib import Path
+from unittest import mock
+
+import measure
+import pages
+import publish
+import record
+import summary
+from host.builds import RELEASE
+from workloads import WORKLOADS
+
+ORIGIN = {
+    "commit": "1234567890",
+    "changes": [],
+    "machine": "a CPU, 2 cores",
+    "boot": "1",
+    "tools": ["rustc 1.95.0"],
+}
+SETTINGS = dict.fromkeys(
+    [
+        "rounds",
+        "seconds",
+        "gomaxprocs",
+        "rest_limit",
+        "settle",
+        "rest_seconds",
+        "settle_dragonboat",
+        "slow_seconds",
+        "batches",
+        "bytes",
+        "compared",
+        "entries",
+        "openings",
+    ],
+    5,
+) | {"groups": 10_000}
+
+
+def of_workloads(names: list[str]) -> dict:
+    times = {"raftcore": 50.0, "raftcore-go": 300.0, "etcd-raft-3.6": 400.0}
+    rows = [
+        {
+            "workload": one.name,
+            "variant": variant,
+            "contender": contender,
+            "metric": one.metric,
+            "median": time,
+            "min": time,
+            "max": time,
+            "rounds": [time],
+        }
+        for one in WORKLOADS
+        if one.name in names
+        for variant in one.variants
+        for contender, time in times.items()
+    ]
+    return {"settings": {name: {"rounds": 1, "arguments": ""} for name in names}, "rows": rows}
+
+
+def whole_run() -> record.Run:
+    rates = {
+        "floor": 8000,
+        "raftcore": 4000,
+        RELEASE: 5000,
+        "raftcore-go": 1000,
+        "raftcore-go, asynchronous": 2000,
+    }
+    host = {name: [{"rate": rate, "p50": 1, "p99": 2}] for name, rate in rates.items()}
+    group = [{"rate": 777, "rate of lone": 0.2, "rest cpu": 0.5, "rested": 7, "awake": 0}]
+    groups = {"raftcore, 1,000 groups": group, "raftcore, 100,000 groups": group}
+    tables = {
+        "host": {title: host for _, part, title, _ in pages.SHORT_HOST if part == "host"}
+        | {summary.LARGE: host},
+        "groups": dict.fromkeys(pages.GROUPS_SECTIONS, groups),
+        "log": dict.fromkeys(["Batches of 1", *pages.LOG_SECTIONS], {"floor": [{"p50_us": 9}]}),
+    }
+    results = {name: {"settings": SETTINGS, "tables": found} for name, found in tables.items()}
+    results |= {"core": of_workloads(["W1", "W2"]), "services": of_workloads(["W7"])}
+    parts = {
+        name: {"origin": ORIGIN, "seconds": 60, "others": 1, "results": found}
+        for name, found in results.items()
+    }
+    return {
+        "origin": ORIGIN,
+        "date": "2026-01-02",
+        "smoke": False,
+        "built": False,
+        "without": None,
+        "failures": [],
+        "parts": parts,
+    }
+
+
+class Refusals(unittest.TestCase):
+    def objections(self, run: record.Run, changes: tuple[str, ...] = ()) -> str:
+        with mock.patch("record.uncommitted_sources", return_value=changes):
+            return "\n".join(publish.objections(run, is_draft=False))
+
+    def test_a_whole_run_is_published(self) -> None:
+        self.assertEqual(self.objections(whole_run()), "")
+
+    def test_a_missing_part_and_a_failed_one_are_named(self) -> None:
+        run = whole_run() | {"failures": ["host"]}
+        del run["parts"]["host"], run["parts"]["log"]
+        self.assertEqual(
+            self.objections(run), "the part host has failed\nthe part log was not measured"
+        )
+
+    def test_a_part_of_another_commit_or_machine_is_refused(self) -> None:
+        for key in ("commit", "boot", "changes"):
+            run = whole_run()
+            run["parts"]["log"]["origin"] = ORIGIN | {key: "other"}
+            self.assertRegex(self.objections(run), f"log has another origin.*{key} other")
+
+    def test_smoke_runs_and_programs_of_unknown_origin_are_refused(self) -> None:
+        self.assertIn("smoke", self.objections(whole_run() | {"smoke": True}))
+        self.assertIn("built nothing", self.objections(whole_run() | {"built": True}))
+
+    def test_uncommitted_sources_are_refused_and_wording_is_not(self) -> None:
+        changed = whole_run() | {"origin": ORIGIN | {"changes": ["a.rs"]}}
+        self.assertIn("measured uncommitted changes: a.rs", self.objections(changed))
+        self.assertIn("changes of sources: b.rs", self.objections(whole_run(), ("b.rs",)))
+        paths = ["README.md", "docs/src/plots/W1.svg", "benches/pages.py", "benches/host/rows.py"]
+        self.assertEqual(record.sources_among(paths), ["benches/host/rows.py"])
+
+
+class Resuming(unittest.TestCase):
+    def resume(self, run: record.Run, origin: dict) -> record.Run:
+        options = argparse.Namespace(resume=True, smoke=False, built=False)
+        with (
+            tempfile.TemporaryDirectory() as folder,
+            mock.patch("record.RUNS", Path(folder)),
+            mock.patch("record.origin", return_value=origin),
+        ):
+            record.save(run, Path(folder) / "run.json")
+            return measure.begin(options)[0]
+
+    def test_only_the_failed_part_is_left(self) -> None:
+        run = whole_run()
+        del run["parts"]["host"]
+        with (
+            mock.patch("measure.call", return_value=False),
+            mock.patch("os.sync"),
+            contextlib.redirect_stdout(io.StringIO()),
+        ):
+            measure.measure(run, "host", Path("unused"))
+        self.assertEqual(record.unfinished(self.resume(run, ORIGIN)), {"host": "has failed"})
+
+    def test_another_commit_cannot_resume(self) -> None:
+        with self.assertRaisesRegex(SystemExit, "cannot be resumed with commit other"):
+            self.resume(whole_run(), ORIGIN | {"commit": "other"})
+
+
+class Pages(unittest.TestCase):
+    def test_each_page_has_the_origin_and_none_an_earlier_release(self) -> None:
+        texts = publish.texts(whole_run())
+        self.assertEqual(len(texts), 1 + len(record.PARTS))
+        for name, text in texts.items():
+            self.assertIn(
+                "2026-01-02, at commit 1234567: a CPU, 2 cores; rustc 1.95.0.",
+                " ".join(text.split()),
+                name,
+            )
+            self.assertNotIn(RELEASE, text, name)
+
+    def test_the_readme_names_its_peers_and_has_the_figures_of_the_pages(self) -> None:
+        texts = publish.texts(whole_run())
+        readme = " ".join(texts["README.md"].split())
+        self.assertIn("libraft 0.15, raft 0.7.0, go.etcd.io/raft/v3 3.7.0", readme)
+        self.assertIn("| 256 writes in flight: writes/s | 4,000 |", readme)
+        self.assertIn("| raftcore | 4,000 |", texts["benches/RESULTS-host.md"])
+
+    def test_a_repeated_part_and_a_missing_peer_are_stated(self) -> None:
+        text = pages.circumstances(whole_run() | {"failures": ["log"], "without": "dragonboat"})
+        self.assertIn("after a failure: log. The run left out dragonboat.", text)
+
+    def test_the_summary_divides_in_the_right_direction(self) -> None:
+        text = summary.text(whole_run())
+        for line in (
+            "W2 batch=1: CPU of raftcore-go / etcd-raft-3.6 | 0.75 |",
+            "rate of raftcore / floor | 0.5 |",
+            f"time of raftcore / {RELEASE} | 1.25 |",
+            "rate of raftcore-go / raftcore | 0.25 |",
+        ):
+            self.assertIn(line, text)
+
+
+if __name__ == "__main__":
+    unittest.main()
