@@ -371,6 +371,8 @@ impl Log {
             place: end,
             block,
             reserve: Reserve::new(self.reserve.clone()),
+            oldest_needed: 0,
+            max_spare_files: 0,
             identity,
             unwritten: None,
             buffer,

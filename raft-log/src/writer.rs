@@ -36,6 +36,10 @@ pub(crate) struct Writer {
     pub(crate) block: Vec<u8>,
     /// Invariant: the numbers of its files follow that of the present one.
     pub(crate) reserve: Reserve,
+    /// No entry before this address is needed, according to a durable batch.
+    pub(crate) oldest_needed: u64,
+    /// How many files before that address may stay until the reserve needs them.
+    pub(crate) max_spare_files: usize,
     pub(crate) identity: Identity,
     /// A batch that waits because no file had room for it.
     pub(crate) unwritten: Option<Batch>,

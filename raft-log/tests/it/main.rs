@@ -16,6 +16,7 @@ mod real_disk;
 mod small_file_system;
 mod snapshots;
 mod soak;
+mod spare_files;
 mod support;
 #[cfg(target_os = "linux")]
 mod system_calls;

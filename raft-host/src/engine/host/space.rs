@@ -4,6 +4,7 @@ use raftcore::Storage;
 use raftcore_log::Usage;
 
 use super::Engine;
+use crate::engine::disk::Disk;
 use crate::engine::environment::Environment;
 use crate::engine::group::Group;
 use crate::engine::ids::GroupId;
@@ -41,9 +42,15 @@ impl Engine {
     }
 
     fn survey(&mut self, env: &mut dyn Environment) {
-        let (usage, space) = (self.context.disk.folder.usage(), &self.context.disk.space);
-        let options = &self.context.settings.options;
+        let (Disk { folder, space, .. }, options) =
+            (&self.context.disk, &self.context.settings.options);
         let is_exhausted = space.is_short || space.has_snapshot_failed;
+        let mut usage = folder.usage();
+        // The log's spare files are the first space to be freed.
+        let spare_files = if is_exhausted { 0 } else { budget::spare_files(&usage, options) };
+        if folder.set_max_spare_files(spare_files) {
+            usage = folder.usage();
+        }
         let pressure_after = |freed| match is_exhausted {
             true => Pressure::Exhausted,
             false => budget::pressure(&usage, freed, options),

@@ -11,6 +11,9 @@ use crate::options::Options;
 /// A snapshot takes at least a block of the disk.
 const MIN_SNAPSHOT_BYTES: u64 = 4096;
 
+/// Limit for the files that the log keeps for reuse.
+const MAX_SPARE_FILES: u64 = 8;
+
 /// How much room the disk has beyond that for the next snapshot.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Pressure {
@@ -43,6 +46,17 @@ pub(crate) fn pressure(usage: &Usage, freed: u64, options: &Options) -> Pressure
         _ if spare < 3 * file + uncovered => Pressure::Tight,
         _ => Pressure::None,
     }
+}
+
+/// How many old files the log may keep for reuse: about those that one snapshot frees, if the disk
+/// is known to have room.
+pub(crate) fn spare_files(usage: &Usage, options: &Options) -> usize {
+    if usage.free_bytes.is_none() || pressure(usage, 0, options) > Pressure::None {
+        return 0;
+    }
+    // With padding, the log between two snapshots can take much more than its entries.
+    let files = options.snapshot_bytes.saturating_mul(2) / options.log.segment_bytes.max(1);
+    files.saturating_add(1).min(MAX_SPARE_FILES) as usize
 }
 
 /// The groups that drop the log which their snapshot covers. It spares a member that is a little
