@@ -514,3 +514,41 @@ fn reads_without_a_gap_do_not_keep_a_group_from_its_turn_for_memory() {
     (0..100).for_each(|_| read(&mut engines));
     assert!(engines.answer(write).is_some_and(Result::is_ok));
 }
+
+#[test]
+fn a_host_reuses_its_log_files_while_the_disk_has_room_and_frees_them_when_it_has_not() {
+    let mut load = Load::new(1, 1, frequent_snapshots);
+    // Returns the number of log files after each write.
+    let write = |load: &mut Load, bytes: u64| -> Vec<usize> {
+        let write_one = |_| {
+            load.try_set(1, 0).unwrap();
+            load.disk(1).list().unwrap().iter().filter(|name| name.ends_with(".log")).count()
+        };
+        (0..bytes / ROW).map(write_one).collect()
+    };
+    load.disk(1).set_capacity(Some(100 * VOLUME));
+    let with_room = write(&mut load, 100 * FILE);
+    assert!(with_room.is_sorted(), "a file was deleted: {with_room:?}");
+    assert!(with_room.last() <= Some(&13), "{with_room:?}");
+
+    load.disk(1).set_capacity(Some(load.disk(1).used()));
+    let without_room = write(&mut load, 20 * FILE);
+    assert!(without_room.last() < with_room.last(), "{without_room:?}");
+    assert_eq!(load.warnings(1), [""; 0]);
+}
+
+#[test]
+fn entries_leave_the_memory_before_the_next_tick_unless_a_member_lacks_them() {
+    let mut engines = Engines::founded(3);
+    let write_and_measure = |engines: &mut Engines| {
+        // A tick publishes the metrics before it frees any entry.
+        (0..50).for_each(|_| engines.write(1, &"x".repeat(1000)));
+        engines.run(TICK);
+        [1, 2].map(|host| engines.sides[&host].outside.metrics.log.bytes_in_memory / 1000)
+    };
+    let [leader, follower] = write_and_measure(&mut engines);
+    assert!(leader <= 2 && follower <= 2, "{leader} and {follower} kB");
+    engines.hold(1, 3, true);
+    let [leader, follower] = write_and_measure(&mut engines);
+    assert!(leader >= 50 && follower <= 2, "{leader} and {follower} kB");
+}

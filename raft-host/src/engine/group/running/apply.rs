@@ -89,6 +89,8 @@ impl Running {
             context.publish(self.status(context));
         }
         context.out.publish_applied(self.tag.group, applied, commands);
+        // Freed now, their memory is still in the processor's cache for the next entries.
+        self.storage.release_memory(self.needless_entries());
         Ok(())
     }
 

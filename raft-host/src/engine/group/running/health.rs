@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use raftcore::{Heartbeat, Index};
+use raftcore::{AppendResponse, Body, Heartbeat, Index};
 
 use super::Running;
 use crate::engine::context::{Context, TICKS_PER_ELECTION};
@@ -52,6 +52,8 @@ pub(super) struct Contact {
     pub(super) answered: Option<Duration>,
     /// The heartbeats that it has not answered. There are none at rest.
     missed_heartbeats: u32,
+    /// The last entry that it has acknowledged.
+    stored: Index,
     lag: Lag,
     pub(super) vitals: Vitals,
 }
@@ -196,14 +198,28 @@ impl Running {
         }
     }
 
-    pub(super) fn on_response(&mut self, member: MemberId, now: Duration) {
+    pub(super) fn on_response(&mut self, member: MemberId, body: &Body, now: Duration) {
         if let Some(leadership) = &mut self.leadership
             && self.applied.state.members.get(member).is_some()
         {
             leadership.emptied.retain(|emptied| *emptied != member);
             let contact = leadership.contact_mut(member);
             (contact.answered, contact.missed_heartbeats) = (Some(now), 0);
+            if let Body::AppendResponse(AppendResponse { index, rejection: None }) = body {
+                contact.stored = *index;
+            }
         }
+    }
+
+    /// The last entry that is applied and, on the leader, that all others have acknowledged.
+    pub(super) fn needless_entries(&self) -> Index {
+        let applied = self.applied.position.index;
+        if !self.is_leader() {
+            return applied;
+        }
+        let others = self.applied.state.members.iter().filter(|member| member.id != self.own);
+        let stored = |member: &Member| self.contact(member.id).map_or(Index::ZERO, |it| it.stored);
+        others.map(stored).fold(applied, Index::min)
     }
 
     /// `None` unless this host leads, and for a tick after that.

@@ -151,7 +151,7 @@ impl Running {
             _ if !self.may_speak_for(sender.endpoint, from, context) => return Ok(()),
             _ if !self.agrees_on_skips(from, sender.endpoint.into(), context) => return Ok(()),
             Body::AppendResponse(_) | Body::HeartbeatResponse { .. } => {
-                self.on_response(from, context.now());
+                self.on_response(from, &message.body, context.now());
             }
             _ if is_from_leader => {
                 self.timers.query_after = context.now() + context.election_timeout();
