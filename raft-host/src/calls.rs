@@ -83,11 +83,12 @@ pub(crate) enum Call {
 }
 
 /// What must be known of a call after the engine has taken it.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
 enum Kind {
     Write,
     /// It knows this term.
     LeadershipWatch(u64),
+    #[default]
     Other,
 }
 
@@ -133,13 +134,17 @@ struct Inner {
     closed: Option<Error>,
 }
 
-/// Invariant: a slot without a receiver is free.
+/// Invariant: a slot without a callback is free. It has the fields of a [`Receiver`] one by one,
+/// because moving an `Option` of that takes a noticeable part of a read.
+#[derive(Default)]
 struct Slot {
     /// The generation of the slot. It is the upper half of a call's number.
     uses: u32,
     kind: Kind,
     deadline: Duration,
-    receiver: Option<Receiver>,
+    group: u64,
+    is_for_pending: bool,
+    callback: Option<Callback>,
 }
 
 struct Receiver {
@@ -170,14 +175,15 @@ impl Reply {
 }
 
 impl Inner {
+    #[inline(always)]
     fn take(&mut self, call: u64) -> Option<Receiver> {
         let place = call as u32;
         let slot = self.slots.get_mut(place as usize)?;
-        let receiver = slot.receiver.take_if(|_| u64::from(slot.uses) == call >> 32)?;
+        let callback = slot.callback.take_if(|_| u64::from(slot.uses) == call >> 32)?;
         self.answered_writes += usize::from(slot.kind == Kind::Write);
         self.expected_writes += usize::from(slot.kind == Kind::Write);
         self.free.push(place);
-        Some(receiver)
+        Some(Receiver { group: slot.group, is_for_pending: slot.is_for_pending, callback })
     }
 
     fn push(&mut self, operation: Operation) {
@@ -217,13 +223,14 @@ impl Inner {
     /// The numbers and kinds of the pending calls that pass a test.
     fn find(&self, is_wanted: impl Fn(&Slot) -> bool) -> Vec<(u64, Kind)> {
         let slots = (0..).zip(&self.slots);
-        let wanted = slots.filter(|(_, slot)| slot.receiver.is_some() && is_wanted(slot));
+        let wanted = slots.filter(|(_, slot)| slot.callback.is_some() && is_wanted(slot));
         wanted.map(|(place, slot)| (u64::from(slot.uses) << 32 | place, slot.kind)).collect()
     }
 }
 
 impl Calls {
     /// Adds a call. `request` gets the call's number. Returns whether to wake the engine's thread.
+    #[inline(always)]
     pub(crate) fn start(
         &self,
         group: u64,
@@ -231,23 +238,23 @@ impl Calls {
         callback: Callback,
         request: impl FnOnce(u64) -> Call,
     ) -> bool {
-        let receiver = Receiver { group, is_for_pending: IS_FOR_PENDING.get(), callback };
+        let is_for_pending = IS_FOR_PENDING.get();
         let mut inner = lock(&self.inner);
         if let Some(error) = inner.closed.clone() {
             drop(inner);
-            Reply(receiver, Err(error)).deliver();
+            Reply(Receiver { group, is_for_pending, callback }, Err(error)).deliver();
             return false;
         }
         let inner = &mut *inner;
         let place = inner.free.pop().unwrap_or_else(|| {
-            inner.slots.push(Slot { uses: 0, kind: Kind::Other, deadline, receiver: None });
+            inner.slots.push(Slot::default());
             inner.slots.len() as u32 - 1
         });
         let slot = &mut inner.slots[place as usize];
         // No call has the number zero.
         slot.uses = slot.uses.wrapping_add(1).max(1);
-        slot.deadline = deadline;
-        slot.receiver = Some(receiver);
+        (slot.deadline, slot.group, slot.is_for_pending) = (deadline, group, is_for_pending);
+        slot.callback = Some(callback);
         let call = u64::from(slot.uses) << 32 | u64::from(place);
         let request = request(call);
         slot.kind = request.kind();
@@ -271,7 +278,7 @@ impl Calls {
         let mut inner = lock(&self.inner);
         let slot = inner.slots.get(call as u32 as usize);
         let slot = slot.filter(|slot| u64::from(slot.uses) == call >> 32);
-        let Some(&Slot { deadline, receiver: Some(Receiver { group, .. }), .. }) = slot else {
+        let Some(&Slot { deadline, group, callback: Some(_), .. }) = slot else {
             return false;
         };
         inner.push(Operation::new(group, 0, deadline, OperationKind::Cancel(call)));
@@ -376,7 +383,10 @@ impl Calls {
         // They may own state machines and read functions.
         let _ = catch_unwind(AssertUnwindSafe(|| drop(queued)));
         let unknown = Error { kind: ErrorKind::OutcomeUnknown, ..error.clone() };
-        let seen = slots.into_iter().filter_map(|slot| slot.receiver);
+        let seen =
+            slots.into_iter().filter_map(|Slot { group, is_for_pending, callback, .. }| {
+                Some(Receiver { group, is_for_pending, callback: callback? })
+            });
         let seen = seen.map(|receiver| Reply(receiver, Err(unknown.clone())));
         seen.chain(unseen.into_iter().map(|receiver| Reply(receiver, Err(error.clone())))).collect()
     }

@@ -7,7 +7,7 @@ use super::board::{Board, Contacts};
 use super::buffers::KEPT_ITEMS;
 use super::environment::Environment;
 use super::id_map::IdMap;
-use super::ids::{Caller, GroupId};
+use super::ids::{CallId, Caller, GroupId};
 use super::jobs::{Done, Job, Work};
 use crate::calls::Answer;
 use crate::error::ErrorKind;
@@ -43,10 +43,16 @@ pub(crate) struct Outbox {
 }
 
 impl Outbox {
+    #[inline(always)] // A call would copy the answer once more.
     pub(crate) fn answer(&mut self, caller: Caller, answer: Answer) {
         if let Some(call) = caller {
             self.answers.push((call.0, answer));
         }
+    }
+
+    /// Adds the results of calls that have succeeded.
+    pub(crate) fn answer_all(&mut self, results: Vec<(CallId, Vec<u8>)>) {
+        self.answers.extend(results.into_iter().map(|(call, result)| (call.0, Ok(result))));
     }
 
     #[cfg(test)]

@@ -74,6 +74,7 @@ impl From<Reply> for Task {
 
 impl Task {
     /// Adds one of `count` replies to a list of tasks: to the last one, if that has its lane.
+    #[inline(always)]
     pub(super) fn add_reply(tasks: &mut Vec<Self>, reply: Reply, count: usize) {
         match tasks.last_mut() {
             Some(Self { lane, work: Work::Replies(replies) })

@@ -77,6 +77,7 @@ impl Reads {
     }
 
     /// Adds a linearizable read.
+    #[inline(always)]
     pub(crate) fn push(&mut self, query: Query) {
         self.bytes += bytes_of(&query);
         self.queue.push(query);
@@ -202,9 +203,7 @@ impl Reads {
 
     /// Gives out the answers that the job has so far.
     fn collect(&self, out: &mut Outbox) {
-        for (caller, answer) in self.batch.iter().flat_map(ReadBatch::take_answers) {
-            out.answer(caller, Ok(answer));
-        }
+        self.batch.iter().for_each(|batch| out.answer_all(batch.take_answers()));
     }
 
     pub(crate) fn on_batch_done(&mut self, out: &mut Outbox) {

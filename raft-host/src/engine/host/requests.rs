@@ -47,7 +47,9 @@ impl Engine {
                 self.accept_operation(operation, env);
             }
             let call = Call::new(group, call, deadline);
-            self.accept(call, |engine| engine.on_request(call, what));
+            if let Err(error) = self.check_running().and_then(|()| self.on_request(call, what)) {
+                self.context.out.answer(call.caller, Err(error));
+            }
         }
         waiting.for_each(|operation| self.accept_operation(operation, env));
         (self.inputs.requests, self.inputs.operations) = (requests, operations);
@@ -55,20 +57,19 @@ impl Engine {
 
     fn accept_operation(&mut self, operation: Operation, env: &mut dyn Environment) {
         let call = Call::new(operation.group, operation.call, operation.deadline);
-        self.accept(call, |engine| engine.on_operation(call, operation.kind, env));
-    }
-
-    /// Begins a call, or answers it with the reason why not.
-    fn accept(&mut self, call: Call, begin: impl FnOnce(&mut Self) -> Result<(), Error>) {
-        let begun = match &self.stopped {
-            Some(reason) => Err(Error::stopped(reason.clone())),
-            None => begin(self),
-        };
+        let begun =
+            self.check_running().and_then(|()| self.on_operation(call, operation.kind, env));
         if let Err(error) = begun {
             self.context.out.answer(call.caller, Err(error));
         }
     }
 
+    fn check_running(&self) -> Result<(), Error> {
+        self.stopped.as_ref().map_or(Ok(()), |reason| Err(Error::stopped(reason.clone())))
+    }
+
+    // This and what it calls for a write or a read is inlined, so that no call copies the request.
+    #[inline(always)]
     fn on_request(&mut self, call: Call, what: Ask) -> Result<(), Error> {
         match what {
             Ask::Open(machine) => self.open_group(call, machine, None),
@@ -202,6 +203,7 @@ impl Engine {
         Ok(calls)
     }
 
+    #[inline(always)]
     fn calls_with_room(&mut self, id: GroupId) -> Result<&mut Calls, Error> {
         let limit = self.context.settings.options.max_waiting_bytes;
         let calls = self.groups.touch(id).ok_or_else(|| not_open(id))?.calls()?;
@@ -211,12 +213,14 @@ impl Engine {
         Ok(calls)
     }
 
+    #[inline(always)]
     fn propose(&mut self, call: Call, kind: Kind, command: Vec<u8>) -> Result<(), Error> {
         let proposal = Proposal::new(call.caller, kind, command, call.deadline);
         self.calls_with_room(call.group)?.proposals.push(proposal);
         Ok(())
     }
 
+    #[inline(always)]
     fn add_read(
         &mut self,
         call: Call,

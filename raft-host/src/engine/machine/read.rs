@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use crate::calls::lock;
-use crate::engine::ids::Caller;
+use crate::engine::ids::{CallId, Caller};
 use crate::state_machine::StateMachine;
 
 /// What answers a read.
@@ -43,7 +43,7 @@ pub(crate) struct ReadBatch(Arc<Mutex<Progress>>);
 struct Progress {
     waiting: VecDeque<Query>,
     running: Option<(Caller, Duration)>,
-    answers: Vec<(Caller, Vec<u8>)>,
+    answers: Vec<(CallId, Vec<u8>)>,
 }
 
 impl ReadBatch {
@@ -56,8 +56,8 @@ impl ReadBatch {
         let mut answer = Vec::new();
         loop {
             let mut progress = lock(&self.0);
-            if let Some((caller, _)) = progress.running.take() {
-                progress.answers.push((caller, answer));
+            if let Some((Some(call), _)) = progress.running.take() {
+                progress.answers.push((call, answer));
             }
             let Some(next) = progress.waiting.pop_front() else { return };
             progress.running = Some((next.caller, next.deadline));
@@ -73,7 +73,7 @@ impl ReadBatch {
         }
     }
 
-    pub(crate) fn take_answers(&self) -> Vec<(Caller, Vec<u8>)> {
+    pub(crate) fn take_answers(&self) -> Vec<(CallId, Vec<u8>)> {
         std::mem::take(&mut lock(&self.0).answers)
     }
 
