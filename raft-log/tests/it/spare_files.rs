@@ -13,9 +13,9 @@ fn log_files(disk: &SimDisk) -> usize {
 fn cycle(disk: &SimDisk, storage: &GroupStorage) -> Vec<usize> {
     let sync = |step| {
         if step < 16 {
-            write_entries(storage, 1, 1900)
+            write_entries(storage, 1, 1900);
         } else {
-            compact_all(storage)
+            compact_all(storage);
         }
         storage.folder().sync().unwrap();
         log_files(disk)
