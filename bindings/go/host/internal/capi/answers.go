@@ -10,7 +10,6 @@ package capi
 import "C"
 
 import (
-	"os"
 	"sync"
 	"unsafe"
 )
@@ -18,9 +17,6 @@ import (
 // slots tell C where the answers of a host go. A slot serves one call after the other.
 type slots struct {
 	queue *C.rh_queue
-	// The pipe that wakes the host's goroutine. If that waited in C, it would keep its processor
-	// from the callers that it has just woken.
-	reader, writer *os.File
 
 	// mu guards the rest.
 	mu sync.Mutex
@@ -28,38 +24,6 @@ type slots struct {
 	calls []*Call
 	all   []*C.rh_slot
 	free  []int
-}
-
-// open makes the queue and its pipe.
-func (s *slots) open() (err error) {
-	if s.reader, s.writer, err = os.Pipe(); err != nil {
-		return &Error{Status: StatusCannotContinue, Text: "cannot open a pipe: " + err.Error()}
-	}
-	if s.queue = C.rh_queue_new(C.uintptr_t(s.writer.Fd())); s.queue == nil {
-		panic("raftcore: out of memory")
-	}
-	return nil
-}
-
-// lastByte is written to the pipe after the last answer. C writes only zeros.
-const lastByte = 1
-
-// finish ends the host's goroutine, when no answer can come any more.
-func (s *slots) finish() { _, _ = s.writer.Write([]byte{lastByte}) }
-
-// wait sleeps until an answer has come, and says whether more can follow.
-func (s *slots) wait() bool {
-	var got [1]byte
-	if _, err := s.reader.Read(got[:]); err != nil {
-		panic("raftcore: the host's pipe was closed by the program: " + err.Error())
-	}
-	return got[0] != lastByte
-}
-
-// close frees the queue, its slots and its pipe.
-func (s *slots) close() {
-	C.rh_queue_free(s.queue)
-	_, _ = s.reader.Close(), s.writer.Close()
 }
 
 // take returns a slot for a call, with its number. It needs the lock.
@@ -90,20 +54,20 @@ type answered struct {
 	session *C.raftcore_session
 }
 
-// deliver passes answers on until the host is closed. It is the host's only goroutine.
+// deliver passes answers on until the queue is closed and empty. It is the host's only goroutine.
+// It waits in C and not on a pipe, because a busy program polls its files only every 10 ms.
 func (h *Host) deliver() {
-	defer h.slots.close()
+	defer C.rh_queue_free(h.slots.queue)
 	var found []answered
 	sinceWait, isBatching := 0, false
 	for {
 		var batch *C.uint8_t
-		length := C.rh_queue_take(h.slots.queue, C.int32_t(flag(!isBatching)), &batch)
+		length := C.rh_queue_take(h.slots.queue, 0, &batch)
 		if length == 0 && !isBatching {
-			if !h.slots.wait() {
+			if length = C.rh_queue_take(h.slots.queue, 1, &batch); length == 0 {
 				return
 			}
 			sinceWait = 0
-			continue
 		}
 		found = h.slots.read(unsafe.Pointer(batch), int(length), found[:0])
 		sinceWait += len(found)

@@ -227,11 +227,11 @@ type Host struct {
 	end func() error
 }
 
-func newHost() (*Host, error) {
-	h := &Host{sessions: map[*Session]struct{}{}}
+func newHost() *Host {
+	h := &Host{slots: slots{queue: C.rh_queue_new()}, sessions: map[*Session]struct{}{}}
 	h.groups, h.closed = map[*Group]struct{}{}, make(chan struct{})
 	h.latest = map[uint64]*Group{}
-	return h, h.slots.open()
+	return h
 }
 
 // checkPath refuses a path that C would cut, or would get as NULL.
@@ -287,20 +287,17 @@ func Open(path string, o Options) (*Host, error) {
 		max_request_bytes:         C.uint64_t(o.MaxRequestBytes),
 	}
 	options.struct_size = C.size_t(unsafe.Sizeof(options))
-	h, err := newHost()
-	if err != nil {
-		return nil, err
-	}
 	// The library frees the handle, also when opening fails.
 	C.rh_set_events(&options, C.uint64_t(cgo.NewHandle(o.OnEvent)))
+	h := newHost()
 	name := C.CString(path)
 	memory = append(memory, unsafe.Pointer(name))
 	var pointer *C.raftcore_host
-	err = do(func(e *C.raftcore_error) C.int32_t {
+	err := do(func(e *C.raftcore_error) C.int32_t {
 		return C.raftcore_host_open(name, &options, &pointer, e)
 	})
 	if err != nil {
-		h.slots.close()
+		C.rh_queue_free(h.slots.queue)
 		return nil, err
 	}
 	h.pointer = pointer
@@ -369,7 +366,7 @@ func (h *Host) free() error {
 	}
 	// After a failure a thread of the host still runs, and may put answers into the queue.
 	if err == nil {
-		h.slots.finish()
+		C.rh_queue_close(h.slots.queue)
 	}
 	return err
 }

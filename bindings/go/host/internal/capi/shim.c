@@ -29,6 +29,7 @@ extern void raftcoreHostRelease(uint64_t handle);
 
 struct rh_queue {
     pthread_mutex_t lock;
+    pthread_cond_t changed;
     /* What gathers, and what Go reads. */
     struct buffer {
         uint8_t *data;
@@ -36,17 +37,15 @@ struct rh_queue {
     } next, taken;
     rh_slot **slots;
     size_t slot_count;
-    /* The pipe on which Go waits, and whether it does. */
-    uintptr_t writer;
-    int is_waiting;
+    int is_closed, is_waiting;
 };
 
-rh_queue *rh_queue_new(uintptr_t writer)
+rh_queue *rh_queue_new(void)
 {
     rh_queue *queue = calloc(1, sizeof *queue);
     if (queue == NULL) return NULL;
     pthread_mutex_init(&queue->lock, NULL);
-    queue->writer = writer;
+    pthread_cond_init(&queue->changed, NULL);
     return queue;
 }
 
@@ -92,7 +91,7 @@ static void push(const rh_slot *slot, const raftcore_answer *answer, uint64_t va
     int is_waiting = queue->is_waiting;
     queue->is_waiting = 0;
     pthread_mutex_unlock(&queue->lock);
-    if (is_waiting) rh_wake(queue->writer);
+    if (is_waiting) pthread_cond_signal(&queue->changed);
 }
 
 void rh_answered(void *user_data, const raftcore_answer *answer)
@@ -121,10 +120,13 @@ void rh_verified(void *user_data, const raftcore_answer *answer, const raftcore_
     rh_number_answered(user_data, &packed, found != NULL ? found->index : 0);
 }
 
-size_t rh_queue_take(rh_queue *queue, int32_t will_wait, const uint8_t **batch)
+size_t rh_queue_take(rh_queue *queue, int32_t waits, const uint8_t **batch)
 {
     pthread_mutex_lock(&queue->lock);
-    queue->is_waiting = will_wait && queue->next.len == 0;
+    while (waits && queue->next.len == 0 && !queue->is_closed) {
+        queue->is_waiting = 1;
+        pthread_cond_wait(&queue->changed, &queue->lock);
+    }
     struct buffer taken = queue->next;
     queue->next = queue->taken;
     queue->next.len = 0;
@@ -134,12 +136,22 @@ size_t rh_queue_take(rh_queue *queue, int32_t will_wait, const uint8_t **batch)
     return taken.len;
 }
 
+void rh_queue_close(rh_queue *queue)
+{
+    pthread_mutex_lock(&queue->lock);
+    queue->is_closed = 1;
+    /* Signal under the lock: the reader frees the queue as soon as it sees the flag. */
+    pthread_cond_signal(&queue->changed);
+    pthread_mutex_unlock(&queue->lock);
+}
+
 void rh_queue_free(rh_queue *queue)
 {
     for (size_t i = 0; i < queue->slot_count; i++) free(queue->slots[i]);
     free(queue->slots);
     free(queue->next.data);
     free(queue->taken.data);
+    pthread_cond_destroy(&queue->changed);
     pthread_mutex_destroy(&queue->lock);
     free(queue);
 }

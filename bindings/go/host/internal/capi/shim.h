@@ -55,15 +55,13 @@ typedef struct rh_request {
     uint64_t number;
 } rh_request;
 
-/* Writes a zero byte to a pipe. writer is a file descriptor, or on Windows a handle. */
-void rh_wake(uintptr_t writer);
-
-/* NULL without memory. writer is the pipe for rh_wake, and stays with the caller. */
-rh_queue *rh_queue_new(uintptr_t writer);
+/* NULL without memory. */
+rh_queue *rh_queue_new(void);
 rh_slot *rh_slot_new(rh_queue *queue, uint64_t number);
-/* Returns the length of the batch of answers, which is valid until the next call. If that is 0 and
-   will_wait is set, the next answer writes a zero byte to the pipe. */
-size_t rh_queue_take(rh_queue *queue, int32_t will_wait, const uint8_t **batch);
+/* Returns the length of the batch of answers, which is valid until the next call. If it waits, 0
+   means that the queue is closed and empty. */
+size_t rh_queue_take(rh_queue *queue, int32_t waits, const uint8_t **batch);
+void rh_queue_close(rh_queue *queue);
 /* Also frees the slots. */
 void rh_queue_free(rh_queue *queue);
 

@@ -44,23 +44,18 @@ type Simulation struct {
 
 // Simulate creates a simulation.
 func Simulate(o SimulationOptions) (*Simulation, error) {
-	host, err := newHost()
-	if err != nil {
-		return nil, err
-	}
 	s := &Simulation{make: o.Make}
 	s.handle = cgo.NewHandle(s)
 	var pointer *C.raftcore_simulation
-	err = do(func(e *C.raftcore_error) C.int32_t {
+	err := do(func(e *C.raftcore_error) C.int32_t {
 		return C.rh_simulation_create(C.uint64_t(s.handle), C.uint64_t(o.Seed),
 			C.uint32_t(o.Members), flag(o.HasDigest), flag(o.IgnoreResults), &pointer, e)
 	})
 	if err != nil {
 		s.free()
-		host.slots.close()
 		return nil, s.explain(err)
 	}
-	s.pointer, s.Host = pointer, host
+	s.pointer, s.Host = pointer, newHost()
 	s.Host.end = func() error { s.free(); return nil }
 	go s.Host.deliver()
 	return s, nil
