@@ -172,6 +172,8 @@ pub(crate) struct State {
     pub(crate) is_batch_stuck: bool,
     /// What the next batch can take without free space.
     pub(crate) allocated_bytes: u64,
+    /// What the reserve has beyond its size.
+    pub(crate) spare_bytes: u64,
     /// The memory of entries that the program holds.
     pub(crate) lent_bytes: u64,
     /// Why the log has stopped, if it has.

@@ -11,7 +11,7 @@
 
 use crate::batch::{Batch, WriteSize};
 use crate::error::Error;
-use crate::folder::{Folder, Shared, State, lock};
+use crate::folder::{Segment, Shared, State, lock};
 use crate::group::Run;
 use crate::record;
 use crate::sector::{self, PAYLOAD, SECTOR};
@@ -71,11 +71,6 @@ impl State {
         segment_bytes.max(4 * self.summary_bytes)
     }
 
-    /// The number of files that end before this address.
-    fn unneeded_files(&self, oldest_needed: u64) -> usize {
-        self.segments.partition_point(|file| file.address <= oldest_needed).saturating_sub(1)
-    }
-
     /// The runs that one round copies, sorted by group and index. `room` is the space that is left
     /// if the log can get no new files.
     fn runs_to_copy(&mut self, segment_bytes: u64, room: Option<u64>) -> Vec<(u64, Run)> {
@@ -120,24 +115,6 @@ impl State {
     }
 }
 
-impl Folder {
-    /// Keeps up to this many files that are no longer needed, and reuses them for the reserve.
-    /// Deleting a file and filling a new one with zeros delays the writes of a busy log. Returns
-    /// whether it has removed files at once. For the host, which knows whether the disk has room.
-    #[doc(hidden)]
-    pub fn set_max_spare_files(&self, count: usize) -> bool {
-        let shared = &self.shared;
-        let mut writer = lock(&shared.writer);
-        let is_lower = count < std::mem::replace(&mut writer.max_spare_files, count);
-        let files = || lock(&shared.state).segments.len();
-        let before = files();
-        if is_lower && lock(&shared.state).check_open().is_ok() {
-            shared.remove_old_files(&mut writer);
-        }
-        files() < before
-    }
-}
-
 impl Shared {
     /// Removes the files that a durable batch has made unnecessary.
     pub(crate) fn remove_unneeded(&self, writer: &mut Writer, batch: &Batch) {
@@ -146,38 +123,30 @@ impl Shared {
                 self.report_error("could not remove a replaced snapshot", Error::io(&name, error));
             }
         }
-        if let Some(oldest_needed) = batch.oldest_needed {
-            writer.oldest_needed = oldest_needed;
-            self.remove_old_files(writer);
-        }
-    }
-
-    fn remove_old_files(&self, writer: &mut Writer) {
-        if let Err(error) = self.remove_segments(writer) {
+        if let Some(oldest_needed) = batch.oldest_needed
+            && let Err(error) = self.remove_segments(writer, oldest_needed)
+        {
             self.report_error("could not remove old files", error);
         }
     }
 
     /// Removes the files before the one with the oldest needed batch, or moves them into the
     /// reserve, which is safe because their batches are older than any later write. It takes one
-    /// file at a time, so that a crash leaves no gap in their numbers. Spare files stay in place.
-    fn remove_segments(&self, writer: &mut Writer) -> Result<(), Error> {
+    /// file at a time, so that a crash leaves no gap in their numbers.
+    fn remove_segments(&self, writer: &mut Writer, oldest_needed: u64) -> Result<(), Error> {
         let segment_bytes = self.options.segment_bytes;
         loop {
             let state = lock(&self.state);
-            let unneeded = state.unneeded_files(writer.oldest_needed);
-            if unneeded == 0 {
+            let is_needed = |next: &Segment| next.address > oldest_needed;
+            if state.segments.get(1).is_none_or(is_needed) {
                 return Ok(());
             }
             let (number, file) = (state.segments[0].number, state.segments[0].file.clone());
             let usual_bytes = segment_bytes..=segment_bytes.max(8 * state.summary_bytes);
             drop(state);
             let name = segment_name(number);
-            let is_usual = || file.bytes().is_ok_and(|bytes| usual_bytes.contains(&bytes));
-            let is_reused = writer.reserve.files.len() < self.options.reserve_files() && is_usual();
-            if !is_reused && unneeded <= writer.max_spare_files && is_usual() {
-                return Ok(());
-            }
+            let is_reused = writer.reserve.files.len() < self.max_reserve_files(writer)
+                && file.bytes().is_ok_and(|bytes| usual_bytes.contains(&bytes));
             let removed = if is_reused {
                 self.disk.rename(&name, &segment_name(writer.next_reserve_number()))
             } else {

@@ -12,7 +12,7 @@ use parking_lot::{Condvar, Mutex};
 use crate::buffer::AlignedBytes;
 use crate::disk::{Disk, DiskFile};
 use crate::error::{Error, ErrorKind};
-use crate::folder::{Shared, lock};
+use crate::folder::{Folder, Shared, lock};
 use crate::process::this_process;
 use crate::sector::{BLOCK, BLOCK_SECTORS, SECTOR};
 use crate::writer::{NEW_SEGMENT, Writer, segment_name};
@@ -122,7 +122,41 @@ impl Creation {
     }
 }
 
+impl Folder {
+    /// Lets the reserve take this many old files beyond its size. Deleting a file and filling a new
+    /// one with zeros delays the writes of a busy log. Returns whether it has removed files. For
+    /// the host, which knows whether the disk has room.
+    #[doc(hidden)]
+    pub fn set_max_spare_files(&self, count: usize) -> bool {
+        let (shared, mut writer) = (&self.shared, lock(&self.shared.writer));
+        let before = writer.reserve.files.len();
+        writer.max_spare_files = count;
+        if let Err(error) = shared.shorten_reserve(&mut writer) {
+            shared.report_error("could not remove old files", error);
+        }
+        shared.note_allocated(&writer);
+        writer.reserve.files.len() < before
+    }
+}
+
 impl Shared {
+    pub(crate) fn max_reserve_files(&self, writer: &Writer) -> usize {
+        self.options.reserve_files().saturating_add(writer.max_spare_files)
+    }
+
+    /// Removes the files beyond the limit, one at a time from the end, so that a crash leaves no
+    /// gap in their numbers.
+    fn shorten_reserve(&self, writer: &mut Writer) -> Result<(), Error> {
+        while writer.reserve.files.len() > self.max_reserve_files(writer) {
+            lock(&self.state).check_open()?;
+            let name = segment_name(writer.next_reserve_number() - 1);
+            self.disk.remove(&name).map_err(|error| Error::io(&name, error))?;
+            writer.reserve.files.pop_back();
+            self.sync_folder()?;
+        }
+        Ok(())
+    }
+
     /// Ensures that the reserve's first file can hold a batch of this number of sectors. Returns
     /// the file and its capacity, which is durable.
     pub(crate) fn prepare_next_file(

@@ -20,7 +20,7 @@ use crate::writer::Writer;
 pub struct Usage {
     /// What is free, if the disk can tell. Snapshots that are not adopted yet count as free.
     pub free_bytes: Option<u64>,
-    /// What the log has written into the files that it still has.
+    /// What the log has written into the files that it still has, and its spare files.
     pub log_bytes: u64,
     /// The groups that have entries or a snapshot, sorted by id.
     pub groups: Vec<GroupUsage>,
@@ -76,7 +76,7 @@ impl Shared {
         let groups = state.groups.iter().map(|(id, group)| GroupUsage::new(*id, group));
         let log_start = state.segments.front().map_or(0, |first| first.address);
         Usage {
-            log_bytes: state.synced_address.saturating_sub(log_start),
+            log_bytes: state.synced_address.saturating_sub(log_start) + state.spare_bytes,
             free_bytes: free_bytes.map(|free| free + state.snapshot_files.unadopted_bytes()),
             groups: groups.filter(|it| it.snapshot + it.covered + it.uncovered > 0).collect(),
         }
@@ -98,7 +98,10 @@ impl Shared {
 
     /// Notes how much the files that exist can still take.
     pub(crate) fn note_allocated(&self, writer: &Writer) {
-        lock(&self.state).allocated_bytes = writer.allocated_bytes(self.options.segment_bytes);
+        let spare_files = writer.reserve.files.len().saturating_sub(self.options.reserve_files());
+        let mut state = lock(&self.state);
+        state.allocated_bytes = writer.allocated_bytes(&self.options);
+        state.spare_bytes = spare_files as u64 * self.options.segment_bytes;
     }
 }
 

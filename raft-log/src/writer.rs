@@ -7,7 +7,7 @@ use crate::batch::Batch;
 use crate::buffer::AlignedBytes;
 use crate::disk::DiskFile;
 use crate::error::{Error, ErrorKind};
-use crate::folder::{Segment, Shared, lock};
+use crate::folder::{Options, Segment, Shared, lock};
 use crate::identity::{Identity, LastFile};
 use crate::reserve::Reserve;
 use crate::sector::{self, BLOCK, PAYLOAD, SECTOR};
@@ -36,9 +36,7 @@ pub(crate) struct Writer {
     pub(crate) block: Vec<u8>,
     /// Invariant: the numbers of its files follow that of the present one.
     pub(crate) reserve: Reserve,
-    /// No entry before this address is needed, according to a durable batch.
-    pub(crate) oldest_needed: u64,
-    /// How many files before that address may stay until the reserve needs them.
+    /// How many old files the reserve may take beyond its size.
     pub(crate) max_spare_files: usize,
     pub(crate) identity: Identity,
     /// A batch that waits because no file had room for it.
@@ -59,8 +57,9 @@ impl Writer {
     }
 
     /// What a batch can take without free space: the rest of this file, or else the reserve.
-    pub(crate) fn allocated_bytes(&self, segment_bytes: u64) -> u64 {
-        (self.room() * SECTOR as u64).max(self.reserve.files.len() as u64 * segment_bytes)
+    pub(crate) fn allocated_bytes(&self, options: &Options) -> u64 {
+        let files = self.reserve.files.len().min(options.reserve_files());
+        (self.room() * SECTOR as u64).max(files as u64 * options.segment_bytes)
     }
 
     pub(crate) const fn last_file(&self) -> LastFile {
@@ -154,7 +153,7 @@ impl Shared {
         }
         state.synced_address = batch.address + sectors * PAYLOAD as u64;
         state.is_batch_stuck = false;
-        state.allocated_bytes = writer.allocated_bytes(self.options.segment_bytes);
+        state.allocated_bytes = writer.allocated_bytes(&self.options);
         state.metrics.syncs += 1;
         state.metrics.bytes_written += batch.payload.len() as u64;
         state.reclaim.is_due |= batch.oldest_needed.is_some();

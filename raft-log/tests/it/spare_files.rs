@@ -57,6 +57,24 @@ fn a_lower_limit_removes_spare_files_at_once() {
 }
 
 #[test]
+fn damage_in_a_spare_file_does_not_matter_and_the_next_run_can_remove_it() {
+    let (disk, storage) = busy_log(8);
+    let (folder, files) = (storage.folder(), log_files(&disk));
+    assert_eq!(folder.metrics().segments, 1);
+    assert!(folder.usage().log_bytes >= (files as u64 - 2) * 8192);
+    let mut names = disk.list().unwrap();
+    names.retain(|name| name.ends_with(".log"));
+    names.sort();
+    names[1..].iter().for_each(|name| disk.flip_bit(name, 600, 1));
+
+    let disk = disk.restart(PowerLoss::WholeSectors);
+    let reopened = open(&disk).unwrap();
+    assert_eq!(reopened.group(1).unwrap().last_index(), storage.last_index());
+    assert!(reopened.set_max_spare_files(0));
+    assert_eq!(log_files(&disk), 2);
+}
+
+#[test]
 fn power_losses_with_a_changing_number_of_spare_files_lose_nothing_confirmed() {
     for seed in 0..100 {
         let mut random = fastrand::Rng::with_seed(seed);
