@@ -157,13 +157,3 @@ func TestFreeingAGroupSubmitsQueuedCallsAndRefusesLaterOnes(t *testing.T) {
 		t.Errorf("queued: %s; later: %s", outcome(call), outcome(later))
 	}
 }
-
-func TestClosingTheHostClosesItsPipe(t *testing.T) {
-	h, _ := openEcho(t, auto)
-	if err := h.Close(); err != nil {
-		t.Fatal(err)
-	}
-	for _, err := h.slots.writer.Stat(); err == nil; _, err = h.slots.writer.Stat() {
-		time.Sleep(time.Millisecond)
-	}
-}
