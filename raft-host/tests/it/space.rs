@@ -538,6 +538,21 @@ fn a_host_reuses_its_log_files_while_the_disk_has_room_and_frees_them_when_it_ha
 }
 
 #[test]
+fn an_idle_host_deletes_its_spare_files() {
+    let mut load = Load::new(1, 1, frequent_snapshots);
+    load.disk(1).set_capacity(Some(100 * VOLUME));
+    (0..20 * FILE / ROW).for_each(|_| drop(load.try_set(1, 0).unwrap()));
+    for _ in 0..2 {
+        load.try_set(1, 0).unwrap();
+        let snapshot = load.engines.operate(1, OperationKind::Snapshot);
+        load.engines.wait(snapshot).unwrap();
+    }
+    assert!(load.disk(1).used() > 8 * FILE);
+    load.engines.run(11 * ELECTION_TIMEOUT);
+    assert!(load.disk(1).used() < 4 * FILE, "{} bytes", load.disk(1).used());
+}
+
+#[test]
 fn entries_leave_the_memory_before_the_next_tick_unless_a_member_lacks_them() {
     let mut engines = Engines::founded(3);
     let write_and_measure = |engines: &mut Engines| {

@@ -84,6 +84,8 @@ struct Deadlines {
     retry_sync: Duration,
     /// The disk counts as full until this moment.
     space_is_back: Duration,
+    /// When the log deletes its spare files, unless it has grown enough for another survey.
+    free_spare_files: Option<Duration>,
     /// How long a first start waits, until the first turn has read the clock.
     founding_wait: Option<Duration>,
 }

@@ -11,6 +11,9 @@ use crate::engine::ids::GroupId;
 use crate::engine::snapshots::budget::{self, Pressure};
 use crate::event::Event;
 
+/// A log that has hardly grown for this many election timeouts needs no spare files.
+const IDLE_ELECTION_TIMEOUTS: u32 = 10;
+
 impl Engine {
     /// Notes whether the disk is full, and tells the program of a change. It counts as full until
     /// it has had space for an election timeout, so that leadership does not follow every file.
@@ -35,6 +38,9 @@ impl Engine {
             self.survey(env);
             self.sync(env);
         }
+        if self.deadlines.free_spare_files.take_if(|at| now >= *at).is_some() {
+            self.context.disk.folder.set_max_spare_files(0);
+        }
         if !self.context.disk.needs_sync() {
             self.context.disk.space.on_all_synced();
         }
@@ -51,6 +57,8 @@ impl Engine {
         if folder.set_max_spare_files(spare_files) {
             usage = folder.usage();
         }
+        let idle = self.context.election_timeout() * IDLE_ELECTION_TIMEOUTS;
+        self.deadlines.free_spare_files = Some(self.context.now() + idle);
         let pressure_after = |freed| match is_exhausted {
             true => Pressure::Exhausted,
             false => budget::pressure(&usage, freed, options),
