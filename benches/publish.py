@@ -17,7 +17,7 @@ import report
 from record import ROOT, Run
 from workloads import WORKLOADS
 
-PLOTS = ["W1", "W2", "W8", "W9-log", "W9-cluster", "W9-payload", "W9-window", "W9-loss"]
+PLOTS = ["W1", "W2", "W8"]
 MARKS = re.compile(r"(<!-- bench -->\n).*?(<!-- end of bench -->\n)", re.DOTALL)
 
 

@@ -75,7 +75,7 @@ def allocation_lines(workload, rows):
 
 
 def plot(workload, rows) -> str:
-    """A workload as SVG: bars, or for what grows, lines."""
+    """A workload as a bar chart in SVG."""
     import matplotlib  # only where benches/venv has installed it
     matplotlib.use("svg")
     matplotlib.rcParams.update({"svg.hashsalt": "raftcore", "svg.fonttype": "none"})
@@ -84,11 +84,10 @@ def plot(workload, rows) -> str:
              for title, variant, metric in lines_of(workload)]
     names = list(dict.fromkeys(name for _, found in lines for name in found))
     figure, axes = pyplot.subplots(figsize=(9, 4.5))
-    draw = draw_growth if workload.name.startswith("W9") else draw_bars
-    draw(axes, lines, names)
+    draw_bars(axes, lines, names)
     axes.set_title(workload.title)
     axes.set_ylabel(workload.metric)
-    axes.legend(fontsize="small")
+    axes.legend(fontsize="small", loc="upper left", bbox_to_anchor=(1, 1))
     text = io.StringIO()
     figure.savefig(text, format="svg", bbox_inches="tight", metadata={"Date": None})
     pyplot.close(figure)
@@ -106,17 +105,5 @@ def draw_bars(axes, lines, names):
         axes.bar(places, middle, width, yerr=[below, above], label=name,
                  error_kw={"elinewidth": 0.7})
     axes.set_yscale("log")
-    axes.set_xticks(range(len(lines)), [title for title, _ in lines], fontsize="small")
-
-
-def draw_growth(axes, lines, names):
-    for name in names:
-        points = [(title.partition("=")[2], found[name]) for title, found in lines
-                  if name in found]
-        axes.errorbar(
-            [x for x, _ in points], [row["median"] for _, row in points],
-            [[row["median"] - row["min"] for _, row in points],
-             [row["max"] - row["median"] for _, row in points]],
-            label=name, marker="o", capsize=3)
-    axes.set_xlabel(lines[0][0].partition("=")[0])
-    axes.set_ylim(bottom=0)
+    labels = [title.replace(" ", "\n") for title, _ in lines]
+    axes.set_xticks(range(len(lines)), labels, fontsize="small")
