@@ -131,7 +131,7 @@ LOG_SECTIONS = {
 }
 
 README_CORE = """**The core**, three members in one process without disk and network, with entries
-of 128 bytes, beside {peers} ([all figures](benches/RESULTS.md)):"""
+of 128 bytes ([all figures](benches/RESULTS.md)). The peers are {peers}:"""
 README_HOST = """**The host**, three processes on one machine, with synced writes of 16 bytes
 ([one group](benches/RESULTS-host.md), [many](benches/RESULTS-groups.md)):"""
 # The lines of README's table of the core: title, workload, variant.
@@ -296,8 +296,9 @@ def short_host(run: Run) -> str:
 def readme(run: Run) -> str:
     """What stands between the marks in README.md."""
     abouts = {one.name: one.about.partition(",")[0] for one in CONTENDERS}
+    peers = ", ".join(f"{name} ({abouts[name]})" for name in SHORT_CORE_NAMES[1:])
     parts = [
-        prose(README_CORE, peers=", ".join(abouts[name] for name in SHORT_CORE_NAMES[1:])),
+        prose(README_CORE, peers=peers),
         short_core(run["parts"]["core"]["results"]["rows"]),
         prose(README_HOST),
         short_host(run),
