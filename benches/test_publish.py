@@ -174,7 +174,8 @@ class Pages(unittest.TestCase):
     def test_the_readme_names_its_peers_and_has_the_figures_of_the_pages(self) -> None:
         texts = publish.texts(whole_run())
         readme = " ".join(texts["README.md"].split())
-        self.assertIn("libraft 0.15, raft 0.7.0, go.etcd.io/raft/v3 3.7.0", readme)
+        peers = "c-raft (libraft 0.15), raft-rs (raft 0.7.0), etcd-raft (go.etcd.io/raft/v3 3.7.0)"
+        self.assertIn(peers, readme)
         self.assertIn("| 256 writes in flight: writes/s | 4,000 |", readme)
         self.assertIn("| raftcore | 4,000 |", texts["benches/RESULTS-host.md"])
 
