@@ -37,6 +37,8 @@ impl Folder {
     /// be written meanwhile. A damaged snapshot stays as damaged as it is.
     #[doc(hidden)]
     pub fn copy_to_subfolder(&self, name: &str) -> Result<(), Error> {
+        // The copy may need the space of the spare files that the last run has left.
+        self.set_max_spare_files(0);
         let failed = |error| self.shared.locate(Error::io(name, error));
         let to = subfolder(self.shared.disk.clone(), name).map_err(failed)?;
         // The first error matters more than files that stay.

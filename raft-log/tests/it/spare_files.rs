@@ -94,3 +94,16 @@ fn power_losses_with_a_changing_number_of_spare_files_lose_nothing_confirmed() {
         }
     }
 }
+
+#[test]
+fn spare_files_of_the_last_run_leave_room_for_a_copy() {
+    // Room for the file in use, the reserve, and a copy of the first.
+    let capacity = busy_log(8).0.used();
+    assert!(capacity > 4 * 8192);
+    for spare_files in [0, 8] {
+        let disk = busy_log(spare_files).0.restart(PowerLoss::WholeSectors);
+        disk.set_capacity(Some(capacity));
+        let copied = open(&disk).unwrap().copy_to_subfolder("set-aside-1");
+        assert!(copied.is_ok(), "{spare_files} spare files: {copied:?}");
+    }
+}
