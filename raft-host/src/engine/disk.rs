@@ -168,6 +168,14 @@ impl Disk {
         Ok(())
     }
 
+    /// Sets how many old files the log keeps for reuse. Returns whether it has deleted files.
+    pub(crate) fn limit_spare_files(&mut self, count: usize) -> bool {
+        let has_deleted = self.folder.set_max_spare_files(count);
+        // The log stops if it cannot sync the deletion. The next sync reports that to the engine.
+        self.needs_sync |= has_deleted;
+        has_deleted
+    }
+
     /// Removes the file of a snapshot that was written or received, unless the log has adopted it.
     pub(crate) fn discard_snapshot(&self, group: GroupId, snapshot: &Snapshot) {
         if let Ok(storage) = self.folder.group(group.0) {

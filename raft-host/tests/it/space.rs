@@ -567,3 +567,78 @@ fn entries_leave_the_memory_before_the_next_tick_unless_a_member_lacks_them() {
     let [leader, follower] = write_and_measure(&mut engines);
     assert!(leader >= 50 && follower <= 2, "{leader} and {follower} kB");
 }
+
+/// Lets a host's log grow, and frees it with two snapshots.
+fn make_spare_files(load: &mut Load, host: u64) {
+    (0..40 * FILE / ROW).for_each(|_| drop(load.try_set(1, 0).unwrap()));
+    for _ in 0..2 {
+        load.try_set(1, 0).unwrap();
+        let snapshot = load.engines.operate(host, OperationKind::Snapshot);
+        load.engines.wait(snapshot).unwrap();
+    }
+}
+
+/// Host 3 has spare files, and misses a snapshot that fits on its disk only without them.
+fn follower_that_needs_the_room_of_its_spare_files() -> Load {
+    let mut load = Load::new(3, 1, frequent_snapshots);
+    load.disk(3).set_capacity(Some(18 * FILE));
+    make_spare_files(&mut load, 3);
+    assert!(load.disk(3).free_bytes() < Some(STATE));
+    [[1, 3], [2, 3]].into_iter().for_each(|hosts| load.engines.part(hosts));
+    load.write(3);
+    load
+}
+
+/// Reconnects host 3, and waits until it has restored a snapshot.
+#[track_caller]
+fn reconnect_and_restore(load: &mut Load) {
+    let before = load.engines.status(3).applied;
+    load.engines.parted.clear();
+    load.engines.run_until(|engines| engines.status(3).applied > before + STATE / ROW);
+}
+
+#[test]
+fn a_follower_deletes_its_spare_files_to_receive_a_snapshot() {
+    let mut load = follower_that_needs_the_room_of_its_spare_files();
+    reconnect_and_restore(&mut load);
+}
+
+#[test]
+fn an_idle_follower_knows_the_room_that_its_spare_files_have_left() {
+    let mut load = follower_that_needs_the_room_of_its_spare_files();
+    load.engines.run(11 * ELECTION_TIMEOUT);
+    reconnect_and_restore(&mut load);
+    assert_eq!(load.count_warnings(3, "no room for a snapshot"), 0, "{:#?}", load.warnings(3));
+}
+
+#[test]
+fn a_snapshot_without_room_deletes_the_spare_files_so_that_the_next_fits() {
+    let mut load = Load::new(1, 1, frequent_snapshots);
+    load.disk(1).set_capacity(Some(100 * VOLUME));
+    load.fill_first_group();
+    make_spare_files(&mut load, 1);
+    // Another program leaves room for two snapshots and seven files.
+    load.disk(1).set_capacity(Some(2 * STATE + 7 * FILE));
+    load.engines.write(1, "x");
+    let [first, second] = [(); 2].map(|()| {
+        let snapshot = load.engines.operate(1, OperationKind::Snapshot);
+        load.engines.wait(snapshot)
+    });
+    assert!(first.unwrap_err().reason.contains("the disk is full"));
+    second.unwrap();
+}
+
+#[test]
+fn a_failed_sync_after_deleting_spare_files_stops_the_host() {
+    let mut load = Load::new(1, 1, frequent_snapshots);
+    load.disk(1).set_capacity(Some(100 * VOLUME));
+    make_spare_files(&mut load, 1);
+    load.engines.run(5 * ELECTION_TIMEOUT);
+    // The first operation removes a file, and the second syncs the folder.
+    load.disk(1).fail_sync_at(load.disk(1).operations() + 2, std::io::ErrorKind::Other);
+    load.engines.run(50 * ELECTION_TIMEOUT);
+    let is_ready = load.engines.status(1).is_ready;
+    let write = load.try_set(1, 0);
+    assert!(write.is_err(), "the log has stopped");
+    assert!(!is_ready, "ready with a stopped log; the next write: {write:?}");
+}

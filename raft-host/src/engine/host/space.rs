@@ -4,7 +4,6 @@ use raftcore::Storage;
 use raftcore_log::Usage;
 
 use super::Engine;
-use crate::engine::disk::Disk;
 use crate::engine::environment::Environment;
 use crate::engine::group::Group;
 use crate::engine::ids::GroupId;
@@ -34,12 +33,13 @@ impl Engine {
     /// Runs after the sync of a turn. What it drops is gone before the next snapshot begins.
     pub(super) fn free_space(&mut self, env: &mut dyn Environment) {
         let (now, tick) = (self.context.now(), self.context.tick());
-        if self.stopped.is_none() && self.context.disk.space.is_survey_due(now, tick) {
-            self.survey(env);
-            self.sync(env);
-        }
-        if self.deadlines.free_spare_files.take_if(|at| now >= *at).is_some() {
-            self.context.disk.folder.set_max_spare_files(0);
+        let is_idle = self.deadlines.free_spare_files.take_if(|at| now >= *at).is_some();
+        if self.stopped.is_none() {
+            let has_freed = is_idle && self.context.disk.limit_spare_files(0);
+            if has_freed || self.context.disk.space.is_survey_due(now, tick) {
+                self.survey(env);
+                self.sync(env);
+            }
         }
         if !self.context.disk.needs_sync() {
             self.context.disk.space.on_all_synced();
@@ -48,14 +48,13 @@ impl Engine {
     }
 
     fn survey(&mut self, env: &mut dyn Environment) {
-        let (Disk { folder, space, .. }, options) =
-            (&self.context.disk, &self.context.settings.options);
-        let is_exhausted = space.is_short || space.has_snapshot_failed;
-        let mut usage = folder.usage();
+        let (disk, options) = (&mut self.context.disk, &self.context.settings.options);
+        let is_exhausted = disk.space.is_short || disk.space.has_snapshot_failed;
+        let mut usage = disk.folder.usage();
         // The log's spare files are the first space to be freed.
         let spare_files = if is_exhausted { 0 } else { budget::spare_files(&usage, options) };
-        if folder.set_max_spare_files(spare_files) {
-            usage = folder.usage();
+        if disk.limit_spare_files(spare_files) {
+            usage = disk.folder.usage();
         }
         let idle = self.context.election_timeout() * IDLE_ELECTION_TIMEOUTS;
         self.deadlines.free_spare_files = Some(self.context.now() + idle);
