@@ -579,7 +579,7 @@ fn make_spare_files(load: &mut Load, host: u64) {
 }
 
 /// Host 3 has spare files, and misses a snapshot that fits on its disk only without them.
-fn follower_that_needs_the_room_of_its_spare_files() -> Load {
+fn follower_that_needs_the_space_of_its_spare_files() -> Load {
     let mut load = Load::new(3, 1, frequent_snapshots);
     load.disk(3).set_capacity(Some(18 * FILE));
     make_spare_files(&mut load, 3);
@@ -599,13 +599,13 @@ fn reconnect_and_restore(load: &mut Load) {
 
 #[test]
 fn a_follower_deletes_its_spare_files_to_receive_a_snapshot() {
-    let mut load = follower_that_needs_the_room_of_its_spare_files();
+    let mut load = follower_that_needs_the_space_of_its_spare_files();
     reconnect_and_restore(&mut load);
 }
 
 #[test]
-fn an_idle_follower_knows_the_room_that_its_spare_files_have_left() {
-    let mut load = follower_that_needs_the_room_of_its_spare_files();
+fn an_idle_follower_knows_the_space_that_its_spare_files_have_left() {
+    let mut load = follower_that_needs_the_space_of_its_spare_files();
     load.engines.run(11 * ELECTION_TIMEOUT);
     reconnect_and_restore(&mut load);
     assert_eq!(load.count_warnings(3, "no room for a snapshot"), 0, "{:#?}", load.warnings(3));
