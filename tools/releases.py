@@ -11,9 +11,9 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 RELEASES = {
-    "9301902": "9301902c98be1cd2a1c523644a4c95d4feceeef0",
-    "d8f9060": "d8f9060203db258ce666b6cb703d52d0943c325a",
-    "a6b41e6": "a6b41e673015e4c4e1483816c12a914b853254f0",
+    "0.1.0": "9301902c98be1cd2a1c523644a4c95d4feceeef0",
+    "0.1.1": "d8f9060203db258ce666b6cb703d52d0943c325a",
+    "0.1.2": "a6b41e673015e4c4e1483816c12a914b853254f0",
 }
 """The name and the commit of each release. The oldest comes first."""
 FOLDER = ROOT / "target/releases"

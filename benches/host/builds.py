@@ -12,7 +12,7 @@ ROOT = HERE.parents[1]
 sys.path += [str(ROOT / folder) for folder in ("benches", "tools", "tests/support/python")]
 
 BUILT = ROOT / "target" / "host-bench"
-RELEASE = "d8f9060"
+RELEASE = "0.1.1"
 """The release that the host is compared with. Its figures are not published."""
 PROGRAMS: dict[str, list[Path | str]] = {
     "floor": [BUILT / "floor"],

@@ -1,7 +1,7 @@
 """The breaks that are known and accepted. CHANGELOG.md has the steps that users must take."""
 
 COMMIT_IN_VOTES = (
-    "d8f9060 added the field, and programs of that release may name it. "
+    "0.1.1 added the field, and programs of that release may name it. "
     "The two released forms cannot both compile, so the later one stays."
 )
 INTERNAL_CONSTRUCTOR = (
@@ -16,10 +16,10 @@ STEP_DOWN = {
     )
 }
 BLOCKS = (
-    "d8f9060 dropped the header, and with it a type parameter and arguments. "
+    "0.1.1 dropped the header, and with it a type parameter and arguments. "
     "The two released forms cannot both compile, so the later one stays."
 )
-BLOCKS_OF_9301902 = [
+BLOCKS_OF_0_1_0 = [
     *(
         f"inherent_method_missing: {method}"
         for method in (
@@ -41,17 +41,17 @@ BLOCKS_OF_9301902 = [
 ]
 
 ACCEPTED: dict[tuple[str, str], dict[str, str]] = {
-    ("rust", "9301902"): {
+    ("rust", "0.1.0"): {
         "raftcore: constructible_struct_adds_field: field VoteRequest.committed": COMMIT_IN_VOTES,
         "raftcore: constructible_struct_adds_field: field VoteResponse.committed": COMMIT_IN_VOTES,
-        **{f"raftcore-blocks: {line}": BLOCKS for line in BLOCKS_OF_9301902},
+        **{f"raftcore-blocks: {line}": BLOCKS for line in BLOCKS_OF_0_1_0},
     },
-    ("python", "9301902"): STEP_DOWN,
-    ("python", "d8f9060"): {
+    ("python", "0.1.0"): STEP_DOWN,
+    ("python", "0.1.1"): {
         **STEP_DOWN,
         f"{AIO_SESSION}: Parameter was removed group": INTERNAL_CONSTRUCTOR,
         f"{AIO_SESSION}: Positional parameter was moved native": INTERNAL_CONSTRUCTOR,
     },
-    ("python", "a6b41e6"): STEP_DOWN,
+    ("python", "0.1.2"): STEP_DOWN,
 }
 """For a language and a release: each line of the tool's report, and the reason."""

@@ -39,7 +39,7 @@ def stored():
 def unpack(cluster, commands):
     """Three nodes with the stored directories, and the addresses in them."""
     service = Service(cluster, commands, 3, ARGUMENTS)
-    with tarfile.open(Path(__file__).with_name("data-9301902.tar.xz")) as archive:
+    with tarfile.open(Path(__file__).with_name("data-0.1.0.tar.xz")) as archive:
         archive.extractall(cluster.folder)
     for node in service.nodes.values():
         node.peer_url = f"http://127.0.0.1:{PEER_PORTS[node.id]}"

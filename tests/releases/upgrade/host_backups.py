@@ -1,6 +1,6 @@
 """Backups of the host: a release writes them, and later ones must restore them.
 
-    host_backups.py write FOLDER    makes them; a release packs them as backups-COMMIT.tar.xz
+    host_backups.py write FOLDER    makes them; a release packs them as backups-VERSION.tar.xz
     host_backups.py read FOLDER     restores them, and checks every value and every request id
 
 They have the three groups of host_data.py. The request id of an item is its place in its group.

@@ -1,6 +1,6 @@
 """Folders of the host and of the durable log: a release writes them, and later ones must read them.
 
-    host_data.py write FOLDER    makes them; a release packs them as host-COMMIT.tar.xz
+    host_data.py write FOLDER    makes them; a release packs them as host-VERSION.tar.xz
     host_data.py read FOLDER     checks every value on every member, and writes one more
 
 Four hosts have three groups. Host 4 was added and host 3 was removed.

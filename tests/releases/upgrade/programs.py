@@ -57,7 +57,7 @@ def run(*command: str | Path, folder: Path = ROOT, **environment: str) -> None:
 
 
 def find(tree: Path, path: str) -> Path:
-    """A program in a tree. Before a6b41e6, those in examples/core were in examples."""
+    """A program in a tree. Before 0.1.2, those in examples/core were in examples."""
     has_core = (tree / "examples/core").exists()
     return tree / (path if has_core else path.replace("examples/core/", "examples/"))
 
@@ -181,7 +181,7 @@ def play_to_its_end(release: str, path: str) -> None:
 
 def play_journal(release: str, path: str) -> None:
     command = build(release, path)
-    if release == "9301902":  # It has no durable log.
+    if release == "0.1.0":  # It has no durable log.
         run(*command)
         return
     with tempfile.TemporaryDirectory() as folder:

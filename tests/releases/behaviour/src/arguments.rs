@@ -37,7 +37,7 @@ pub fn options(random: &mut Rng, release: Version) -> Vec<Setting> {
         VotesWaitForSync(random.one_in(2)),
         CoalesceAppends(random.one_in(2)),
     ];
-    if release != Version::V9301902 {
+    if release != Version::V0_1_0 {
         choices.push(AnswerStaleRequests(random.one_in(2)));
         choices.push(SnapshotTimeoutTicks(random.pick(&[0, 5])));
     }
@@ -48,8 +48,8 @@ pub fn options(random: &mut Rng, release: Version) -> Vec<Setting> {
         2 => choices.extend([MaxMessageBytes(60), MaxInflightBytes(100)]),
         _ => {}
     }
-    if release == Version::V9301902 {
-        choices.extend(known::OPTIONS_OF_9301902);
+    if release == Version::V0_1_0 {
+        choices.extend(known::OPTIONS_OF_0_1_0);
     }
     choices
 }

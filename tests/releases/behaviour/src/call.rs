@@ -67,7 +67,7 @@ pub enum NodeCall {
     Later(LaterCall),
 }
 
-/// The calls that 9301902 lacks.
+/// The calls that 0.1.0 lacks.
 #[derive(Clone, Debug)]
 pub enum LaterCall {
     RecoverLostQuorum,
@@ -120,7 +120,7 @@ pub enum Setting {
     StepDownOnRemoval(bool),
     VotesWaitForSync(bool),
     CoalesceAppends(bool),
-    // 9301902 lacks the rest.
+    // 0.1.0 lacks the rest.
     MembershipIndex(u64),
     AnswerStaleRequests(bool),
     SnapshotTimeoutTicks(u32),

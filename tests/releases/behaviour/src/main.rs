@@ -20,11 +20,11 @@ use crate::pair::{CALLS, Comparison, Counts, Difference, End, Pair};
 use crate::versions::{StorageKind, Version};
 
 const COMPARISONS: [Comparison; 5] = [
-    Comparison { old: Version::V9301902, new: Version::Today, storage: StorageKind::Memory },
-    Comparison { old: Version::Vd8f9060, new: Version::Today, storage: StorageKind::Memory },
-    Comparison { old: Version::Vd8f9060, new: Version::Today, storage: StorageKind::Durable },
-    Comparison { old: Version::Va6b41e6, new: Version::Today, storage: StorageKind::Memory },
-    Comparison { old: Version::Va6b41e6, new: Version::Today, storage: StorageKind::Durable },
+    Comparison { old: Version::V0_1_0, new: Version::Today, storage: StorageKind::Memory },
+    Comparison { old: Version::V0_1_1, new: Version::Today, storage: StorageKind::Memory },
+    Comparison { old: Version::V0_1_1, new: Version::Today, storage: StorageKind::Durable },
+    Comparison { old: Version::V0_1_2, new: Version::Today, storage: StorageKind::Memory },
+    Comparison { old: Version::V0_1_2, new: Version::Today, storage: StorageKind::Durable },
 ];
 /// The default. From so many seeds on, everything that is not rare must have occurred.
 const SEEDS: u64 = 400;

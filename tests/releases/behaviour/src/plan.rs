@@ -27,7 +27,7 @@ pub fn play(pair: Pair<'_>, seed: u64) -> Result<(), End> {
     let mut random = Rng::with_seed(seed);
     let options = arguments::options(&mut random, pair.comparison.old);
     // Earlier releases cannot propose the bytes that today's core makes of other changes.
-    let encodes_changes = pair.comparison.old != Version::Va6b41e6 || seed.is_multiple_of(5);
+    let encodes_changes = pair.comparison.old != Version::V0_1_2 || seed.is_multiple_of(5);
     let mut world = World { pair, random, options, encodes_changes, network: VecDeque::new() };
     if seed.is_multiple_of(3) {
         play_storage(&mut world)
@@ -51,7 +51,7 @@ fn play_storage(world: &mut World<'_>) -> Result<(), End> {
         program.on_storage(world, read)?;
         if world.random.one_in(4) {
             program.start(world)?;
-            if world.pair.comparison.old != Version::V9301902 && world.random.one_in(4) {
+            if world.pair.comparison.old != Version::V0_1_0 && world.random.one_in(4) {
                 program.on_node(world, NodeCall::Later(LaterCall::RecoverLostQuorum))?;
             }
             program.drain(world)?;
@@ -191,7 +191,7 @@ impl<'a> Group<'a> {
 
 /// What a program may ask of any node at any time.
 fn request(world: &mut World<'_>) -> NodeCall {
-    let has_later_calls = world.pair.comparison.old != Version::V9301902;
+    let has_later_calls = world.pair.comparison.old != Version::V0_1_0;
     let random = &mut world.random;
     let id = random.u64(1..=5);
     match random.u64(..32) {

@@ -143,7 +143,7 @@ impl Program {
             _ => self.checkpoint.max(self.stored.snapshot.index().0),
         };
         options.push(Setting::Applied(applied));
-        if world.pair.comparison.old != Version::V9301902 && random.one_in(3) {
+        if world.pair.comparison.old != Version::V0_1_0 && random.one_in(3) {
             let index =
                 if random.one_in(5) { Some(random.near(&marks)) } else { self.members_index };
             options.extend(index.map(Setting::MembershipIndex));

@@ -92,7 +92,7 @@ fn members_up_to_index(case: &mut Case<'_>) -> bool {
             || case.calls.iter().any(|call| {
                 matches!(call, Call::Storage(StorageCall::SetConfState { index: 1.., .. }))
             }))
-        && super::va6b41e6::take_members(case)
+        && super::v0_1_2::take_members(case)
 }
 
 /// A leader warns when a member rejects its way back to entry 1 of a log without the founders. Its

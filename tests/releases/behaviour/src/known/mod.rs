@@ -8,14 +8,14 @@ mod case;
 mod field;
 mod founders;
 mod past;
-mod v9301902;
-mod va6b41e6;
-mod vd8f9060;
+mod v0_1_0;
+mod v0_1_2;
+mod v0_1_1;
 
 pub use case::Case;
 pub use past::Past;
-pub use v9301902::OPTIONS as OPTIONS_OF_9301902;
-pub use va6b41e6::substitute;
+pub use v0_1_0::OPTIONS as OPTIONS_OF_0_1_0;
+pub use v0_1_2::substitute;
 
 use crate::call::Call;
 use crate::pair::Comparison;
@@ -48,16 +48,16 @@ pub enum Then {
 }
 
 pub fn of(comparison: Comparison) -> impl Iterator<Item = &'static Known> {
-    use va6b41e6::{IN_ALL, OF_PROPOSALS, OF_RECOVERY};
+    use v0_1_2::{IN_ALL, OF_PROPOSALS, OF_RECOVERY};
     let lists: &[&[Known]] = match (comparison.old, comparison.storage) {
-        (Version::V9301902, _) => &[v9301902::KNOWN, IN_ALL],
-        (Version::Vd8f9060, StorageKind::Memory) => {
-            &[OF_RECOVERY, vd8f9060::IN_CORE, vd8f9060::IN_MEMORY, IN_ALL]
+        (Version::V0_1_0, _) => &[v0_1_0::KNOWN, IN_ALL],
+        (Version::V0_1_1, StorageKind::Memory) => {
+            &[OF_RECOVERY, v0_1_1::IN_CORE, v0_1_1::IN_MEMORY, IN_ALL]
         }
-        (Version::Vd8f9060, StorageKind::Durable) => {
-            &[OF_RECOVERY, vd8f9060::IN_CORE, vd8f9060::IN_LOG, IN_ALL]
+        (Version::V0_1_1, StorageKind::Durable) => {
+            &[OF_RECOVERY, v0_1_1::IN_CORE, v0_1_1::IN_LOG, IN_ALL]
         }
-        (Version::Va6b41e6, _) => &[OF_RECOVERY, OF_PROPOSALS, IN_ALL],
+        (Version::V0_1_2, _) => &[OF_RECOVERY, OF_PROPOSALS, IN_ALL],
         (Version::Today, _) => &[],
     };
     lists.iter().copied().flatten().chain(founders::KNOWN)
@@ -65,8 +65,8 @@ pub fn of(comparison: Comparison) -> impl Iterator<Item = &'static Known> {
 
 /// The call as a release gets it.
 pub fn adapt(release: Version, call: &Call) -> Call {
-    let mut call = v9301902::adapt(release, call);
-    va6b41e6::step_down_by_default(&mut call);
+    let mut call = v0_1_0::adapt(release, call);
+    v0_1_2::step_down_by_default(&mut call);
     call
 }
 

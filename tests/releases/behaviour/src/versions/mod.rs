@@ -2,17 +2,17 @@
 #![allow(clippy::duplicate_mod, reason = "the same source is compiled for each version")]
 
 mod today;
-mod v9301902;
-mod va6b41e6;
-mod vd8f9060;
+mod v0_1_0;
+mod v0_1_2;
+mod v0_1_1;
 
 use crate::call::Subject;
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum Version {
-    V9301902,
-    Vd8f9060,
-    Va6b41e6,
+    V0_1_0,
+    V0_1_1,
+    V0_1_2,
     Today,
 }
 
@@ -26,21 +26,21 @@ pub enum StorageKind {
 impl Version {
     pub fn name(self) -> &'static str {
         match self {
-            Self::V9301902 => "9301902",
-            Self::Vd8f9060 => "d8f9060",
-            Self::Va6b41e6 => "a6b41e6",
+            Self::V0_1_0 => "0.1.0",
+            Self::V0_1_1 => "0.1.1",
+            Self::V0_1_2 => "0.1.2",
             Self::Today => "today",
         }
     }
 
     pub fn subject(self, storage: StorageKind) -> Box<dyn Subject> {
         match (self, storage) {
-            (Self::V9301902, StorageKind::Memory) => v9301902::in_memory(),
-            (Self::V9301902, StorageKind::Durable) => panic!("9301902 has no durable log"),
-            (Self::Vd8f9060, StorageKind::Memory) => vd8f9060::in_memory(),
-            (Self::Vd8f9060, StorageKind::Durable) => vd8f9060::durable(),
-            (Self::Va6b41e6, StorageKind::Memory) => va6b41e6::in_memory(),
-            (Self::Va6b41e6, StorageKind::Durable) => va6b41e6::durable(),
+            (Self::V0_1_0, StorageKind::Memory) => v0_1_0::in_memory(),
+            (Self::V0_1_0, StorageKind::Durable) => panic!("0.1.0 has no durable log"),
+            (Self::V0_1_1, StorageKind::Memory) => v0_1_1::in_memory(),
+            (Self::V0_1_1, StorageKind::Durable) => v0_1_1::durable(),
+            (Self::V0_1_2, StorageKind::Memory) => v0_1_2::in_memory(),
+            (Self::V0_1_2, StorageKind::Durable) => v0_1_2::durable(),
             (Self::Today, StorageKind::Memory) => today::in_memory(),
             (Self::Today, StorageKind::Durable) => today::durable(),
         }

@@ -1,4 +1,4 @@
-//! Stands in for `encoded` before a6b41e6. The release encodes the change again, to the same bytes.
+//! Stands in for `encoded` before 0.1.2. The release encodes the change again, to the same bytes.
 
 use super::library::{ConfChangeOutcome, Entry, Error, Node, Storage, wire};
 

@@ -1,4 +1,4 @@
-//! The proposal of a change in encoded form, which came with a6b41e6.
+//! The proposal of a change in encoded form, which came with 0.1.2.
 
 use super::library::{ConfChangeOutcome, Entry, Error, Node, Storage};
 

@@ -1,4 +1,4 @@
-//! Where today's core and storages differ from d8f9060 on purpose.
+//! Where today's core and storages differ from 0.1.1 on purpose.
 
 use super::Then::{Continue, EndSeed, StopNode};
 use super::case::{Case, adopt, receiver, receivers};
@@ -51,7 +51,7 @@ pub(super) fn warning_of_snapshot(case: &mut Case<'_>) -> bool {
 }
 
 /// A node starts, with a warning, from the membership of a later committed entry, and from one that
-/// lacks a change which every node skipped. d8f9060 refused both.
+/// lacks a change which every node skipped. 0.1.1 refused both.
 fn valid_membership(case: &mut Case<'_>) -> bool {
     case.old.result.contains("MembershipOutdated")
         && case.new.events.iter().any(|event| event.starts_with("MembershipAssumed"))
@@ -67,7 +67,7 @@ fn named_index(case: &Case<'_>) -> Option<u64> {
 }
 
 /// A node starts although its `membership_index` is compacted, if the storage shows that the stored
-/// membership also holds after an entry in the log. d8f9060 refused.
+/// membership also holds after an entry in the log. 0.1.1 refused.
 fn compacted_index(case: &mut Case<'_>) -> bool {
     named_index(case).is_some_and(|index| index < case.stored.first_index - 1)
         && case.old.result.contains("MembershipIndex")
@@ -75,7 +75,7 @@ fn compacted_index(case: &mut Case<'_>) -> bool {
 }
 
 /// A node whose `membership_index` is after the snapshot starts with the membership that the
-/// program stored, although that snapshot has replaced it. d8f9060 started with the snapshot's.
+/// program stored, although that snapshot has replaced it. 0.1.1 started with the snapshot's.
 fn replaced_membership(case: &mut Case<'_>) -> bool {
     named_index(case).is_some_and(|index| index > case.stored.snapshot.index().0)
         && case.new.stored.as_ref().is_some_and(|new| new.members != case.stored.members)
@@ -83,7 +83,7 @@ fn replaced_membership(case: &mut Case<'_>) -> bool {
 }
 
 /// `create_snapshot` without a membership takes no change from the log that the stored membership
-/// covers, as a node has confirmed. d8f9060 put a vetoed change into the snapshot. If its snapshot
+/// covers, as a node has confirmed. 0.1.1 put a vetoed change into the snapshot. If its snapshot
 /// had the running node's members, no change was vetoed, and today's must have them too.
 fn exact_membership(case: &mut Case<'_>) -> bool {
     let has_started = case.calls.iter().any(|call| matches!(call, Call::Start { .. }));
@@ -94,7 +94,7 @@ fn exact_membership(case: &mut Case<'_>) -> bool {
 }
 
 /// It does so even if the program has named a `membership_index` that is too high, and the node has
-/// applied changes up to there again without their entries. d8f9060 took them from the log.
+/// applied changes up to there again without their entries. 0.1.1 took them from the log.
 fn wrong_index(case: &mut Case<'_>) -> bool {
     let named = case.start().1.iter().find_map(|setting| match setting {
         Setting::MembershipIndex(index) => Some(1..=*index),
@@ -110,7 +110,7 @@ fn wrong_index(case: &mut Case<'_>) -> bool {
         && case.take_members_of_new_snapshot()
 }
 
-/// d8f9060 wrote an index above `i64::MAX`, and the folder then did not open any more.
+/// 0.1.1 wrote an index above `i64::MAX`, and the folder then did not open any more.
 fn huge_index(case: &mut Case<'_>) -> bool {
     let is_huge = |index: u64| index > i64::MAX as u64;
     let has_huge_index = match case.call() {
@@ -126,7 +126,7 @@ fn huge_index(case: &mut Case<'_>) -> bool {
         && case.take_new_answer()
 }
 
-/// d8f9060 erased the live log when all appended entries were compacted.
+/// 0.1.1 erased the live log when all appended entries were compacted.
 fn compacted_append(case: &mut Case<'_>) -> bool {
     let is_compacted = case.calls_append_below(case.stored.first_index);
     let (Some(old), Some(new)) = (&mut case.old.stored, &case.new.stored) else { return false };
@@ -137,7 +137,7 @@ fn compacted_append(case: &mut Case<'_>) -> bool {
 }
 
 /// The program is asked for a newer snapshot if the stored one does not name the member, or is no
-/// newer than the member's log. d8f9060 sent it silently.
+/// newer than the member's log. 0.1.1 sent it silently.
 fn snapshot_missing(case: &mut Case<'_>) -> bool {
     let mut members = receivers(&case.old, "SnapshotSent");
     members.retain(|&to| case.is_snapshot_unusable_for(to));
@@ -148,7 +148,7 @@ fn snapshot_missing(case: &mut Case<'_>) -> bool {
     case.new.events.len() < count
 }
 
-/// A member that has ignored a snapshot does not get it again soon. d8f9060 repeated it after each
+/// A member that has ignored a snapshot does not get it again soon. 0.1.1 repeated it after each
 /// answer, so the loop over Readies never ended. The answer also ends the wait for a report, so
 /// that a newer snapshot leaves at once.
 fn ignored_snapshot(case: &mut Case<'_>) -> bool {

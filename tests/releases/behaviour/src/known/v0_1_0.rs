@@ -1,4 +1,4 @@
-//! Where today's core differs from 9301902 on purpose.
+//! Where today's core differs from 0.1.0 on purpose.
 
 use raftcore::{Body, CommitPoint, Message, MessageKind, NodeId, wire};
 
@@ -36,8 +36,8 @@ pub const KNOWN: &[Known] = &[
         &[
             (changes_in_snapshot, EndSeed),
             (falling_terms, StopNode),
-            (super::vd8f9060::warning_at_start, Continue),
-            (super::vd8f9060::warning_of_snapshot, Continue),
+            (super::v0_1_1::warning_at_start, Continue),
+            (super::v0_1_1::warning_of_snapshot, Continue),
             (members_at_applied, StopNode),
             (change_before_start, StopNode),
         ],
@@ -45,16 +45,16 @@ pub const KNOWN: &[Known] = &[
     rare("has_ready is exact more often", &[(needless_has_ready, Continue)]),
 ];
 
-/// 9301902 lacks these options, and behaves as if they were off. Their defaults let a group recover
-/// where it stood still; they are compared with d8f9060.
+/// 0.1.0 lacks these options, and behaves as if they were off. Their defaults let a group recover
+/// where it stood still; they are compared with 0.1.1.
 pub const OPTIONS: [Setting; 2] =
     [Setting::AnswerStaleRequests(false), Setting::SnapshotTimeoutTicks(0)];
 
-/// The call as a release gets it. Since d8f9060 a node mixes its id into its seed, so that members
-/// with the same seed draw different timeouts. 9301902 gets the mixed seed.
+/// The call as a release gets it. Since 0.1.1 a node mixes its id into its seed, so that members
+/// with the same seed draw different timeouts. 0.1.0 gets the mixed seed.
 pub(super) fn adapt(release: Version, call: &Call) -> Call {
     let mut call = call.clone();
-    if let (Version::V9301902, Call::Start { id, seed, .. }) = (release, &mut call) {
+    if let (Version::V0_1_0, Call::Start { id, seed, .. }) = (release, &mut call) {
         *seed ^= mixed(*id);
     }
     call
@@ -85,7 +85,7 @@ fn commit_in_votes(case: &mut Case<'_>) -> bool {
     case.new.sent != before
 }
 
-/// A follower answers each heartbeat at once, as etcd's raft does. 9301902 answered only the last
+/// A follower answers each heartbeat at once, as etcd's raft does. 0.1.0 answered only the last
 /// one of a Ready, behind its other messages, and none if the term had ended meanwhile.
 fn heartbeat_answers(case: &mut Case<'_>) -> bool {
     let is_answer = |sent: &Sent| is_kind(sent, MessageKind::HeartbeatResponse);
@@ -99,7 +99,7 @@ fn heartbeat_answers(case: &mut Case<'_>) -> bool {
     true
 }
 
-/// Each message waits for the sync only if it promises something itself. On 9301902 a vote request
+/// Each message waits for the sync only if it promises something itself. On 0.1.0 a vote request
 /// made the later messages of its Ready wait too, and all of them came first.
 fn order_of_votes(case: &mut Case<'_>) -> bool {
     use MessageKind::{AppendResponse, PreVoteResponse, Vote, VoteResponse};
@@ -157,14 +157,14 @@ fn first_flaw(case: &mut Case<'_>) -> bool {
             | adopt(&mut case.old.events, &case.new.events)
 }
 
-/// `has_ready` may say yes when there is nothing, and did so more often on 9301902. The next call
+/// `has_ready` may say yes when there is nothing, and did so more often on 0.1.0. The next call
 /// of `ready` is compared all the same.
 fn needless_has_ready(case: &mut Case<'_>) -> bool {
     case.statuses()
         .is_some_and(|(old, new)| old.has_ready && adopt(&mut old.has_ready, &new.has_ready))
 }
 
-/// A storage whose indexes reach `u64::MAX` wrapped around on 9301902, and saturates now. No node
+/// A storage whose indexes reach `u64::MAX` wrapped around on 0.1.0, and saturates now. No node
 /// starts from it on either version.
 fn end_of_indexes(case: &mut Case<'_>) -> bool {
     let is_write = matches!(case.call(), Call::Storage(_));
@@ -193,7 +193,7 @@ fn own_progress(case: &mut Case<'_>) -> bool {
     was_reported && old.replace("StateReplicate", "StateProbe") == *new && adopt(old, new)
 }
 
-/// For the same reason one write commits in one step. Without coalescing, 9301902 sent an empty
+/// For the same reason one write commits in one step. Without coalescing, 0.1.0 sent an empty
 /// append for each proposal in it.
 fn one_commit_step(case: &mut Case<'_>) -> bool {
     if !case.start().1.contains(&Setting::CoalesceAppends(false)) {
@@ -216,7 +216,7 @@ fn one_commit_step(case: &mut Case<'_>) -> bool {
 }
 
 /// A new leader counts the uncommitted entries of earlier ones against `max_uncommitted_bytes`.
-/// Otherwise each election lets the log grow by the whole limit. 9301902 did not count them, but
+/// Otherwise each election lets the log grow by the whole limit. 0.1.0 did not count them, but
 /// subtracted them when they were applied.
 fn inherited_bytes(case: &mut Case<'_>) -> bool {
     let Some((old, new)) = case.statuses() else { return false };
@@ -225,13 +225,13 @@ fn inherited_bytes(case: &mut Case<'_>) -> bool {
 }
 
 /// `create_snapshot` without a membership applies the changes in the log to the stored one.
-/// 9301902 made a snapshot with outdated members.
+/// 0.1.0 made a snapshot with outdated members.
 fn changes_in_snapshot(case: &mut Case<'_>) -> bool {
     case.take_members_of_new_snapshot()
 }
 
 /// A crash between a Ready's entries and its hard state leaves a log of a later term. The node goes
-/// on in that term. 9301902 refused to start, or started in term 0.
+/// on in that term. 0.1.0 refused to start, or started in term 0.
 fn term_from_log(case: &mut Case<'_>) -> bool {
     let Some(last) = case.stored.entries.last() else { return false };
     if !case.is_start() || last.term <= case.stored.hard_state.term {
@@ -265,7 +265,7 @@ fn applied_is_committed(case: &mut Case<'_>) -> bool {
 }
 
 /// A node starts with the membership after `applied`, and refuses a stored one that lacks an
-/// applied change. On 9301902 a founder with outdated members committed alone.
+/// applied change. On 0.1.0 a founder with outdated members committed alone.
 fn members_at_applied(case: &mut Case<'_>) -> bool {
     if !case.is_start() || !case.has_change_up_to(case.applied()) || case.old.status.is_none() {
         return false;
@@ -289,7 +289,7 @@ fn change_before_start(case: &mut Case<'_>) -> bool {
 }
 
 /// A snapshot that does not name its receiver is sent, because etcd replaces its contents on the
-/// way. The program must still be asked for a newer one, as on 9301902.
+/// way. The program must still be asked for a newer one, as on 0.1.0.
 fn first_snapshot(case: &mut Case<'_>) -> bool {
     let asked = receivers(&case.old, "SnapshotMissing");
     let mut members = receivers(&case.new, "SnapshotSent");

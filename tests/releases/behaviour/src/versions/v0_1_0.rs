@@ -1,4 +1,4 @@
-//! The core of the release 9301902.
+//! The core of the release 0.1.0.
 
 #[path = "shared/decoded.rs"]
 mod encoded;
@@ -9,7 +9,7 @@ mod subject;
 #[path = "shared/values.rs"]
 mod values;
 
-use core_9301902 as library;
+use core_0_1_0 as library;
 
 pub use store::in_memory;
 
@@ -21,6 +21,6 @@ mod later {
     pub fn set(_: &mut Config, _: Setting) {}
 
     pub fn call<S: Storage>(_: &mut Node<S>, call: &LaterCall) -> Result<(), Error> {
-        panic!("9301902 has no {call:?}")
+        panic!("0.1.0 has no {call:?}")
     }
 }

@@ -1,4 +1,4 @@
-//! Where today's core and storages differ on purpose from a6b41e6, and so from every release.
+//! Where today's core and storages differ on purpose from 0.1.2, and so from every release.
 //!
 //! The text of `Refusal::BadMembership` has changed too. No texts of errors are compared.
 
@@ -31,11 +31,11 @@ pub const IN_ALL: &[Known] = &[
     rare(STALE_REJECTION, &[]),
 ];
 
-/// 9301902 has no recovery.
+/// 0.1.0 has no recovery.
 pub const OF_RECOVERY: &[Known] =
     &[known("a recovery names the prior membership", &[(field_of_recovery, Continue)])];
 
-/// Only a6b41e6 can be given the field: see `with_prior_membership`. Beside earlier releases,
+/// Only 0.1.2 can be given the field: see `with_prior_membership`. Beside earlier releases,
 /// today's core gets each change in encoded form, and must keep its bytes.
 pub const OF_PROPOSALS: &[Known] = &[
     known(PRIOR_MEMBERSHIP, &[]),

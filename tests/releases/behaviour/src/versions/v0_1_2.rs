@@ -1,8 +1,8 @@
-//! The crates of the release d8f9060.
+//! The crates of the release 0.1.2.
 
 #[path = "shared/durable.rs"]
 mod durable;
-#[path = "shared/decoded.rs"]
+#[path = "shared/encoded.rs"]
 mod encoded;
 #[path = "shared/later.rs"]
 mod later;
@@ -13,8 +13,8 @@ mod subject;
 #[path = "shared/values.rs"]
 mod values;
 
-use core_d8f9060 as library;
-use log_d8f9060 as log;
+use core_0_1_2 as library;
+use log_0_1_2 as log;
 
 pub use durable::durable;
 pub use store::in_memory;

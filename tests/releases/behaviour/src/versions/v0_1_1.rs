@@ -1,8 +1,8 @@
-//! The crates of the release a6b41e6.
+//! The crates of the release 0.1.1.
 
 #[path = "shared/durable.rs"]
 mod durable;
-#[path = "shared/encoded.rs"]
+#[path = "shared/decoded.rs"]
 mod encoded;
 #[path = "shared/later.rs"]
 mod later;
@@ -13,8 +13,8 @@ mod subject;
 #[path = "shared/values.rs"]
 mod values;
 
-use core_a6b41e6 as library;
-use log_a6b41e6 as log;
+use core_0_1_1 as library;
+use log_0_1_1 as log;
 
 pub use durable::durable;
 pub use store::in_memory;
