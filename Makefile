@@ -1,4 +1,4 @@
-# Each line here runs a tool that you could run yourself. `make help` says what there is.
+# Each recipe runs a tool that you can also run directly. `make help` lists the targets.
 .DEFAULT_GOAL := help
 .PHONY: $(shell grep -oE '^[a-z][a-z-]*:' Makefile | tr -d :)
 
@@ -12,7 +12,7 @@ BENCH_log := benches/log/run
 export PYTHONDONTWRITEBYTECODE := 1
 export PREFIX LIBDIR MANDIR DESTDIR
 
-# Two marks before a description put a target into the first list, three into the second.
+# `make help` lists the targets whose description follows ##, `make help-all` also those with ###.
 list = awk -F ':.* $(1) ' '/^[a-z-]+:.* $(1) / { printf "  make %-15s %s\n", $$1, $$2 }' Makefile
 
 help:

@@ -6,8 +6,8 @@
     benches/bench.py --rounds 9     more rounds, for a busy machine
     benches/bench.py --only raftcore,raft-rs
 
-The contenders take turns (A B A B ...), so that a machine that slows down slows all of them. CPU
-time is the figure to look at where others use the machine too.
+The contenders alternate (A B A B ...), so that a slowdown of the machine affects all of them. On a
+shared machine, compare CPU time.
 """
 
 import json
@@ -20,7 +20,7 @@ from contenders import CONTENDERS
 from options import parser_of
 from workloads import WORKLOADS, unit
 
-# What does not change from run to run, so that it must not be a rate.
+# The figure that must be identical in every round: a checksum of the applied entries.
 CHECKED = "check_sum"
 SMOKE = ["entries=1000", "reads=1000", "groups=50", "seconds=0.2"]
 SMOKE_OF_LARGE_ENTRIES = ["entries=20"]
@@ -38,14 +38,14 @@ def figures_of(command):
 
 
 def call(program, workload, variant, contender, smoke):
-    # Of arguments with the same name the first counts.
+    # If an argument is given twice, the first value is used.
     small = SMOKE_OF_LARGE_ENTRIES if workload.command == "large" else SMOKE
     return [*program[:1], workload.command, *(small if smoke else []), *variant.split(),
             *workload.fixed.split(), *contender.args, *program[1:]]
 
 
 def play(workload, variant, contenders, rounds, smoke):
-    """One variant of a workload: rounds in turns, and one run that counts allocations."""
+    """Runs one variant of a workload: alternating rounds, then one run that counts allocations."""
     seen = {contender.name: [] for contender in contenders}
     for _ in range(rounds):
         for contender in contenders:
@@ -72,8 +72,8 @@ def play(workload, variant, contenders, rounds, smoke):
 
 
 def times_ours(runs, ours, metric):
-    """How many times ours it was, round by round: the median. What slows the machine for a while
-    slows both of a round, so this stays where it is when the medians of all rounds wander."""
+    """The median over all rounds of the ratio to raftcore. A temporary slowdown affects both
+    contenders of a round, so this ratio is more stable than the ratio of the medians."""
     pairs = [(one[metric], our[metric]) for one, our in zip(runs, ours or []) if metric in our]
     if not pairs or not all(our for _, our in pairs):
         return None
@@ -81,7 +81,7 @@ def times_ours(runs, ours, metric):
 
 
 def chosen(names, only, needs_all):
-    """The workloads and contenders that are asked for, and that this machine can run."""
+    """Returns the requested workloads and contenders that this machine can run."""
     known = {workload.name for workload in WORKLOADS} | {"W9"}
     for name in set(names) - known:
         raise SystemExit(f"bench: no workload {name}; there are {', '.join(sorted(known))}")

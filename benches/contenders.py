@@ -1,7 +1,7 @@
-"""The contenders: one table. To add one, add its line here, and how to build it in `Build`.
+"""The table of contenders. To add one, add its line here and its build steps to `Build`.
 
 A contender is a program that is called as `program WORKLOAD name=value...` and prints its figures
-as lines `name value`; README.md says which workloads there are and what each prints.
+as lines `name value`. README.md lists the workloads and their figures.
 """
 
 import os
@@ -21,7 +21,7 @@ def run(*command, cwd=ROOT, **environment):
 
 
 def static_library() -> list[str]:
-    """Builds the C library, and returns what links it."""
+    """Builds the C library, and returns the linker arguments for it."""
     run("cargo", "build", "--release", "--locked", "--quiet", "-p", "raftcore-ffi",
         "--target-dir", str(ROOT / "target"))
     return [str(ROOT / "target/release/libraftcore.a"), "-lpthread", "-ldl", "-lm"]
@@ -35,7 +35,8 @@ def compile_c(path: Path, *arguments: str) -> None:
 
 @dataclass(frozen=True)
 class Build:
-    """How a program comes about: the timed one in `path`, the counting one in `counted`."""
+    """Builds a contender: the timed program is `path`, the one that counts allocations is
+    `counted`."""
     path: Path
     counted: list = field(hash=False)  # the command that counts allocations, empty for none
 
@@ -94,7 +95,7 @@ class Go(Build):
 
 
 class Python(Build):
-    """A program in `python/`, with the package of this tree and the peers of its language."""
+    """A contender in `python/`. It runs with this tree's package and the Python peers installed."""
 
     @classmethod
     def of(cls, name):
@@ -112,7 +113,8 @@ class Python(Build):
 
 
 class Services(Build):
-    """The services, etcd's, and the program that runs clusters of them."""
+    """Builds our example services, etcd's raftexample, and the program that runs clusters of
+    them."""
 
     @classmethod
     def all(cls):
@@ -129,7 +131,8 @@ class Services(Build):
 
 @dataclass(frozen=True)
 class Contender:
-    """Its name in the report, its program, what it is called with besides, and what it can do."""
+    """A contender: its name in the report, its program, extra arguments, and the workloads it
+    supports."""
     name: str
     about: str
     build: Build
@@ -137,7 +140,7 @@ class Contender:
     workloads: frozenset = frozenset(["W1", "W2", "W3", "W4", "W5", "W8"])
 
     def available(self):
-        """Why it cannot take part on this machine, or nothing."""
+        """Returns the reason why the contender cannot run on this machine, if there is one."""
         if isinstance(self.build, (Go, Services)) and not shutil.which("go"):
             return "Go is not installed"
         if self.build.path.name == "c-raft" and not Path("/usr/include/raft.h").exists():

@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
-"""What share of a service's CPU time is spent in our core: samples of W7's writes by Linux's perf.
+"""Measures the core's share of a service's CPU time, by sampling W7's writes with Linux's perf.
 
     benches/core_share.py                 kv-c and kv-go, 64 clients, synced and not
     benches/core_share.py --seconds 20    longer, on a busy machine
 
-A sample counts as the core's when any function of its stack, from the kernel up, is one of the
-library's: what the library calls, memory or copies, is the library's too. The rest is the service's
-own: HTTP, the disk, the kernel. Run `make bench WORKLOAD=W7` first, which builds what is needed.
+A sample belongs to the core if any function on its stack is in the library, so the library's
+allocations and copies are included. The rest belongs to the service: HTTP, the disk, the kernel.
+Run `make bench WORKLOAD=W7` first, which builds the programs.
 """
 
 import argparse
@@ -20,7 +20,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 PROGRAM = ROOT / "target" / "bench" / "services" / "services"
-# Rust's names of the crates, as perf writes them, and the C functions in front of them.
+# Matches the symbols of our crates, as perf prints them, and the functions of the C API.
 OURS = re.compile(r"\b(?:raftcore(?:_ffi|_sim)?::|raft_core::|raft_ffi::|raftcore_\w+)")
 PARTS = [
     ("core", OURS),
@@ -30,7 +30,7 @@ REST = "HTTP, the loop, the kernel"
 
 
 def samples(system, store, seconds):
-    """The stacks of the three nodes while 64 clients write."""
+    """Samples the stacks of the three nodes while 64 clients write."""
     command = [PROGRAM, "services", f"system={system}", f"root={ROOT}", f"store={store}",
                "seconds=1", f"hold={seconds + 3}"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as service, \
@@ -48,7 +48,7 @@ def samples(system, store, seconds):
 
 
 def shares(stacks):
-    """Of all samples, how many belong to each part; the core comes first."""
+    """Counts the samples of each component. The core is the first."""
     counts = collections.Counter()
     for stack in stacks:
         counts[next((name for name, pattern in PARTS if pattern.search(stack)), REST)] += 1

@@ -4,14 +4,14 @@
     benches/instructions.py            compare; fails when something got 3 % dearer
     benches/instructions.py --write    write benches/baseline.json
 
-Instructions, because they are the same on a busy machine. A figure of the core is the difference of
-two runs under callgrind, a longer and a shorter one, so that start and end cancel out. One of the
-host is the sum of three hosts that run in lockstep (c/host_calls.c).
+Instruction counts do not depend on the machine's load. A figure of the core is the difference
+between a long and a short run under callgrind, so that startup and shutdown cancel out. A figure of
+the host is the sum of three hosts that run in lockstep (c/host_calls.c).
 
-They do depend on the compiler, on glibc and on valgrind, whose versions are in the baseline. With
-the same ones the tolerance is 3 %. With others it is 15 %: that still finds a blunder, and the
-output says so. What got cheaper by more than the tolerance does not fail, but asks for a new
-baseline, since the next regression would hide behind it.
+The counts depend on the compiler, glibc and valgrind, whose versions are in the baseline. With the
+same versions the tolerance is 3 %. With other versions it is 15 %, and the output says so. An
+improvement beyond the tolerance does not fail, but asks for a new baseline, because it would hide
+the next regression.
 """
 
 import json
@@ -32,10 +32,10 @@ BASELINE = HERE / "baseline.json"
 HOST_CALLS = OUT / "c" / "host-calls"
 TOLERANCE = 0.03
 TOLERANCE_OTHER_TOOLS = 0.15
-# Valgrind shows the program the host's vector units, and glibc picks its memcpy by them.
+# Valgrind exposes the machine's vector extensions, and glibc chooses its memcpy by them.
 PLAIN_CPU = "glibc.cpu.hwcaps=-AVX2,-AVX512F,-AVX512VL,-AVX512BW,-ERMS,-FSRM"
 
-# name: the arguments, what is counted, and from how many to how many
+# name: the arguments, the unit of work, and the number of units in the short and the long run
 COMMIT = "commit compact=512 entries"
 FIGURES = {
     "W1 batch=1, an entry": (f"batch=1 {COMMIT}", 1024, 3072),
@@ -61,7 +61,7 @@ HOST_FIGURES = {
 
 
 def count(*words):
-    """The instructions of one run. `words` end the command line of callgrind."""
+    """Counts the instructions of one run. `words` are appended to callgrind's command line."""
     command = ["valgrind", "--tool=callgrind", "--callgrind-out-file=/dev/null", *map(str, words)]
     environment = {"PATH": os.environ["PATH"], "GLIBC_TUNABLES": PLAIN_CPU}
     done = subprocess.run(command, capture_output=True, text=True, env=environment, timeout=900,
@@ -104,7 +104,7 @@ def tools():
 
 
 def compare(now, baseline):
-    """Prints each figure beside the baseline. Returns how many are dearer than they may be."""
+    """Prints each figure beside the baseline. Returns how many exceed the tolerance."""
     here, there = tools(), baseline["tools"]
     tolerance = TOLERANCE
     if here != there:
@@ -125,7 +125,7 @@ def compare(now, baseline):
         cheaper += verdict == "cheaper"
         print(f"  {name:<40} {before:10.1f} {value:10.1f} {change:+7.1%} {verdict}")
     if dearer or cheaper:
-        print("meant? then `make bench-baseline`, and commit it with the reason")
+        print("if this is intended, run `make bench-baseline` and commit with the reason")
     print(f"{len(now) - dearer} figures within {tolerance:.0%} of the baseline or better, "
           f"{dearer} dearer")
     return dearer

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""One run of all benchmarks, for `make bench`. It builds everything, measures part after part, and
-keeps the raw figures in target/bench-runs, from where publish.py takes them.
+"""One run of all benchmarks, for `make bench`. It builds everything, measures one part after the
+other, and saves the raw figures in target/bench-runs for publish.py.
 
     benches/measure.py             a new run
     benches/measure.py --resume    the parts that the last run lacks: same commit, same machine
@@ -43,9 +43,10 @@ def cpu_of_others() -> float:
 
 
 def measure(run: Run, part: str, results: Path) -> None:
-    """Adds the part to the run, or notes its failure."""
+    """Measures a part and adds its results to the run, or records its failure."""
     print(f"\n== measuring {part}", flush=True)
-    # Builds and earlier parts leave data that the kernel would write meanwhile.
+    # Flush dirty pages of builds and earlier parts, so that the kernel does not write them during
+    # the measurement.
     os.sync()
     began, others = time.monotonic(), cpu_of_others()
     if not call(run, part, "--built", results):

@@ -11,7 +11,7 @@ def parser_of(description: str | None) -> argparse.ArgumentParser:
     building = parser.add_mutually_exclusive_group()
     building.add_argument("--build", action="store_true", help="only build")
     building.add_argument("--built", action="store_true", help="build nothing")
-    parser.add_argument("--smoke", action="store_true", help="once and small, to see that it runs")
+    parser.add_argument("--smoke", action="store_true", help="one small run, as a smoke test")
     parser.add_argument("--without", choices=["dragonboat"], help="leave out this peer")
     parser.add_argument("--json", type=Path, help="where to save the figures if nothing fails")
     return parser

@@ -166,7 +166,7 @@ def listed(abouts: dict[str, str]) -> str:
 
 
 def origin(run: Run) -> str:
-    """The one statement of where all figures come from."""
+    """The sentence that names the date, commit and machine of the run."""
     found = run["origin"]
     return (
         f"One run of `make bench` on {run['date']}, at commit {found['commit'][:7]}: "
@@ -202,7 +202,8 @@ def of_workloads(method: str, results: dict) -> Iterator[str]:
 def of_contenders(
     method: str, abouts: dict[str, str], results: dict, sections: dict
 ) -> Iterator[str]:
-    """The tables that `sections` does not describe, with the lines that `abouts` names."""
+    """Renders the tables that `sections` does not describe, with one row for each contender in
+    `abouts`."""
     tables = {title: lines for title, lines in results["tables"].items() if title not in sections}
     names = {name for lines in tables.values() for name in lines}
     yield prose(method, **results["settings"])
@@ -294,7 +295,7 @@ def short_host(run: Run) -> str:
 
 
 def readme(run: Run) -> str:
-    """What stands between the marks in README.md."""
+    """The text between the benchmark markers in README.md."""
     abouts = {one.name: one.about.partition(",")[0] for one in CONTENDERS}
     peers = ", ".join(f"{name} ({abouts[name]})" for name in SHORT_CORE_NAMES[1:])
     parts = [

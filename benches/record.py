@@ -1,7 +1,7 @@
 """The record of a run of `make bench`: origin, raw figures, and whether it may be published.
 
-A run is one JSON file. It has the origin at its start, and for each finished part the results and
-the origin at the part's end.
+A run is one JSON file. It has the origin (commit, machine and tools) at its start, and for each
+finished part the results and the origin at that part's end.
 """
 
 import json
@@ -37,7 +37,7 @@ def uncommitted_sources() -> list[str]:
 
 
 def origin() -> dict[str, Any]:
-    """What all parts of a run must have in common."""
+    """The commit, machine and tool versions, which must be the same for all parts of a run."""
     model = re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text())
     disk = output("findmnt", "--noheadings", "--output", "FSTYPE", "--target", RUNS.parent)
     return {
@@ -45,7 +45,7 @@ def origin() -> dict[str, Any]:
         "changes": uncommitted_sources(),
         "machine": f"{model[1] if model else platform.machine()}, "
         f"{len(os.sched_getaffinity(0))} cores, Linux {platform.release()}, {disk.split()[-1]}",
-        # Virtual machines of one kind have the same description.
+        # The boot id tells apart virtual machines that have the same description.
         "boot": Path("/proc/sys/kernel/random/boot_id").read_text().strip(),
         "tools": [
             output("rustc", "--version").partition(" (")[0],
@@ -75,7 +75,7 @@ def load(path: Path) -> Run:
 
 
 def save(run: Run, path: Path) -> None:
-    """An interruption leaves the last state."""
+    """Saves the run atomically, so that an interruption leaves the previous file."""
     path.with_suffix(".new").write_text(json.dumps(run, indent=1) + "\n")
     path.with_suffix(".new").replace(path)
 
@@ -92,7 +92,7 @@ def unfinished(run: Run) -> dict[str, str]:
 
 
 def objections(run: Run) -> list[str]:
-    """Why the run must not be published."""
+    """The reasons why the run must not be published."""
     found = [f"the part {name} {reason}" for name, reason in unfinished(run).items()]
     if run["smoke"]:
         found.append("it is a smoke run")

@@ -9,7 +9,7 @@ OURS = "raftcore"
 
 
 def pick(rows, workload, variant, metric):
-    """The rows of one line of a table, by contender."""
+    """The measurements for one line of a table, by contender."""
     return {row["contender"]: row for row in rows
             if (row["workload"], row["variant"], row["metric"]) == (workload, variant, metric)}
 
@@ -26,7 +26,7 @@ def cell(row):
 
 
 def ratio(row, ours):
-    """Of the medians, and the median of the ratios in each round."""
+    """The ratio of the medians, and the median of the per-round ratios."""
     if not row or not ours or not ours["median"]:
         return ""
     of_medians, by_round = row["median"] / ours["median"], row.get("by_round")
@@ -45,7 +45,7 @@ def heading(workload) -> str:
 
 
 def table(workload, rows):
-    """Medians with their range, then how many times the time of ours each takes."""
+    """A table of the medians with their ranges, and each contender's time relative to raftcore."""
     lines = [(title, pick(rows, workload.name, variant, metric))
              for title, variant, metric in lines_of(workload)]
     names = list(dict.fromkeys(name for _, found in lines for name in found))

@@ -14,7 +14,7 @@ READS = "256 reads in flight"
 OF_HOST = [
     (LARGE, "p99", "raftcore", "floor"),
     (LARGE, "rate", "raftcore", "floor"),
-    # The inverse ratio of the rates is that of the times.
+    # The ratio of the times is the inverse ratio of the rates.
     (READS, "rate", RELEASE, "raftcore"),
     (SMALL, "rate", "raftcore-go", "raftcore"),
     (SMALL, "rate", "raftcore-go, asynchronous", "raftcore"),

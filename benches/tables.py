@@ -44,7 +44,7 @@ HIDDEN_IF_ZERO = {"fails", "awake", "workers"}
 
 @dataclass
 class Results:
-    """What a benchmark has measured: for each table and each of its lines, all rounds."""
+    """The results of a benchmark: all rounds for each line of each table."""
 
     settings: dict[str, float]
     tables: dict[str, dict[str, Rounds]] = field(default_factory=dict)
@@ -77,7 +77,8 @@ def medians(rounds: Rounds) -> Figures:
 
 
 def ratios(figure: str, above: Rounds, below: Rounds) -> list[float]:
-    """Round by round, because the speed of a shared machine drifts."""
+    """The ratio in each round. Rounds are compared separately because a shared machine's speed
+    drifts."""
     pairs = zip(above, below, strict=True)
     return [a[figure] / b[figure] if b[figure] else float("inf") for a, b in pairs]
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Shows that the measuring tools can fail: a check of instructions that finds what got dearer, and
-a report whose ratios are right."""
+"""Tests the measuring tools: the instruction check finds regressions, and the report's ratios are
+correct."""
 
 import contextlib
 import io
@@ -15,7 +15,7 @@ HERE = instructions.tools()
 
 
 def compare(now, before, tools=HERE):
-    """How many figures are dearer, and what was printed."""
+    """Returns the number of regressed figures, and the output."""
     out = io.StringIO()
     with contextlib.redirect_stdout(out):
         dearer = instructions.compare({"a tick": now},
@@ -24,11 +24,11 @@ def compare(now, before, tools=HERE):
 
 
 class Instructions(unittest.TestCase):
-    def test_three_percent_pass_and_four_do_not(self):
+    def test_a_regression_of_three_percent_passes_and_four_percent_fails(self):
         self.assertEqual(compare(102.9, 100.0)[0], 0)
         self.assertEqual(compare(104.0, 100.0)[0], 1)
 
-    def test_other_tools_are_named_and_still_compared(self):
+    def test_other_tool_versions_are_reported_and_still_compared(self):
         other = dict(HERE, rustc="rustc 1.0.0")
         dearer, text = compare(110.0, 100.0, other)
         self.assertEqual(dearer, 0)
@@ -36,7 +36,7 @@ class Instructions(unittest.TestCase):
         self.assertIn("rustc 1.0.0", text)
         self.assertEqual(compare(116.0, 100.0, other)[0], 1)
 
-    def test_what_got_cheaper_asks_for_a_new_baseline(self):
+    def test_an_improvement_asks_for_a_new_baseline(self):
         dearer, text = compare(90.0, 100.0)
         self.assertEqual(dearer, 0)
         self.assertIn("make bench-baseline", text)
@@ -57,7 +57,7 @@ class Report(unittest.TestCase):
         self.assertIn("| batch=1 | 50.0 (49.0–51.0) | 400 (399–401) |", text)
         self.assertIn("| batch=1 | 8.00 |", text)
 
-    def test_a_machine_that_slows_down_does_not_show_round_by_round(self):
+    def test_a_machine_slowdown_does_not_change_the_per_round_ratio(self):
         ours = [{"ns": ns} for ns in (10.0, 10.0, 30.0, 30.0, 30.0)]
         other = [{"ns": ns} for ns in (11.0, 11.0, 11.0, 33.0, 33.0)]
         self.assertAlmostEqual(bench.times_ours(other, ours, "ns"), 1.1)

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Shows that only a whole run of one commit is published, and that its pages have its figures."""
+"""Tests that only a complete run of one commit is published, and that the pages have its
+figures."""
 
 import argparse
 import contextlib
@@ -143,7 +144,7 @@ class Resuming(unittest.TestCase):
             record.save(run, Path(folder) / "run.json")
             return measure.begin(options)[0]
 
-    def test_only_the_failed_part_is_left(self) -> None:
+    def test_a_resumed_run_repeats_only_the_failed_part(self) -> None:
         run = whole_run()
         del run["parts"]["host"]
         with (

@@ -1,8 +1,8 @@
-"""The workloads as the report has them: what each program is called with."""
+"""The workloads of the report, with the arguments for each program."""
 
 from dataclasses import dataclass
 
-# The unit of a figure by how its name begins.
+# The unit of a figure, by the prefix of its name.
 UNITS = [("writes_per_s", "1/s"), ("reads_per_s", "1/s"), ("write_p", "µs"), ("read_p", "µs"),
          ("cpu_us", "µs"), ("cpu_ns", "ns"), ("wall_ns", "ns"), ("rss_bytes", "bytes"),
          ("allocs", "1"),
@@ -26,8 +26,8 @@ def unit(metric):
 
 
 def growth(metric="cpu_ns_per_entry"):
-    """W9: one workload for each thing that grows. W1 has no batches of 8, so no point here
-    repeats one of its rows."""
+    """W9: one workload for each parameter that is scaled. W1 has no batches of 8, so no point here
+    duplicates a row of W1."""
     def one(what, title, variants, fixed):
         return Workload(f"W9-{what}", title, "commit", metric, variants, fixed)
     yield one("log", "W9 a log that is never compacted",
@@ -73,7 +73,7 @@ WORKLOADS = [
     Workload("W7", "W7 three nodes of a service", "services", "writes_per_s", ("store=disk",),
              "seconds=1"),
 ]
-# Of these the table shows several metrics of one variant, side by side.
+# For these workloads the table shows several metrics of one variant, side by side.
 METRICS = {"W3": ["rss_bytes_per_node", "cpu_ns_per_hot_tick", "cpu_ns_per_cold_tick",
                   "cpu_ns_per_heartbeat_round"],
            "W7": SERVICE_METRICS}

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Checks the links of the guide that mdBook has built, and repairs those that leave it.
+"""Checks the links of the guide that mdBook has built, and fixes those that point outside it.
 
-mdBook turns every link to a Markdown file into one to an HTML file, also when the file is outside
-the guide and has no page. docs/book is as deep as docs/src, so only the suffix must be put back.
+mdBook rewrites every link to a Markdown file to an HTML file, even if the file is outside the
+guide. docs/book is as deep as docs/src, so only the suffix must be restored.
 """
 
 import re

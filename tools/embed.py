@@ -48,7 +48,7 @@ def code_of(path: str, part: str | None) -> str:
 
 
 def embed(text: str) -> str:
-    """The page with today's code in it."""
+    """Returns the page with its code blocks updated from their source files."""
     def replace(block: re.Match[str]) -> str:
         head = block[0][:block.start("code") - block.start()]
         return f"{head}{code_of(block['path'], block['part'])}```"

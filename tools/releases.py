@@ -15,7 +15,7 @@ RELEASES = {
     "0.1.1": "d8f9060203db258ce666b6cb703d52d0943c325a",
     "0.1.2": "a6b41e673015e4c4e1483816c12a914b853254f0",
 }
-"""The name and the commit of each release. The oldest comes first."""
+"""The version and the commit of each release. The oldest comes first."""
 FOLDER = ROOT / "target/releases"
 
 NO_HISTORY = """\
@@ -53,10 +53,10 @@ def unpack(release: str, folder: Path) -> None:
 
 
 def mark_version(tree: Path, mark: str) -> None:
-    """Turns the version 0.1.0 of a workspace into 0.1.0+mark, also in its lock file.
+    """Appends "+mark" to the version of a workspace, also in its lock file.
 
-    cargo knows a crate by its name, its version and its path within the workspace. Without the mark
-    it would take the compiled crates of this tree for those of the copy, and the other way round.
+    cargo identifies a crate by its name, its version and its path within the workspace. Without the
+    mark it would mix up the compiled crates of this tree and of the copy.
     """
     manifest, lock = tree / "Cargo.toml", tree / "Cargo.lock"
     marked = rf'\1+{mark}"'

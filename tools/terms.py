@@ -15,7 +15,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 
-# What to find, and what to write instead.
+# Each pattern, and the standard term to use instead.
 TERMS = [
     (r"\b(?:short|long) ways?\b", "fast path, general path"),
     (r"\bow(?:ed|es|ing)\b|\bowe_\w+", "pending"),
@@ -35,16 +35,16 @@ TERMS = [
 ]
 PATTERNS = [(re.compile(pattern, re.IGNORECASE), instead) for pattern, instead in TERMS]
 SUFFIXES = {".rs", ".c", ".h", ".hpp", ".py", ".pyi", ".go", ".sh", ".md", ".toml", ".proto", ""}
-# Texts of others, data, and this list.
+# Third-party text, data files, and the files that contain this list.
 LEFT_OUT = ("LICENSE", "Cargo.lock", "fuzz/corpus/", "tests/releases/upgrade/",
             "raft-ffi/tests/c/first_release/", "tools/terms.py", "tools/test_tidy.py")
 
 
 def check_terms(name: str, text: str) -> Iterator[str]:
-    """A line for each retired term."""
+    """Yields a message for each use of a retired term."""
     if name.startswith(LEFT_OUT) or Path(name).suffix not in SUFFIXES:
         return
-    # Names in code are several words: `owed_messages`, `WhenOwed`.
+    # Split identifiers into words: `owed_messages`, `WhenOwed`.
     words = re.sub(r"(?<=[a-z])(?=[A-Z])|_", " ", text)
     for number, line in enumerate(words.splitlines(), 1):
         for pattern, instead in PATTERNS:

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs parts of the tests, as many at a time as keep two cores busy, and says how each went.
+"""Runs parts of the tests in parallel on two cores, and reports the result of each.
 
     tools/test.py                  what `make test` runs
     tools/test.py --rest           what `.ci/run` runs after that
@@ -10,9 +10,9 @@
     tools/test.py --jobs 1 …       on one core
     tools/test.py --setup …        first installs what these parts need, with tools/setup
 
-What a part prints goes to a file in target/test-logs; the end of it is shown when the part fails.
-A part that fails stops no other, except those that need it. The last lines name the checks that
-were skipped and the parts that failed, and end with `N passed, N failed`.
+A part's output goes to a file in target/test-logs, whose end is shown if the part fails. A failure
+stops only the parts that depend on the failed one. The last lines name the skipped checks and the
+failed parts, and end with `N passed, N failed`.
 """
 
 import argparse
@@ -36,16 +36,17 @@ LIMIT_SECONDS = 40 * 60
 GRACE_SECONDS = 5
 NAME_WIDTH = max(len(part.name) for part in PARTS)
 QUICK_BUILDS = {"CARGO_INCREMENTAL": "0", "CARGO_PROFILE_DEV_DEBUG": "none"}
-"""A third less to compile: each crate is compiled once, and a panic names its line by itself."""
+"""These settings save a third of the build time. Each crate is compiled only once, and a panic
+reports its line without debug information."""
 REASON = re.compile(r"FAILED|panicked|^error|Error:|^FAIL|(?<!\b0 )\bfailed\b")
-"""What the line that says why a part failed has in it, with most tools."""
+"""Matches the line with the reason for a failure, in the output of most tools."""
 SKIPPED = re.compile(r"\bskipped: .*")
-"""What a test prints if the machine lacks something that it needs."""
+"""Matches the line that a test prints when the machine lacks a tool that it needs."""
 
 
 @dataclass(frozen=True)
 class Job:
-    """A part, with those of its commands that were asked for."""
+    """A part, with the selected subset of its commands."""
 
     part: Part
     commands: list[str]
@@ -97,7 +98,8 @@ def start(job: Job) -> Running:
     for name in ("KEEP", "SEED"):  # They would change what a test does.
         environment.pop(name, None)
     script = "\n".join(f"cat <<'EOT'\n$ {command}\nEOT\n{command}" for command in job.commands)
-    # Not in a session of its own: Linux may share the processor equally among sessions.
+    # The job stays in this session, so that `nice` works: Linux may share the CPU equally among
+    # sessions.
     nice = [] if job.part.waits else ["nice", "-n", "5"]
     with job.log.open("wb") as log:
         process = subprocess.Popen(
@@ -125,7 +127,7 @@ def report(one: Running, code: int, cpu_seconds: float) -> None:
     name, lines = f"{one.job.part.name:<{NAME_WIDTH}}", one.job.printed()
     figures = f"{time.monotonic() - one.started:6.1f} s  {cpu_seconds:6.1f} s CPU"
     if code == 0:
-        # Many tools end with the line that matters.
+        # Show the last line of the output, which is the summary for many tools.
         print(f"  {name} passed  {figures}  {lines[-1].strip()[:60]}")
     else:
         why = "it took too long" if one.is_late() else f"exit code {code}"
@@ -136,14 +138,15 @@ def report(one: Running, code: int, cpu_seconds: float) -> None:
 
 
 def has_room(job: Job, running: list[Running], cores: int) -> bool:
-    """A part runs on each core, and a waiting one beside them. Two waiting ones share a core."""
+    """Whether the job can start. Each core runs one busy part, and one waiting part may run beside
+    them. Two waiting parts count as one core."""
     waits = [job.part.waits, *(one.job.part.waits for one in running)]
     return waits.count(False) + waits.count(True) // 2 <= cores
 
 
 def run(jobs: list[Job], cores: int) -> Iterator[tuple[Job, bool]]:
     """Runs the jobs, each after those that it needs. Yields whether each passed."""
-    # Parts that wait get a core only when no other part wants it.
+    # Parts that mostly wait get a core only when no busy part is queued.
     queued = sorted(jobs, key=lambda job: job.part.waits)
     running, failed = list[Running](), set[str]()
     try:
@@ -205,7 +208,7 @@ def prerequisites(jobs: list[Job]) -> list[Job]:
 
 
 def with_new_seed(jobs: list[Job], minutes: float, cores: int) -> list[Job]:
-    """Shares the time of a soak among its jobs. $SEED repeats an earlier soak."""
+    """Divides the soak's time among its jobs. Set $SEED to repeat an earlier soak."""
     seed = os.environ.get("SEED") or random.randrange(1 << 32)
     seconds = max(1, round(60 * minutes * min(cores, len(jobs)) / len(jobs)))
     variables = f"SEED={seed} DURATION={seconds}"
@@ -214,7 +217,7 @@ def with_new_seed(jobs: list[Job], minutes: float, cores: int) -> list[Job]:
 
 
 def setup_purpose(jobs: list[Job]) -> str:
-    """The smallest purpose of tools/setup that covers these jobs."""
+    """The smallest target of tools/setup that installs what these jobs need."""
     if any(job.part.name == "tests/services/page" for job in jobs):
         return "test-all"
     is_quick = all(job.commands == job.part.commands({Level.QUICK}) for job in jobs)

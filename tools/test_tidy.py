@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Shows that each check of tidy finds what it is for, and lets pass what is right."""
+"""Tests that each check of tidy.py reports bad input and accepts good input."""
 
 import sys
 import unittest
@@ -28,7 +28,7 @@ HEADER = """#define RAFTCORE_VERSION_MAJOR 0
 
 class Checks(unittest.TestCase):
     def check(self, problems, part=None):
-        """Expects one problem that has `part` in it; without `part`, none."""
+        """Expects one problem whose message contains `part`, or no problem if `part` is omitted."""
         problems = list(problems)
         self.assertEqual(len(problems), 1 if part else 0, problems)
         if part:
@@ -64,10 +64,10 @@ class Checks(unittest.TestCase):
     def test_white_space(self):
         self.check(tidy.check_whitespace("x.rs", "a \n"), "white space")
         self.check(tidy.check_whitespace("x.rs", "a\r\n"), "carriage return")
-        self.check(tidy.check_whitespace("x.rs", "a"), "no end")
+        self.check(tidy.check_whitespace("x.rs", "a"), "no newline")
         self.check(tidy.check_whitespace("x.rs", "a\n"))
 
-    def test_unfinished_places(self):
+    def test_markers_of_unfinished_work(self):
         for mark in ("TO" "DO", "FIX" "ME", "to" "do!()", "unimple" "mented!()"):
             self.check(tidy.check_unfinished("x.rs", f"a\n// {mark}\n"), "x.rs:2")
         self.check(tidy.check_unfinished("x.rs", "a to-do list, a hacker\n"))
@@ -79,11 +79,11 @@ class Checks(unittest.TestCase):
         self.check(tidy.check_symlink("x", "/elsewhere"), "path of one machine")
         self.check(tidy.check_symlink("x", "../elsewhere"))
 
-    def test_openings(self):
+    def test_rust_files_start_with_a_module_comment(self):
         self.check(tidy.check_opening("x.rs", "use std;\n"), "opens with")
         self.check(tidy.check_opening("x.rs", "//! What it is for.\n"))
 
-    def test_what_must_be_absent(self):
+    def test_forbidden_apis_are_reported(self):
         core = "raft-core/src/step.rs"
         self.check(tidy.check_absent(core, "use std::time::Instant;"), "no clock")
         self.check(tidy.check_absent(core, "let m: HashMap<u8, u8>;"), "hash map")
@@ -166,7 +166,7 @@ class Checks(unittest.TestCase):
         self.check(tidy.check_service_files(readme, texts), "no file main.py")
         self.check(tidy.check_service_files("", {}), "no table")
 
-    def test_one_page_for_three_services(self):
+    def test_the_services_serve_the_same_page(self):
         texts = {f"kv-{language}/page.html": "<p>" for language in ("c", "go", "python")}
         self.check(tidy.check_service_pages(texts))
         self.check(tidy.check_service_pages({**texts, "kv-go/page.html": "<i>"}), "kv-go/page.html")
@@ -176,7 +176,7 @@ class Checks(unittest.TestCase):
         files = ["tests/host/a/run", "tests/host/b/run"]
         self.check(tidy.check_parts("`host/a`", ["tests/host/a"], files), "tests/host/b/run")
 
-    def test_every_folder_is_on_the_map(self):
+    def test_every_folder_is_listed_in_the_architecture(self):
         self.check(tidy.check_architecture("tools/", ["tools/x", "new/x", ".ci/run"]), "new/")
 
 

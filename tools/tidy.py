@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Holds the repository to what no compiler checks: the shape of files, and prose against code.
+"""Checks what no compiler checks: the formatting of files, and that the documents match the code.
 
-What a test can compare is not kept in step by hand. Each check is a function that yields problems;
-`tools/test_tidy.py` shows that each of them can fail. Standard library only, about a second.
+Each check is a function that yields problems. `tools/test_tidy.py` shows that each check can fail.
+The script uses only the standard library, and takes about a second.
 """
 
 import re
@@ -23,36 +23,37 @@ GENERATED = {"include/raftcore.h", "include/raftcore_host.h",
              "raft-ffi/tests/c/first_release/raftcore.h"}
 CODE = {".rs", ".c", ".h", ".hpp", ".py", ".go", ".sh"}
 PROSE = {".md"}
-# Files whose content is not ours to shape.
+# Generated or third-party files, whose formatting is not checked.
 FOREIGN = {"Cargo.lock", "LICENSE"}
 FOREIGN_SUFFIXES = {".sum", ".png", ".ico", ".xz"}
 
-# Written apart, so that this file does not find itself.
+# The markers are split into two strings, so that this file does not match itself.
 UNFINISHED = re.compile(
     r"\b(?:" + "|".join(["TO" "DO", "FIX" "ME", "XX" "X", "HA" "CK"]) + r")\b"
     r"|\b(?:to" r"do|unimple" r"mented)!")
 MACHINE_PATH = re.compile(r"(?<![\w.])/(?:work|root|farm|home)/")
 
-# What must not occur where: the invariants of ARCHITECTURE.md. Tests may do more.
+# APIs that are forbidden in a folder, by the rules in ARCHITECTURE.md. Tests are exempt.
 ABSENT = [
     ("raft-core/src/", r"\bstd::(?:time|thread|net|fs|io|process|env|sync::Mutex)\b",
-     "the core knows no clock, thread, network or disk"),
+     "the core has no clock, thread, network or disk"),
     ("raft-core/src/", r"\bHashMap\b|\bHashSet\b", "no hash map: its order is random"),
     ("raft-core/src/", r"\be?print(?:ln)?!|\bdbg!", "the core prints nothing"),
-    ("raft-core/src/", r"\braftcore_ffi\b|\braft_sim\b|\blibc::", "the core knows nobody"),
-    ("raft-core/", r"\bunsafe\s*(?:\{|fn|impl)", "unsafe lives in raft-ffi and raft-blocks"),
-    ("raft-sim/", r"\bunsafe\s*(?:\{|fn|impl)", "unsafe lives in raft-ffi and raft-blocks"),
-    ("raft-blocks/src/", r"\braftcore::", "the blocks know nobody"),
+    ("raft-core/src/", r"\braftcore_ffi\b|\braft_sim\b|\blibc::", "no upward imports"),
+    ("raft-core/", r"\bunsafe\s*(?:\{|fn|impl)", "this crate must not have unsafe code"),
+    ("raft-sim/", r"\bunsafe\s*(?:\{|fn|impl)", "this crate must not have unsafe code"),
+    ("raft-blocks/src/", r"\braftcore::", "raft-blocks must not depend on the core"),
     ("raft-ffi/src/", r"(?<!e)\bprintln!|\beprintln!|\bdbg!", "the library prints nothing"),
 ]
 
-# Where prose may mean a path from, besides the root and its own folder.
+# The folders that a path in a document may be relative to, besides the root and the document's
+# folder.
 PATH_BASES = ["raft-core/src", "raft-core/examples", "raft-ffi/src", "raft-sim/src", "include"]
 PATH_SUFFIXES = ("rs", "c", "h", "hpp", "py", "go", "md", "toml", "proto", "txt")
-# Prose about another project's code: its names are not looked up here.
+# Pages about other projects, whose identifiers are not in our sources.
 OTHERS_NAMES = {"docs/src/coming-from-etcd-raft.md", "docs/src/coming-from-c-rafts.md",
                 "docs/src/coming-from-hashicorp-dragonboat.md"}
-# Names in backticks that are nobody's identifier here.
+# Words in backticks that are not identifiers.
 WORDS = {"situation_outcome"}
 # Reference pages: the page, the source, and the names in the source that the page must list.
 REFERENCES = [
@@ -68,7 +69,7 @@ def read(path):
 
 
 def repository_files():
-    """Every path that is or could be committed."""
+    """Every tracked file, and every untracked file that git does not ignore."""
     listing = subprocess.run(
         ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"],
         cwd=ROOT, capture_output=True, check=False)
@@ -106,7 +107,7 @@ def check_columns(name, text):
     lines = without_code(text) if suffix in PROSE else text.splitlines()
     for number, line in enumerate(lines, 1):
         width = len(line.expandtabs(4))
-        # Nobody can wrap a row of a table, nor an address.
+        # Table rows and URLs cannot be wrapped.
         is_free = re.match(r"(?://[/!] ?)?\|", line) or suffix in PROSE and "://" in line
         if width > COLUMNS and not is_free:
             yield f"{name}:{number}: {width} columns, {COLUMNS} is the limit"
@@ -116,17 +117,17 @@ def check_length(name, text):
     limit = LINES_OF.get(name, LINES if Path(name).suffix in CODE else None)
     count = text.count("\n")
     if limit and count > limit and name not in GENERATED:
-        yield f"{name}: {count} lines, {limit} is the limit: is it still one idea?"
+        yield f"{name}: {count} lines, {limit} is the limit: split the file"
 
 
 def check_whitespace(name, text):
     if text and not text.endswith("\n"):
-        yield f"{name}: the last line has no end"
+        yield f"{name}: no newline at the end of the file"
     for number, line in enumerate(text.split("\n"), 1):
         if line.endswith("\r"):
             yield f"{name}:{number}: a carriage return"
         elif line.rstrip() != line and not name.endswith(".txt"):
-            yield f"{name}:{number}: white space at the end"
+            yield f"{name}:{number}: trailing white space"
 
 
 def check_unfinished(name, text):
@@ -164,7 +165,8 @@ def check_absent(name, text):
 # ---- prose against code
 
 def is_checked_prose(name):
-    """The pages that newcomers follow: at the top level, in the guide, and the crate's own."""
+    """Whether the names in this page are checked: top-level pages, the guide, and raft-core's
+    README."""
     return name.endswith(".md") and (
         "/" not in name or name.startswith("docs/") or name == "raft-core/README.md")
 
@@ -190,7 +192,7 @@ def anchors(text):
 
 
 def check_names(name, text, known):
-    """Names in backticks exist: paths, make targets, identifiers. `known` is what there is."""
+    """Checks that the paths, make targets and identifiers in backticks exist."""
     if not is_checked_prose(name):
         return
     for number, line in enumerate(without_code(text), 1):
@@ -231,7 +233,7 @@ def is_path(quoted):
 
 
 class Known:
-    """What names in prose may mean."""
+    """The identifiers and make targets that exist in the repository."""
 
     def __init__(self, files):
         headers = ("include/raftcore.h", "include/raftcore_host.h")
@@ -246,7 +248,7 @@ class Known:
 
 
 def check_book(files):
-    """The guide: every page is listed, and its code is that of the tested files."""
+    """Checks that every page of the guide is listed, and that its code matches the tested files."""
     summary = read("docs/src/SUMMARY.md")
     listed = set(re.findall(r"\]\(([^)]+\.md)\)", summary))
     pages = {name.removeprefix("docs/src/") for name in files
@@ -259,7 +261,7 @@ def check_book(files):
 
 
 def check_snippets(name, text):
-    """Code in the guide comes from a file that the tests compile, and is today's."""
+    """Checks that each code block is a current copy of a file that the tests compile."""
     languages = r"(?:rust|c|cpp|go|python)\b"
     for block in re.finditer(rf"^```{languages}[^\n]*$", text, re.MULTILINE):
         number = text[:block.start()].count("\n") + 1
@@ -291,7 +293,7 @@ def check_versions(changelog, manifest, header):
 
 
 def check_rust_version(name, text, manifest):
-    """Where prose says which Rust is needed, it says what the manifest says."""
+    """Checks that a document names the same minimum Rust version as the manifest."""
     needed = re.search(r'^rust-version = "(.*)"', manifest, re.MULTILINE)[1]
     for number, line in enumerate(text.splitlines(), 1):
         for found in re.findall(r"\bRust (?:is )?(\d+\.\d+)", line):
@@ -305,11 +307,11 @@ def check_license(text):
 
 
 def check_architecture(architecture, files):
-    """Every folder of the top level is on the map."""
+    """Checks that ARCHITECTURE.md lists every top-level folder."""
     folders = {name.split("/")[0] for name in files if "/" in name}
     for folder in sorted(folder for folder in folders if not folder.startswith(".")):
         if f"{folder}/" not in architecture:
-            yield f"ARCHITECTURE.md: {folder}/ is not on the map"
+            yield f"ARCHITECTURE.md: {folder}/ is not listed"
 
 
 def check_service_files(readme, texts):
@@ -344,7 +346,7 @@ def check_service_pages(texts):
 
 
 def opens_with(text, sentence):
-    """Whether a sentence stands in the first comment, but for line ends and comment marks."""
+    """Whether the first comment contains the sentence, ignoring line breaks and comment markers."""
     comment = re.sub(r'(?m)^(?:/\*| \*|//|""")|\*/', " ", text[:1000])
     return " ".join(sentence.split()) in " ".join(comment.split())
 

@@ -1,5 +1,5 @@
-/* What the contenders in C share. With -DCOUNT every allocation of the process is counted, those
- * of the library included: glibc lets a program have its own malloc on top of __libc_malloc. */
+/* Helpers for the contenders in C. With -DCOUNT, a malloc on top of glibc's __libc_malloc counts
+ * every allocation of the process, including the library's. */
 #define _GNU_SOURCE
 #include "bench.h"
 

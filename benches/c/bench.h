@@ -1,4 +1,4 @@
-/* What the contenders in C share: arguments, clocks, memory, and how figures are printed. */
+/* Helpers for the contenders in C: arguments, clocks, memory and the output of figures. */
 #ifndef BENCH_H
 #define BENCH_H
 
@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Fails the run. */
+/* Ends the benchmark with an error if the condition is false. */
 #define CHECK(condition)                                                                     \
     do {                                                                                     \
         if (!(condition)) {                                                                  \
@@ -22,7 +22,7 @@ void bench_args(int argc, char **argv);
 uint64_t bench_number(const char *name, uint64_t otherwise);
 int bench_is(const char *name, const char *value);
 
-/* What a member applied. */
+/* A summary of the entries that a member has applied. */
 struct applied {
     uint64_t count;
     uint64_t sum;
@@ -37,7 +37,7 @@ static inline void bench_apply(struct applied *applied, uint64_t index, const vo
 }
 void bench_check(const struct applied *members, size_t stride, unsigned count, uint64_t entries);
 
-/* A stretch of work. */
+/* The counters at the start of a measurement. */
 struct meter {
     uint64_t cpu_ns;
     uint64_t wall_ns;
@@ -47,13 +47,14 @@ struct meter {
 struct meter bench_start(void);
 struct meter bench_stop(const struct meter *started);
 void bench_add(struct meter *sum, const struct meter *more);
-/* Prints times per unit, or in the counting build allocations. */
+/* Prints the time per unit of work. A build with -DCOUNT prints allocations instead. */
 void bench_report(const char *unit, const struct meter *taken, uint64_t units);
 void bench_figure(const char *name, double value);
 uint64_t bench_resident_bytes(void);
-/* What is freed goes back to the allocator, not to the system, as in the contenders in Rust. */
+/* Keeps freed memory in the allocator, as the contenders in Rust do, so that it is not returned to
+ * the kernel. */
 void bench_keep_freed_memory(void);
-/* Whether this is the counting build, which is never the one that is timed. */
+/* Whether this build counts allocations. Such a build is never timed. */
 int bench_counts(void);
 
 #endif

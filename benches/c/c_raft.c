@@ -1,18 +1,18 @@
 /* The C raft of canonical and cowsql (Debian's libraft-dev) in the benchmarks.
  *
- * It has no Ready: it calls an io table, and is told when that is done. Here sends and appends are
- * done at once and reported from the driver loop. Its own log cache is the memory storage, so
- * append stores nothing. Messages own their entries, so send copies them into one batch. Followers
- * hear of a commit with the next append, half the messages of the others: flush=1 makes the leader
- * send a heartbeat after each batch, so that every batch is applied everywhere, as with the
- * others. */
+ * This library has no Ready: it calls an I/O interface, which reports completions by callback. Here
+ * sends and appends complete at once, and the driver loop reports them. The library's log cache
+ * serves as memory storage, so append stores nothing. Messages own their entries, so send copies
+ * them into one batch. Followers learn the commit index with the next append, which halves the
+ * number of messages. With flush=1 the leader sends a heartbeat after each batch, so that all
+ * members apply every batch, as with the other contenders. */
 #include "bench.h"
 
 #include <raft.h>
 
 enum { VOTERS_MAX = 9, HEARTBEAT_MS = 100, ELECTION_MS = 1000 };
 
-/* A request whose callback is to be called; it is kept in the request. */
+/* A completed request whose callback is pending. This struct is stored inside the request. */
 struct done {
     enum { SENT, APPENDED, PUT } what;
     void *req;
@@ -34,7 +34,7 @@ struct group {
     struct member members[VOTERS_MAX];
 };
 
-/* One queue of messages and one of calls back for each member; all groups share them. */
+/* Each member has one queue of messages and one of callbacks. All groups share the queues. */
 struct queue {
     char *items;
     size_t size, head, count, capacity;
@@ -222,7 +222,7 @@ static int io_random(struct raft_io *io, int min, int max) {
     return min;
 }
 
-/* It does not say the index: here the number of the command stands for it. */
+/* The library does not pass the entry's index, so the command's sequence number is used instead. */
 static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void **result) {
     struct member *m = fsm->data;
     bench_apply(&m->applied, m->applied.index + 1, buf->base, buf->len);
@@ -318,7 +318,7 @@ static void elect(struct group *group) {
     CHECK(raft_state(&group->members[0].raft) == RAFT_LEADER);
 }
 
-/* A heartbeat now, so that the followers hear what is committed. */
+/* Sends a heartbeat now, so that the followers learn the commit index. */
 static void flush(struct group *group) {
     tick(&group->members[0], heartbeat_ms);
     drive(group);
@@ -415,6 +415,6 @@ int main(int argc, char **argv) {
     else if (strcmp(argv[1], "idle") == 0)
         run_idle();
     else
-        CHECK(!"a workload that it has");
+        CHECK(!"a supported workload");
     return 0;
 }

@@ -3,8 +3,8 @@
  *     host-calls FOLDER PORT write|read GROUPS FLIGHT CALLS
  *
  * Three hosts run in lockstep, with a counter as state machine. Host N listens at PORT + N. FLIGHT
- * calls are under way on the leaders. The callback of each starts the next one, in the next group.
- * A write has 16 bytes. */
+ * calls are in flight on the leaders. The callback of each call starts the next one, in the next
+ * group. A write has 16 bytes. */
 #define _GNU_SOURCE
 #include <pthread.h>
 #include <raftcore_host.h>
@@ -17,7 +17,8 @@
 #include "lockstep.h"
 
 enum { HOSTS = 3, MAX_GROUPS = 1000 };
-/* How long the hosts' other threads get before the clock moves, in real milliseconds. */
+/* How long to wait for the hosts' other threads before the virtual clock advances, in real
+ * milliseconds. */
 enum { PATIENCE_AT_START = 2, PATIENCE_UNDER_LOAD = 1000 };
 
 static char **arguments;
@@ -95,7 +96,8 @@ static void *open_hosts(void *unused) {
     return unused;
 }
 
-/* Whether all members of the group rest: then its founding is over. Notes its leader. */
+/* Whether all members of the group are at rest, which means that it is founded. Records its
+ * leader. */
 static bool is_founded(size_t group) {
     bool rests = true;
     for (int at = 0; at < HOSTS && rests; at++) {
@@ -131,7 +133,7 @@ static void on_answer(void *unused, const raftcore_answer *answer) {
     if (to_start > 0) start_call();
 }
 
-/* Returns when all calls are answered, and no host has work left. */
+/* Returns when all calls have completed and no host has work left. */
 static void run_calls(size_t flight, size_t calls) {
     to_start = to_answer = calls;
     while (flight-- > 0) start_call();

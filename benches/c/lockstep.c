@@ -14,8 +14,8 @@
 
 enum { MAX_ENGINES = 3 };
 
-/* The virtual clocks start in the real ones' distant future. The host gives the kernel absolute
- * times, so no timed wait of a thread expires: a slow task is never taken over. */
+/* The virtual clocks start far ahead of the real ones. The host passes absolute times to the
+ * kernel, so no timed wait expires, and no second thread takes over from a slow task. */
 static _Atomic int64_t now_ms = INT64_C(4000000000000);
 
 static struct engine {
@@ -33,7 +33,7 @@ int clock_gettime(clockid_t clock, struct timespec *time) {
     return 0;
 }
 
-/* Switches the count of this thread off or on. */
+/* Switches instruction counting for this thread off or on. */
 static void toggle(bool counts) {
     if (counts) CALLGRIND_TOGGLE_COLLECT;
 }

@@ -6,19 +6,23 @@
 
 #include <stdbool.h>
 
-/* How many hosts take part. A host joins when its engine has started; open the next one then. */
+/* The number of hosts in lockstep. A host is counted once its engine has started; wait for that
+ * before opening the next host. */
 int lockstep_engines(void);
 
-/* Gives one turn to each host that has input or a due timer. Returns whether there was any. */
+/* Runs one loop iteration of each host that has input or a due timer. Returns whether any host
+ * ran. */
 bool lockstep_round(void);
 
-/* Waits for input from a host's other threads, for so much real time. Returns whether some came. */
+/* Waits up to this much real time for input from a host's other threads. Returns whether input
+ * arrived. */
 bool lockstep_await_input(int milliseconds);
 
-/* Sets the clock to the next timer of a host. Nothing else moves it. */
+/* Advances the virtual clock to the earliest timer of any host. Nothing else advances the clock. */
 void lockstep_advance(void);
 
-/* Callgrind counts from the first call to the second: all threads, without the turn-taking. */
+/* Callgrind counts the instructions of all threads between these two calls, except those of the
+ * lockstep scheduler. */
 void lockstep_start_counting(void);
 void lockstep_stop_counting(void);
 

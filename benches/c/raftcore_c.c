@@ -1,6 +1,5 @@
-/* raftcore through its C API in the benchmarks. The members live in one process, so the library
- * hands messages to their receivers at once, which costs what an inbox would, without the copy;
- * encoded ones go through raftcore_node_step. */
+/* The benchmark of raftcore's C API. All members are in one process, so the library passes messages
+ * directly to their receivers, without a copy. Encoded messages go through raftcore_node_step. */
 #include "bench.h"
 
 #include <raftcore.h>
@@ -60,7 +59,7 @@ static uint64_t messages_sent(const struct group *group) {
     return sum;
 }
 
-/* What goes to the others over the wire. */
+/* Delivers messages in encoded form, as a network would. */
 static void send(struct group *group, const raftcore_messages *messages) {
     for (size_t i = 0; i < messages->count; i++) {
         const raftcore_message *m = raftcore_message_at(messages, i);
@@ -69,7 +68,7 @@ static void send(struct group *group, const raftcore_messages *messages) {
     }
 }
 
-/* One call gives back the Ready of the last time, takes the next, and hands over its messages. */
+/* A single call advances the previous Ready, takes the next one and delivers its messages. */
 static int handle_ready(struct group *group, struct member *m) {
     CHECK(raftcore_node_next_among(m->node, m->ready, group->nodes, encodes ? 0 : voters,
                                    &m->ready, NULL) == RAFTCORE_OK);
@@ -108,7 +107,7 @@ static void tick(struct member *m) {
     CHECK(raftcore_node_has_ready(m->node) == 0);
 }
 
-/* A proposal is copied, so the buffer is filled again for the next. */
+/* The library copies a proposal, so the buffer can be reused. */
 static void propose(struct group *group, uint64_t first, uint64_t count, size_t len, int in_one) {
     static raftcore_slice batch[4096];
     static unsigned char *buffer;
@@ -226,6 +225,6 @@ int main(int argc, char **argv) {
     else if (strcmp(argv[1], "idle") == 0)
         run_idle();
     else
-        CHECK(!"a workload that it has");
+        CHECK(!"a supported workload");
     return 0;
 }

@@ -64,7 +64,7 @@ def build_example(tree: Path, example: str, name: str) -> None:
     """All trees share one target folder, so the program is copied to a name of its own."""
     target = ROOT / "target"
     options = ["--release", "--locked", "--quiet", "--workspace", "--target-dir", target]
-    # That example would add features to the host. For a tree without it, cargo only warns.
+    # store-axum would enable optional features of the host. If a tree lacks it, cargo only warns.
     options += ["--exclude", "store-axum"]
     call("cargo", "build", *options, "--example", example, cwd=tree)
     shutil.copy(target / "release" / "examples" / example, BUILT / name)
@@ -74,7 +74,7 @@ def build_for_go() -> None:
     prefix = BUILT / "prefix"
     call("make", "--silent", "lib")
     call("env", f"PREFIX={prefix}", "tools/install")
-    # The library may be new, which Go does not notice.
+    # Force a relink: Go does not notice that the C library has changed.
     (BUILT / "raftcore-go").unlink(missing_ok=True)
     call(
         "env",

@@ -1,10 +1,10 @@
-// The floor: what every replicated log must do and nothing more, to compare Raft libraries with.
-// No elections: member 1 leads, needs both others to start, and one of them to go on.
+// The lower bound for a replicated log, as a baseline for Raft libraries. There are no elections:
+// member 1 leads. It needs both followers to start, and one follower to continue.
 //
-// The log is a stream of bytes. Its last 64 MiB lie in `ring` and, at the same place, in the file:
-// what is sent is what is stored, and a follower acknowledges a position. One thread does all of
-// the leader's work, and its own sync runs while the followers' do: a thread for the disk, or
-// io_uring, cost more wake-ups than they saved.
+// The log is a stream of bytes. Its last 64 MiB are in `ring`, and at the same offsets in the file.
+// The leader sends the stored bytes, and a follower acknowledges an offset. One thread does all of
+// the leader's work, and syncs in parallel with the followers: a disk thread or io_uring cost more
+// wake-ups than they saved.
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -54,7 +54,7 @@ static uint64_t clock_us(void)
     return t.tv_sec * 1000000ull + t.tv_nsec / 1000;
 }
 
-// as much of [from, to) as lies in one piece
+// the length of the contiguous part of [from, to) in the ring
 static size_t part(uint64_t from, uint64_t to)
 {
     return to - from < RING - from % RING ? to - from : RING - from % RING;
@@ -412,7 +412,8 @@ int main(int c, char **v)
     if (chdir(v[2]) || (file = open("log", O_RDWR | O_CREAT | O_DIRECT, 0644)) < 0 ||
         fstat(file, &st))
         die(v[2]);
-    // written, not only allocated, so that no later sync has to record a size or an extent
+    // write the file instead of only allocating it, so that no later sync has to update its size or
+    // extents
     if (st.st_size < RING && (pwrite(file, ring, RING, 0) != RING || fsync(file)))
         die("preallocate");
     if (id == 1)

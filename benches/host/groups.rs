@@ -1,7 +1,7 @@
 //! A host with many groups, for `benches/host/groups`: `groups ID FOLDER PORT`, three times. Host N
 //! listens at PORT + N.
 //!
-//! It takes orders from standard input, and its answers are those of `examples/host/load.rs`:
+//! It reads commands from standard input, and responds as `examples/host/load.rs` does:
 //!
 //! | order | what it does |
 //! |---|---|
@@ -27,7 +27,7 @@ use raftcore_host::{
     Answer, ApplyError, At, Callback, Group, Host, NewGroup, Options, StateMachine,
 };
 
-/// A command or query of this form takes as many seconds as follow it.
+/// The prefix of a command or query that sleeps for the number of seconds after it.
 const SLOW: &str = "sleep ";
 /// The pause between the writes of `beside`.
 const PACE: Duration = Duration::from_millis(2);
@@ -59,7 +59,8 @@ impl StateMachine for Counter {
     }
 }
 
-/// What the callers of a measurement share. They only read it, so they do not wait for each other.
+/// The settings that the callers of a measurement share. They are read-only, so callers do not
+/// contend.
 struct Load {
     groups: Vec<Group>,
     /// The length of a command; `None` for reads.
@@ -72,7 +73,7 @@ struct Load {
 
 type Outcome = Result<Vec<Duration>, raftcore_host::Error>;
 
-/// Starts each call from the callback of the last one, in the next group.
+/// Starts each call from the callback of the previous call, in the next group.
 struct Caller {
     load: Arc<Load>,
     position: usize,
@@ -102,7 +103,7 @@ impl Caller {
     }
 }
 
-/// Keeps so many calls in flight, and measures them for a time after a warm-up of half of it.
+/// Keeps `flight` calls in flight, and measures them after a warm-up of half the measured time.
 fn measure(groups: Vec<Group>, flight: usize, bytes: Option<usize>, time: Duration) {
     let (done, outcomes) = channel();
     let load =
@@ -185,11 +186,11 @@ fn wait_for_leaders(groups: &[Group], dead: u64) {
     }
 }
 
-/// Returns how many groups are awake: none, unless the time is over.
+/// Waits until all groups are at rest. Returns how many are still awake when `limit` has passed.
 fn wait_for_rest(groups: &[Group], limit: Duration) -> usize {
     let (began, is_awake) = (Instant::now(), |group: &&Group| !group.status().is_resting);
     loop {
-        // One group at a time: a pass over very many would take the CPU that they need.
+        // Poll one group at a time: polling very many groups would take CPU time away from them.
         for group in groups {
             while is_awake(&group) && began.elapsed() < limit {
                 sleep(Duration::from_millis(10));

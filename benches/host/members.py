@@ -1,4 +1,4 @@
-"""Three processes of a contender, which take orders from standard input, and how they are timed."""
+"""Starts and times three processes of a contender, which read commands from standard input."""
 
 import contextlib
 import ctypes
@@ -18,11 +18,11 @@ from tables import Figures
 GOMAXPROCS = os.environ.get("GOMAXPROCS") or str(len(os.sched_getaffinity(0)))
 
 Turn = Callable[[float], Figures]
-"""Measures a contender for so many seconds."""
+"""A function that measures a contender for a given number of seconds."""
 
 
 class MemberError(Exception):
-    """A member has ended, or has not answered in time."""
+    """A member has exited, or has not responded in time."""
 
 
 def kernel_workers() -> dict[str, float]:
@@ -36,7 +36,8 @@ def kernel_workers() -> dict[str, float]:
 
 
 class Member:
-    """A process that takes orders from standard input. Its answers are lines of JSON after an @."""
+    """A process that reads commands from standard input. Each response is a line of JSON after an
+    @."""
 
     def __init__(self, name: str, number: int, folder: Path, port: int | None) -> None:
         self.number, self.folder, self.log = number, folder, folder.with_suffix(".txt")
@@ -100,7 +101,7 @@ class Cluster:
         self.stop()
 
     def ask(self, order: str) -> list[Any]:
-        """Gives all members the same order at once."""
+        """Sends the same command to all members at once."""
         for member in self.members:
             member.tell(order)
         return [member.hear() for member in self.members]
@@ -115,11 +116,11 @@ class Cluster:
             raise MemberError(f"{error}: see {self.members[0].log.name}") from None
 
     def turn(self, order: str) -> Turn:
-        """The leader carries out the order."""
+        """Returns a measurement in which the leader executes this command."""
         return lambda seconds: self.measure({self.leader(): f"{order} {seconds}"})
 
     def measure(self, orders: Mapping[Member, str]) -> Figures:
-        """Each of these members says when it begins, when it ends, and what it has found."""
+        """Each of these members reports its start, its end and its results."""
         for member, order in orders.items():
             member.tell(order)
         for member in orders:
@@ -141,26 +142,26 @@ class Cluster:
             "seconds": statistics.mean(one["secs"] for one in found),
             "cpu": cpu,
             "workers": workers,
-            # Of several members, the slowest counts.
+            # With several members, report the latencies of the slowest.
             **{key: max(one.get(key, 0) for one in found) for key in ("p50", "p99")},
         }
 
 
 def turns_of(order: str) -> int:
-    """How many turns a round has. For one writer, the speed of a shared machine drifts within
-    seconds by more than contenders differ."""
+    """The number of alternating measurements in a round. With one writer, a shared machine's speed
+    drifts within seconds by more than the contenders differ."""
     return 10 if order.startswith("write 1 ") else 1
 
 
 def take_turns(
     contenders: Mapping[str, Turn], rounds: int, seconds: float, turns: int = 1
 ) -> dict[str, list[Figures]]:
-    """The figures of each round, in which each contender is measured for so many seconds."""
+    """Returns the figures of each round. A round measures each contender for the given seconds."""
     results: dict[str, list[Figures]] = {name: [] for name in contenders}
     order = list(contenders)
     for _ in range(rounds):
         found = [{name: contenders[name](seconds / turns) for name in order} for _ in range(turns)]
-        # A turn can leave work for the disk, so no contender always follows the same one.
+        # A measurement can leave disk writes pending, so vary which contender comes next.
         order.reverse()
         for name in contenders:
             results[name].append(add_up([one[name] for one in found]))
@@ -168,7 +169,8 @@ def take_turns(
 
 
 def add_up(turns: list[Figures]) -> Figures:
-    """Calls a second, microseconds of CPU time a call, and latencies in milliseconds."""
+    """Returns calls per second, microseconds of CPU time per call, and latencies in
+    milliseconds."""
     total = {key: sum(turn[key] for turn in turns) for key in turns[0]}
     calls = max(total["calls"], 1)
     return {

@@ -16,8 +16,8 @@ ROWS = ["start", "rest", "writer", "spread", "slow", "kill", "local", "large"]
 FLIGHT = 256
 WRITER = "write 1 16"
 REST_LIMIT_SECONDS = 60
-# The pause before a measurement at rest. raftcore's begins when all groups say that they rest.
-# dragonboat does not say so: it quiesces a group after 20 election timeouts.
+# The pause before an idle measurement. For raftcore it begins when all groups report that they are
+# at rest. dragonboat does not report that: it quiesces a group after 20 election timeouts.
 SETTLE_SECONDS = {OURS: 3, DRAGONBOAT: 22}
 
 
@@ -38,7 +38,8 @@ class Groups(Cluster):
         return {"opened": opened, "led": time.monotonic() - self.began, "start cpu": self.cpu()}
 
     def settle(self) -> Figures:
-        """Waits until the groups rest. The rule ignores CPU time, so it cannot hide any."""
+        """Waits until the groups are at rest. The condition ignores CPU time, so it cannot bias the
+        CPU figure."""
         began, found = time.monotonic(), {}
         if self.name == OURS:
             awake = max(self.ask(f"rest {REST_LIMIT_SECONDS}"))
@@ -84,7 +85,7 @@ class Groups(Cluster):
 
 
 class Run:
-    """Measures the selected rows. `many` is the middle one of three numbers of groups."""
+    """Measures the selected rows. They use `many` groups, a tenth of that, or ten times that."""
 
     def __init__(
         self, rows: Collection[str], folder: Path, many: int, rounds: int, seconds: float
@@ -120,7 +121,8 @@ class Run:
 
     @contextlib.contextmanager
     def groups(self, name: str, count: int) -> Iterator[Groups]:
-        """A cluster whose groups have leaders. If it has several, its start and rest are noted."""
+        """Starts a cluster and waits for leaders. With several groups, records the time to start
+        and to come to rest."""
         with Groups(name, self.folder, next(self.ports), count) as cluster:
             start = cluster.start()
             if count > 1:
@@ -130,7 +132,8 @@ class Run:
             yield cluster
 
     def compare(self, section: str, figure: str, both: Mapping[str, Turn], turns: int = 1) -> None:
-        """Of the second cluster, a lone group, only the ratio is kept: `run` measures one group."""
+        """Compares with a second cluster that has one group, and keeps only the ratio: `run`
+        reports the figures of one group."""
         found = take_turns(both, self.rounds, self.seconds, turns)
         (label, many), (_, lone) = found.items()
         for own, other, ratio in zip(many, lone, ratios(figure, many, lone), strict=True):
@@ -178,12 +181,12 @@ class Run:
             cluster.settle()
             leader = cluster.leader()
             follower = next(member for member in cluster.members if member is not leader)
-            # The linearizable reads show that packets are counted.
+            # The linearizable reads send packets, which proves that the packet count works.
             for order, label in (("read", "linearizable"), ("local", "local")):
                 packets, syncs = cluster.packets(), sum(cluster.ask("syncs"))
                 turn = cluster.measure({follower: f"{order} 1 {self.seconds}"})
                 figures = add_up([turn])
-                # The warm-up makes half as many reads again.
+                # The warm-up adds 50 % to the number of reads.
                 reads = max(1.5 * turn["calls"], 1)
                 figures["packets"] = 1000 * (cluster.packets() - packets) / reads
                 figures["syncs"] = sum(cluster.ask("syncs")) - syncs
@@ -198,7 +201,8 @@ class Run:
                 self.results.add("writer", cluster.label, found[""])
             if "slow" in self.rows:
                 self.slow(cluster, ["apply", "read"])
-            # The writes also wake its groups for the kill. Each takes hundreds of milliseconds.
+            # The writes also wake the groups before the kill. Each write takes hundreds of
+            # milliseconds.
             if {"spread", "kill"} & self.rows:
                 found = take_turns({"": cluster.spread}, rounds=3, seconds=2)
                 self.results.add("spread", cluster.label, found[""])

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Shows how the host's benchmarks add up their figures, and that a failed call is not lost."""
+"""Tests how the host's benchmarks aggregate their figures, and that they report failed calls."""
 
 import unittest
 from pathlib import Path
@@ -25,14 +25,14 @@ def turn_with(**figures: float) -> Turn:
 
 
 class Figures(unittest.TestCase):
-    """No process is started."""
+    """These tests start no process."""
 
-    def test_turns_add_up_and_ratios_go_round_by_round(self) -> None:
+    def test_measurements_are_summed_and_ratios_are_per_round(self) -> None:
         found = add_up([TURN] * 2)
         self.assertEqual((found["rate"], found["cpu"], found["p50"]), (200, 10, 0.5))
         self.assertEqual(ratios("rate", [found, {"rate": 3}], [{"rate": 100}, {"rate": 1}]), [2, 3])
 
-    def test_one_failed_call_of_ours_saves_nothing(self) -> None:
+    def test_results_are_not_saved_after_a_failed_raftcore_call(self) -> None:
         results = Results({})
         results.add("reads", "raftcore-go", [{"fails": 0}, {"fails": 0}, {"fails": 1}])
         with TemporaryDirectory() as folder:
@@ -46,7 +46,7 @@ class Figures(unittest.TestCase):
         results.finish(None)
         self.assertIn("| dragonboat | 4 |", table(results.tables["reads"]))
 
-    def test_a_lone_group_leaves_its_ratio_and_its_failed_calls(self) -> None:
+    def test_the_single_group_baseline_keeps_only_its_ratio_and_failed_calls(self) -> None:
         run = Run([], Path(), many=20, rounds=3, seconds=1)
         run.compare("spread", "rate", {"many": turn_with(), "lone": turn_with(calls=400, fails=1)})
         [(label, rounds)] = run.results.tables["spread"].items()

@@ -1,8 +1,8 @@
 """Measures a group of three hosts: `host_load.py ID FOLDER`, three times.
 
-As `examples/host/load.rs`, it takes orders from standard input: `leader`,
-`write FLIGHT BYTES SECONDS`, `read FLIGHT SECONDS` and `quit`. So many tasks of one event loop call
-the group; a single one calls it without a loop.
+Like `examples/host/load.rs`, it reads commands from standard input: `leader`,
+`write FLIGHT BYTES SECONDS`, `read FLIGHT SECONDS` and `quit`. FLIGHT tasks of one event loop call
+the group. A single caller uses the blocking API.
 """
 
 import asyncio
@@ -45,7 +45,7 @@ class Clock:
         self.is_counting = False
 
     def count(self, start):
-        """Note a call that began then. Returns whether to go on."""
+        """Record a call that began at `start`. Returns whether to continue."""
         now = time.perf_counter()
         if start >= self.begin and not self.is_counting:
             self.is_counting = True

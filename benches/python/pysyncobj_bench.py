@@ -1,6 +1,6 @@
-"""Contender pysyncobj: three objects of it in one thread, which talk over the loopback.
+"""The benchmark of PySyncObj: three instances in one thread, connected over the loopback.
 
-It has no node without I/O, so its sockets are in its figures. It is given a hundredth of the
+PySyncObj has no I/O-free node, so its figures include socket I/O. It gets a hundredth of the
 entries, at most 2,000.
 """
 
@@ -15,7 +15,7 @@ LIMIT_SECONDS = 120
 
 
 class Log(SyncObj):
-    """Counts and sums what it applies."""
+    """Counts the applied entries and computes their checksum."""
 
     def __init__(self, own, others, conf):
         super().__init__(own, others, conf)
@@ -30,7 +30,7 @@ class Log(SyncObj):
 def main():
     workload, args = arguments()
     if workload != "commit":
-        sys.exit(f"{workload} is not done here")
+        sys.exit(f"{workload} is not supported")
     entries = min(args.get("entries", 200_000) // 100, 2_000)
     batch, payload = args.get("batch", 1), args.get("payload", 128)
     sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(args.get("voters", 3))]
@@ -47,7 +47,7 @@ def main():
             for member in members:
                 member.doTick(0.0)
             if time.monotonic() > end:
-                sys.exit("it takes too long")
+                sys.exit("timed out")
 
     until(lambda: all(member.isReady() for member in members))
     leader = next((m for m in members if m._isLeader()), members[0])

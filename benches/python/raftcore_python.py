@@ -7,7 +7,7 @@ from meter import Meter, arguments, report
 
 
 class Member:
-    """A node, its storage, its messages, and what it applied."""
+    """A node with its storage, its inbox and a summary of its applied entries."""
 
     def __init__(self, i, voters, inflight, max_message):
         self.storage = raftcore.MemoryStorage(voters=voters)
@@ -78,7 +78,7 @@ class Group:
 def main():
     workload, args = arguments()
     if workload != "commit":
-        sys.exit(f"{workload} is not done here")
+        sys.exit(f"{workload} is not supported")
     entries, batch = args.get("entries", 200_000), args.get("batch", 1)
     payload, compact = args.get("payload", 128), args.get("compact", 4096)
     group = Group(

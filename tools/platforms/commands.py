@@ -16,12 +16,12 @@ STOPPED = threading.Event()
 
 
 class Failed(Exception):
-    """Says why, or names the log that does."""
+    """A command has failed. The message gives the reason or names the log."""
 
 
 @contextmanager
 def stopping_at_exit() -> Iterator[None]:
-    """Ends the commands of all threads afterwards: Ctrl-C reaches only the main thread."""
+    """Stops the commands of all threads on exit, because Ctrl-C reaches only the main thread."""
     try:
         yield
     finally:
@@ -75,7 +75,7 @@ def run(command: Sequence[str | Path], log: Path, minutes: float = 10, folder: P
 
 def check(command: Sequence[str | Path], log: Path, minutes: float = 10, folder: Path = ROOT,
           variables: Mapping[str, str] | None = None) -> str:
-    """The same for a command that must succeed. Returns what it printed."""
+    """Runs a command that must succeed, and returns its output."""
     if run(command, log, minutes, folder, variables) != 0:
         raise Failed(log)
     return log.read_text(errors="replace")

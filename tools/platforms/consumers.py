@@ -1,6 +1,6 @@
 """Builds programs as a user does, with an installed library, and runs them where that is possible.
 
-Each method of `Consumers` raises `Failed`, or has passed.
+Each method of `Consumers` raises `Failed` if its check fails.
 """
 
 import os
@@ -38,7 +38,8 @@ def empty_apple_libraries(folder: Path) -> str:
 class Consumers:
     platform: Platform
     scratch: Path
-    """Outside the repository. The library is installed in `prefix` below it."""
+    """Builds programs in a folder outside the repository, with the library installed in its
+    `prefix`."""
     logs: Path
 
     @property
@@ -58,7 +59,7 @@ class Consumers:
                      {**installed, **(variables or {})})
 
     def expect(self, wanted: str, program: Path) -> None:
-        """Runs a program, unless nothing on this machine can."""
+        """Runs a program and checks its output, if this machine can run or emulate it."""
         if not self.platform.runs_programs:
             return
         if self.platform.is_windows:
@@ -103,7 +104,8 @@ class Consumers:
             self.expect(": applied", folder / (f"{name}.exe" if self.platform.is_windows else name))
 
     def go(self, proxy: Path | None = None) -> None:
-        """With the module of this clone and pkg-config, or with the released one of a proxy."""
+        """Builds a Go program with this clone's module and pkg-config, or with the released module
+        from a proxy."""
         folder = self.folder("go")
         shutil.copy(ROOT / "tests/packages/install/consumer/go/main.go", folder)
         system, processor = self.platform.go
@@ -133,7 +135,7 @@ class Consumers:
                   variables={"PATH": str(folder)})
         program = (ROOT / "examples/host/first.py").read_text()
         (folder / "first.py").write_text(with_free_ports(program))
-        # A free-threaded Python warns of a module that needs the global lock.
+        # A free-threaded Python warns about a module that needs the GIL.
         command = self.platform.program(python.path(), "-Werror::RuntimeWarning", "first.py")
         with ExitStack() as members:
             for member in ("3", "2", "1"):  # the last one proposes, and its log has the answer

@@ -23,11 +23,11 @@ class Interpreter:
 
     @property
     def abi(self) -> str:
-        """As the names of wheels have it."""
+        """The ABI tag in the file names of wheels."""
         return "cp" + self.version.replace(".", "") + ("t" if self.is_free_threaded else "")
 
     def pip(self, folder: Path) -> list[str]:
-        """The command that installs packages for it into a folder."""
+        """The pip command that installs packages for this interpreter into a folder."""
         command = [sys.executable, "-m", "pip", "install", "--no-deps", "--target", str(folder)]
         if not self.platform.is_here:
             command += ["--only-binary=:all:", "--python-version", self.version, "--abi", self.abi,
@@ -35,7 +35,7 @@ class Interpreter:
         return command
 
     def path(self) -> Path:
-        """Its program. The first call installs it."""
+        """The path of the interpreter. The first call installs it."""
         platform = self.platform
         if platform.is_here:
             return Path(sys.executable)

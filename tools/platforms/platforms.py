@@ -17,17 +17,17 @@ TARGET = ROOT / os.environ.get("CARGO_TARGET_DIR", "target")
 class Platform:
     name: str
     target: str
-    """As Rust calls it."""
+    """Rust's target triple."""
     tests: tuple[str, ...]
-    """What is tested there: methods of `suites.Tests`."""
+    """The tests for this platform: names of methods of `suites.Tests`."""
     emulator: str = ""
-    """The command that runs its programs on Linux, x86-64."""
+    """The emulator that runs this platform's programs on Linux x86-64."""
     conda: str = ""
-    """What conda-forge calls it, if its Python runs under the emulator."""
+    """conda-forge's name for the platform, if its Python runs under the emulator."""
     wheels: str = ""
-    """What pip calls it, if it gets wheels."""
+    """pip's platform tag, if wheels are built for the platform."""
     is_here: bool = False
-    """This machine is one: nothing is emulated."""
+    """Whether this machine is that platform, so that nothing is emulated."""
 
     @property
     def is_windows(self) -> bool:
@@ -51,7 +51,7 @@ class Platform:
 
     @property
     def system(self) -> str:
-        """As CMake calls it."""
+        """CMake's name for the operating system."""
         return "Windows" if self.is_windows else "Darwin" if self.is_macos else "Linux"
 
     @property
@@ -70,7 +70,7 @@ class Platform:
 
     @property
     def built(self) -> Path:
-        """The folder with what a debug build makes."""
+        """The output folder of a debug build."""
         return TARGET / self.target / "debug"
 
     @property
@@ -87,7 +87,7 @@ class Platform:
         return [str(HERE / "cargo"), self.target, command, "--locked", *arguments]
 
     def compiler(self, language: str) -> list[str]:
-        """`cc` or `c++`."""
+        """The compiler command. `language` is `cc` or `c++`."""
         if not self.is_here:
             return [str(HERE / language), self.target]
         if self.is_windows:  # MinGW's
@@ -95,7 +95,7 @@ class Platform:
         return [language]
 
     def libraries(self) -> list[str]:
-        """What a program needs that is linked with the static library."""
+        """The system libraries that a program must link along with the static library."""
         if self.is_windows:
             return ["-static", "-lpthread", "-lws2_32", "-luserenv", "-lntdll", "-lbcrypt"]
         return ["-lpthread", "-ldl", "-lm"]
@@ -105,11 +105,11 @@ class Platform:
         return words if self.is_here else [str(HERE / "emulate"), self.target, *words]
 
     def path(self, path: Path) -> str:
-        """A path as the programs there name it."""
+        """Converts a path to the form that programs on this platform expect."""
         return f"Z:{path}" if self.is_windows and not self.is_here else str(path)
 
     def missing(self) -> str:
-        """The emulator, if it is not installed."""
+        """The name of the emulator, if it is required and not installed."""
         if self.is_here or not self.emulator or shutil.which(self.emulator):
             return ""
         return f"{self.emulator} is missing"
@@ -125,16 +125,16 @@ PLATFORMS = [
              wheels="musllinux_1_2_x86_64"),
     Platform("musl-arm64", "aarch64-unknown-linux-musl", ("c", "cpp"), "qemu-aarch64",
              wheels="musllinux_1_2_aarch64"),
-    # 32 bits, and big-endian.
+    # A 32-bit platform and a big-endian platform.
     Platform("linux-i386", "i686-unknown-linux-gnu", ("rust", "c")),
     Platform("linux-armv7", "armv7-unknown-linux-gnueabihf", ("c",), "qemu-arm"),
     Platform("linux-s390x", "s390x-unknown-linux-gnu", ("rust", "c"), "qemu-s390x"),
-    # No emulator runs its programs.
+    # No emulator runs macOS programs, so they are only compiled.
     Platform("macos-arm64", "aarch64-apple-darwin", ("install",)),
     Platform("macos-x86-64", "x86_64-apple-darwin", ("check",)),
     Platform("wasm32", "wasm32-unknown-unknown", ("check_core",)),
 ]
-# `make dist` writes packages for these.
+# The platforms for which `make dist` writes packages.
 PACKAGED = ["windows", "linux-arm64", "musl", "musl-arm64"]
 
 

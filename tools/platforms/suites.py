@@ -23,7 +23,7 @@ C_FLAGS = ["-std=c99", "-D_POSIX_C_SOURCE=200809L", "-D_DARWIN_C_SOURCE", "-DRAF
 STRICT = ["-Wall", "-Wextra", "-Werror", f"-I{ROOT / 'include'}"]
 CPP_FLAGS = ["-std=c++17"]
 SIM = ["cargo", "run", "--release", "--locked", "--quiet", "-p", "raft-sim", "--bin", "sim", "--"]
-# Without those that measure time, or test forks, signals and the example service.
+# The Python tests, except those of timing, forks, signals and the example service.
 PYTHON_TESTS = ["aio", "durable", "durable_nodes", "host", "host_aio", "misuse", "raw_node",
                 "recovery", "replicated", "testing", "values"]
 PYTEST = ["attrs", "hypothesis", "iniconfig", "packaging", "pluggy", "pygments", "pytest",
@@ -32,13 +32,13 @@ PYTEST = ["attrs", "hypothesis", "iniconfig", "packaging", "pluggy", "pygments",
 
 @dataclass
 class Result:
-    """How the tests of one kind went on one platform."""
+    """The result of one kind of test on one platform."""
 
     passed: int = 0
     failed: list[str] = field(default_factory=list)
     skipped: int = 0
     note: str = ""
-    """Says instead what was done, or why nothing was."""
+    """Replaces the counts in the table: what was done, or why the tests were skipped."""
 
     def describe(self, explained: set[str]) -> str:
         if self.note:
@@ -68,9 +68,9 @@ class Tests:
         check(line, log, 40, variables=self.platform.profile)
 
     def rust(self) -> Result:
-        """The core, the log and the host."""
-        # The last one has no tests. It gives the dependencies the features that they have in the C
-        # library, so that they are compiled once.
+        """Runs the Rust tests of the core, the log and the host."""
+        # The last crate has no tests. It enables the same features of the dependencies as the C
+        # library does, so that they are compiled only once.
         crates = [f"--package=raftcore{name}" for name in ("", "-log", "-host", "-interop-host")]
         log = self.logs / "rust.log"
         command = self.platform.cargo("test", "--no-fail-fast", *crates, "--lib", "--test", "it")
@@ -125,7 +125,7 @@ class Tests:
         return Result(len(sources) - len(failed), failed)
 
     def short_schedules(self) -> list[Path]:
-        """Recorded on this machine, so a replay shows that the platform has the same hashes."""
+        """Records schedules on this machine. A replay on the platform must give the same hashes."""
         folder = os.environ.get("RAFTCORE_SCHEDULES")
         if not folder:
             folder = str(ROOT / "target/schedules")
@@ -133,7 +133,7 @@ class Tests:
         return sorted(Path(folder).glob("short-*.txt"))
 
     def python(self) -> Result:
-        """The package with its native module, as a wheel has it."""
+        """Tests the Python package with its native module, laid out as in a wheel."""
         self.build("raftcore-python")
         folder = TARGET / "platforms/python" / self.platform.name
         shutil.rmtree(folder / "raftcore", ignore_errors=True)
@@ -175,7 +175,7 @@ class Tests:
             return
         pinned = (ROOT / "python/requirements.txt").read_text()
         versions = re.findall(rf"^(?:{'|'.join(PYTEST)})==[^ ]+", pinned, re.MULTILINE)
-        # Only Windows needs the last one.
+        # Only Windows needs the last of these packages.
         check([*self.interpreter.pip(folder), *versions, "colorama==0.4.6"],
               self.logs / "pytest.log")
 
@@ -202,7 +202,7 @@ class Tests:
                 return self.attempt(user.header_and_dll_alone, user.cmake)
             tests = [user.pkg_config_shared, user.pkg_config_static, user.cmake, user.go]
             if platform.is_here:
-                # With the usual settings: the clone keeps this build.
+                # Use the default build settings, because the clone keeps this build.
                 user.call(folder, "make", "-C", ROOT, "install", f"PREFIX={user.prefix}")
                 return self.attempt(*tests)
             built = call(ROOT / "tools/build", platform.target).splitlines()[-1]
@@ -210,7 +210,7 @@ class Tests:
             return self.attempt(*tests, wheel)
 
     def packages(self) -> Result:
-        """What `make dist` has written for this platform."""
+        """Tests the packages that `make dist` has written for this platform."""
         name = re.sub("-(unknown|pc)-", "-", self.platform.target)
         archives = list(DIST.glob(f"c/raftcore-*-{name}.tar.xz"))
         if len(archives) != 1:
@@ -254,7 +254,7 @@ class Tests:
         return Result(len(tests) - len(failed), failed, note=note)
 
     def check(self) -> Result:
-        """Types of the library and of the tests that a real machine runs."""
+        """Type-checks the library, and the tests that only a real machine can run."""
         self.build("raftcore-ffi", "-p", "raftcore-log", "-p", "raftcore-host", "-p",
                    "raftcore-cli", "--all-targets", command="check")
         for language, folder, flags in (("cc", "c", C_FLAGS), ("c++", "cpp", CPP_FLAGS)):

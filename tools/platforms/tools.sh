@@ -1,6 +1,6 @@
-# For the scripts of this folder: where the cross compilers are, and how to get them. Sourced.
+# Finds and installs cross compilers. The other scripts in this folder source this file.
 #
-# They are kept in target/platforms, or in the folder that PLATFORM_TOOLS names, for several clones.
+# The compilers are kept in target/platforms. Set PLATFORM_TOOLS to share them among several clones.
 # shellcheck shell=bash
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
@@ -90,12 +90,13 @@ need_rust() { # target
         export PATH=$tools/rust/bin:$PATH
         unset RUSTUP_TOOLCHAIN
     fi
-    # Only a nightly compiler has this option, or one that is told to have it.
+    # This option needs a nightly compiler, or RUSTC_BOOTSTRAP.
     export RUSTC_BOOTSTRAP=1
     build_std=(-Zbuild-std=std,panic_unwind,test)
 }
 
-# Exports what cargo and maturin need for a target. Both then use what the other one has compiled.
+# Exports the variables that cargo and maturin need for a target, so that they share compiled
+# crates.
 use_target() { # target
     local target=${1%%.*} variable linker
     need_rust "$target"

@@ -1,7 +1,7 @@
-//! The floor: members that do what no core can do without, and nothing else. They keep the log in
-//! shared blocks, pass it on, acknowledge it, learn what is committed and apply it, two rounds of
-//! the loop for a commit as with everybody. There is no term, no vote, no check, nothing can be
-//! lost, and the first member always leads. What a core takes beyond this is its own.
+//! The lower bound for any Raft core. Members keep the log in shared blocks, replicate it,
+//! acknowledge it, learn the commit index and apply it, in two loop iterations per commit like
+//! every contender. There are no terms, votes, checks or lost messages, and the first member always
+//! leads. The time that a core needs beyond this is its overhead.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -27,10 +27,10 @@ struct Floor {
     voters: u64,
     proposed: Vec<Entry>,
     last: u64,
-    /// What came and is not in the log yet.
+    /// Received entries that are not in the log yet.
     received: Option<Block>,
     log: VecDeque<Block>,
-    /// What is in the log and not applied.
+    /// Entries in the log that are not applied yet.
     waiting: VecDeque<Block>,
     acknowledged: [u64; 3],
     commit: u64,
@@ -43,7 +43,7 @@ impl Floor {
         2..=self.voters
     }
 
-    /// Two of three have it, or the one there is.
+    /// The highest index that two of three members have, or that the only member has.
     fn commit_of_majority(&self) -> u64 {
         let [a, b, c] = self.acknowledged;
         if self.voters == 1 { a } else { a.min(b).max(a.max(b).min(c)) }

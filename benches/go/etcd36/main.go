@@ -13,7 +13,7 @@ import (
 
 type message = pb.Message
 
-// storage is a log in memory of a group that has these members from the start.
+// storage is an in-memory log of a group with fixed initial members.
 type storage struct {
 	*raft.MemoryStorage
 	members pb.ConfState
@@ -102,7 +102,7 @@ func must(err error) {
 	}
 }
 
-// quiet drops what is logged before it is formatted.
+// quiet is a logger that discards messages without formatting them.
 type quiet struct{ *raft.DefaultLogger }
 
 func (quiet) Debug(...any)            {}

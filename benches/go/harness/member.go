@@ -2,8 +2,7 @@
 // implements Member and calls Main. benches/README.md defines the workloads.
 package harness
 
-// Setup says how a group is set up. The ticks are such that no timeout fires unless a workload
-// ticks.
+// Setup is the configuration of a group. No timeout fires unless a workload ticks.
 type Setup struct {
 	Voters          uint64
 	ElectionTicks   int
@@ -13,8 +12,7 @@ type Setup struct {
 	Lease           bool
 }
 
-// Member is one member of a group, as a contender has it. M is a message between members, as the
-// library has it.
+// Member is a contender's implementation of one group member. M is the library's message type.
 type Member[M any] interface {
 	Campaign()
 	Propose(payload []byte)
@@ -22,7 +20,7 @@ type Member[M any] interface {
 	Step(message M)
 	StepEncoded(message []byte)
 	HasReady() bool
-	// HandleReady does what the library wants done: stores, sends, applies, advances.
+	// HandleReady processes the pending Ready: it stores, sends, applies and advances.
 	HandleReady(out *Out[M])
 	Compact(index uint64)
 	Tick()
@@ -30,13 +28,13 @@ type Member[M any] interface {
 	IsLeader() bool
 }
 
-// Library is a contender: how it makes a member, and how it writes a message.
+// Library is a contender: its functions to create a member and to encode a message.
 type Library[M any] struct {
 	New    func(id uint64, setup Setup) Member[M]
 	Encode func(message M) []byte
 }
 
-// Out is where a member's work goes.
+// Out receives a member's messages, applied entries and read results.
 type Out[M any] struct {
 	network *network[M]
 	applied *applied
@@ -56,7 +54,7 @@ func (o *Out[M]) Apply(index uint64, data []byte) {
 
 // AnswerRead counts an answered read.
 func (o *Out[M]) AnswerRead(index uint64) {
-	check(index <= o.applied.index, "a read of what is not applied")
+	check(index <= o.applied.index, "read index above the applied index")
 	o.applied.reads++
 }
 
@@ -146,7 +144,7 @@ func (g *group[M]) elect(n *network[M]) {
 	check(g.members[0].IsLeader(), "node 1 was not elected")
 }
 
-// drive moves messages and handles what the members want until nobody wants anything.
+// drive delivers messages and handles Readies until no member has work left.
 func (g *group[M]) drive(n *network[M]) {
 	out := Out[M]{network: n}
 	for progress := true; progress; {

@@ -43,17 +43,17 @@ func number(name string, otherwise uint64) uint64 {
 
 func figure(name string, value float64) { fmt.Printf("%s %.4f\n", name, value) }
 
-// counts says whether this run counts allocations, and so times nothing.
+// counts reports whether this run counts allocations. Such a run is not timed.
 func counts() bool { return number("count", 0) == 1 }
 
-// meter is a stretch of work.
+// meter holds the counters of a measurement.
 type meter struct{ cpuNs, wallNs, allocs, allocBytes int64 }
 
 var origin = time.Now()
 
 func start() meter {
 	var usage syscall.Rusage
-	check(syscall.Getrusage(syscall.RUSAGE_SELF, &usage) == nil, "the time that was used")
+	check(syscall.Getrusage(syscall.RUSAGE_SELF, &usage) == nil, "getrusage")
 	now := meter{cpuNs: usage.Utime.Nano() + usage.Stime.Nano(), wallNs: int64(time.Since(origin))}
 	if counts() {
 		var stats runtime.MemStats
@@ -89,11 +89,11 @@ func (m meter) report(unit string, units uint64) {
 	}
 }
 
-// residentBytes is the resident memory once what is garbage is gone.
+// residentBytes returns the resident memory after a garbage collection.
 func residentBytes() int64 {
 	debug.FreeOSMemory()
 	statm, err := os.ReadFile("/proc/self/statm")
-	check(err == nil, "Linux tells it here")
+	check(err == nil, "the resident size in /proc")
 	pages, err := strconv.ParseInt(strings.Fields(string(statm))[1], 10, 64)
 	check(err == nil, "a number")
 	return pages * int64(os.Getpagesize())

@@ -16,7 +16,7 @@ func Main[M any](library *Library[M]) {
 	case "reads":
 		runReads(library)
 	default:
-		check(false, "a workload that there is")
+		check(false, "a known workload")
 	}
 }
 
@@ -28,7 +28,7 @@ func setup() Setup {
 	}
 }
 
-// payload is a fresh one, filled by the application.
+// payload allocates and fills a new payload, as an application would.
 func payload(number, bytes uint64) []byte {
 	data := make([]byte, bytes)
 	for i := range data {
@@ -97,7 +97,7 @@ func runLarge[M any](library *Library[M]) {
 	taken := m.stop()
 	kib := float64(entries*bytes) / 1024
 	if counts() {
-		// The payload itself is one.
+		// The allocation of the payload itself is not a copy.
 		figure("copied_bytes_per_byte", float64(taken.allocBytes)/float64(entries*bytes)-1)
 	} else {
 		figure("cpu_ns_per_kib", float64(taken.cpuNs)/kib)
@@ -151,7 +151,7 @@ func runIdle[M any](library *Library[M]) {
 	}
 	tick := func(member Member[M]) {
 		member.Tick()
-		check(!member.HasReady(), "an idle member wants something")
+		check(!member.HasReady(), "an idle member has a Ready")
 	}
 	m := start()
 	for range 20 {

@@ -1,6 +1,6 @@
-// raftcore is raftcore's Go module in the benchmarks: the program in etcd37 with another import and
-// the calls for many at once. It stands here again because that is what is compared: each library's
-// types are its own, and a common form of both would be measured too.
+// raftcore is the benchmark of raftcore's Go module: the program in etcd37 with another import and
+// the batch calls. The code is duplicated because each library has its own types, and a shared
+// abstraction would be measured too.
 package main
 
 import (
@@ -28,7 +28,7 @@ func newMember(id uint64, setup harness.Setup) harness.Member[message] {
 		members.Voters = append(members.Voters, voter)
 	}
 	store := raft.NewMemoryStorage()
-	// Of a group that has these members from the start.
+	// The group starts with these members.
 	must(store.ApplySnapshot(&pb.Snapshot{Metadata: &pb.SnapshotMetadata{ConfState: members}}))
 	config := &raft.Config{
 		ID: id, ElectionTick: setup.ElectionTicks, HeartbeatTick: setup.HeartbeatTicks,
@@ -92,7 +92,7 @@ func must(err error) {
 	}
 }
 
-// quiet drops what is logged before it is formatted.
+// quiet is a logger that discards messages without formatting them.
 type quiet struct{ *raft.DefaultLogger }
 
 func (quiet) Debug(...any)            {}

@@ -14,7 +14,7 @@ import (
 
 const members = 3
 
-// system is one way to run a node and to speak with it.
+// system describes how to start a service's node and send requests to it.
 type system struct {
 	command       func(root string) []string
 	flags         func(n *node, all []*node) []string
@@ -55,8 +55,8 @@ func ours(words ...string) *system {
 	}
 }
 
-// etcd's example answers a write before it is committed, may lose it, and reads what its node has.
-// So a write counts when it can be read where it was written.
+// etcd's raftexample acknowledges a write before it is committed, may lose it, and serves local
+// reads. So a write counts only when it can be read back from the same node.
 var raftexample = &system{
 	command: commandOf("target/bench/services/raftexample"),
 	flags: func(n *node, all []*node) []string {
@@ -89,7 +89,7 @@ const (
 	kvPython = "examples/core/kv-python/main.py"
 )
 
-// systemOf says how the nodes of a contender run.
+// systemOf returns the system of the named contender.
 func systemOf(name string) (*system, error) {
 	switch name {
 	case "kv-c":
@@ -143,7 +143,7 @@ func startCluster(name, root, folder string) (*cluster, error) {
 	return c, nil
 }
 
-// waitUntilReady waits until each node takes a write.
+// waitUntilReady waits until each node accepts a write.
 func (c *cluster) waitUntilReady() (err error) {
 	for _, n := range c.nodes {
 		processes.Await(func() bool {
@@ -159,7 +159,7 @@ func (c *cluster) waitUntilReady() (err error) {
 	return nil
 }
 
-// cpu is what the nodes' processes took so far, all threads, user and system.
+// cpu returns the user and system time of all nodes' processes so far.
 func (c *cluster) cpu() (time.Duration, error) {
 	const perTick = 10 * time.Millisecond // USER_HZ is 100 on Linux
 	var sum time.Duration

@@ -14,7 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// client is a connection of its own to one node.
+// client has its own connection to one node.
 type client interface {
 	write(key, value string) error
 	read(key string) error
@@ -65,7 +65,8 @@ func (c *httpClient) put(key, value string) error {
 	return err
 }
 
-// writeSeen writes until the value can be read: what was answered but not committed may be lost.
+// writeSeen repeats a write until the value can be read, because an acknowledged write may be lost
+// before it is committed.
 func (c *httpClient) writeSeen(key, value string) error {
 	err := c.put(key, value)
 	for end := time.Now().Add(requestTimeout); err == nil; err = c.put(key, value) {
@@ -76,7 +77,7 @@ func (c *httpClient) writeSeen(key, value string) error {
 	return err
 }
 
-// settle reads until the last value is there.
+// settle reads until it sees the last written value.
 func (c *httpClient) settle(patience time.Duration) error {
 	pause := 100 * time.Microsecond
 	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(pause) {
@@ -136,7 +137,8 @@ const (
 	warmUp     = 300 * time.Millisecond
 )
 
-// roaming is one client that asks the nodes in turn: so it does not matter which of them leads.
+// roaming is a client that rotates over the nodes, so that the result does not depend on which node
+// leads.
 type roaming struct {
 	clients []client
 	turn    int
@@ -156,7 +158,7 @@ func (r *roaming) close() {
 	}
 }
 
-// connect gives client number i node i modulo three, and a single one all of them.
+// connect connects client i to node i modulo three. A single client is connected to all nodes.
 func connect(c *cluster, number, clients int) client {
 	if clients >= members {
 		return c.system.connect(c.nodes[number%members])
@@ -198,7 +200,8 @@ func measure(c *cluster, kind string, clients int, length time.Duration) (*figur
 	return f, errors.Join(failure, err, errAfter)
 }
 
-// loop asks again and again, and says how long each answer took that began after the warm-up.
+// loop sends requests one after the other, and returns the latencies of those that began after the
+// warm-up.
 func loop(k client, kind string, number int, begin, end time.Time) ([]time.Duration, error) {
 	var latencies []time.Duration
 	value := []byte(strings.Repeat("v", valueBytes))

@@ -1,9 +1,9 @@
-// services is W7: whole services as three processes on the loopback, under clients that each wait
-// for an answer before they ask again. Called as the other programs of the benchmarks:
+// services is W7: complete services as three processes on the loopback, with clients that each wait
+// for a response before the next request. It is called like the other benchmark programs:
 //
 //	services W7 system=kv-c root=DIR store=disk|memory seconds=1
 //
-// README.md of benches/ says what is measured.
+// benches/README.md describes the measurements.
 package main
 
 import (
@@ -23,7 +23,7 @@ func main() {
 	}
 }
 
-// arguments are name=value; of those with the same name the first counts.
+// arguments parses name=value pairs. If a name is repeated, the first value is used.
 func arguments(words []string) map[string]string {
 	found := map[string]string{}
 	for _, word := range words {
@@ -36,7 +36,8 @@ func arguments(words []string) map[string]string {
 }
 
 func run(a map[string]string) error {
-	// A file system in memory syncs at once: that is "no fsync" for every service alike.
+	// A sync on an in-memory file system returns at once, which disables fsync equally for all
+	// services.
 	folder := filepath.Join(a["root"], "target", "bench", "data")
 	if a["store"] == "memory" {
 		folder = "/dev/shm"
@@ -79,7 +80,7 @@ func run(a map[string]string) error {
 	return nil
 }
 
-// hold keeps writers going for a profiler, after it said which processes there are.
+// hold prints the process ids, and then keeps writing so that a profiler can sample them.
 func hold(c *cluster, seconds string) error {
 	for _, n := range c.nodes {
 		fmt.Println(n.Pid())
@@ -92,7 +93,7 @@ func hold(c *cluster, seconds string) error {
 	return err
 }
 
-// figures are of one load: how many answers, when each came, and what the nodes' processes took.
+// figures holds the results of one load: the responses, their latencies, and the nodes' CPU time.
 type figures struct {
 	count     int
 	elapsed   time.Duration

@@ -7,10 +7,10 @@ pub struct Args {
 }
 
 impl Args {
-    /// Those of this process.
+    /// Parses the arguments of this process.
     ///
     /// # Panics
-    /// When they are not of the form `WORKLOAD name=value…`.
+    /// If the arguments are not of the form `WORKLOAD name=value…`.
     #[must_use]
     pub fn of_process() -> Self {
         let mut given = std::env::args().skip(1);
@@ -26,16 +26,16 @@ impl Args {
         &self.workload
     }
 
-    /// The text with this name, or what stands for it.
+    /// The value of this argument, or `otherwise` if it is absent.
     #[must_use]
     pub fn text<'a>(&'a self, name: &str, otherwise: &'a str) -> &'a str {
         self.pairs.iter().find(|(n, _)| n == name).map_or(otherwise, |(_, value)| value)
     }
 
-    /// The number with this name, or what stands for it.
+    /// The numeric value of this argument, or `otherwise` if it is absent.
     ///
     /// # Panics
-    /// When it is no number.
+    /// If the value is not a number.
     #[must_use]
     pub fn number(&self, name: &str, otherwise: u64) -> u64 {
         match self.text(name, "") {

@@ -8,11 +8,11 @@ use crate::{Args, Member};
 pub(crate) const NAMES: [&str; 4] =
     ["cpu_ns_per_entry", "wall_ns_per_entry", "allocs_per_entry", "alloc_bytes_per_entry"];
 
-/// What is asked for.
+/// The parameters of the workload.
 struct Plan {
     entries: u64,
     batch: u64,
-    /// One call for a batch, or one for each entry.
+    /// Whether a batch is proposed in one call, instead of one call per entry.
     in_one: bool,
     payload: usize,
     /// Entries between two compactions; zero for none.
@@ -55,7 +55,7 @@ pub(crate) fn run<M: Member>(args: &Args) -> Report {
     report
 }
 
-/// A fresh payload, filled by the application.
+/// Allocates and fills a new payload, as an application would.
 pub(crate) fn payload(number: u64, bytes: usize) -> Vec<u8> {
     vec![number as u8; bytes]
 }
@@ -80,7 +80,7 @@ fn commit<M: Member>(group: &mut Group<M>, network: &mut Network<M>, plan: &Plan
     }
 }
 
-/// Lets time pass until messages that were lost are made up for.
+/// Ticks until retransmissions have replaced all lost messages.
 fn catch_up<M: Member>(group: &mut Group<M>, network: &mut Network<M>, proposed: u64) {
     let mut ticks = 0;
     while group.places.iter().any(|place| place.applied.count < proposed) {

@@ -5,16 +5,16 @@ use std::ops::Range;
 use crate::Member;
 use crate::meter::LARGE;
 
-/// How a group is set up. The ticks are such that no timeout fires unless a workload ticks.
+/// The configuration of a group. No timeout fires unless a workload ticks.
 #[derive(Clone, Copy)]
 pub struct Setup {
-    /// The members are 1 to this number, all of them voters.
+    /// The number of members. Their ids start at 1, and all are voters.
     pub voters: u64,
     /// Ticks until a follower campaigns.
     pub election_ticks: u32,
     /// Ticks between heartbeats.
     pub heartbeat_ticks: u32,
-    /// The greatest size of an append in bytes.
+    /// The maximum size of an append in bytes.
     pub max_message_bytes: u64,
     /// Appends in flight to one member.
     pub max_inflight: usize,
@@ -35,18 +35,18 @@ impl Default for Setup {
     }
 }
 
-/// What a member applied.
+/// A summary of the entries that a member has applied.
 #[derive(Clone, Copy)]
 pub struct Applied {
-    /// How many entries with data.
+    /// The number of applied entries that have data.
     pub count: u64,
-    /// The sum of what identifies them.
+    /// A checksum of the applied entries.
     pub sum: u64,
-    /// The index of the last one.
+    /// The index of the last applied entry.
     pub index: u64,
-    /// How many reads were answered.
+    /// The number of completed reads.
     pub reads: u64,
-    /// Where the data of the last one lies.
+    /// The address of the last applied entry's data.
     pub(crate) data: *const u8,
 }
 
@@ -69,15 +69,15 @@ impl Applied {
     }
 }
 
-/// The network in memory: an inbox for each member, which is emptied all at once.
+/// The in-memory network: an inbox for each member, which is drained all at once.
 pub(crate) struct Network<M: Member> {
     plain: Vec<Vec<M::Message>>,
     encoded: Vec<Vec<M::Encoded>>,
-    /// Where the last large message to each member lay.
+    /// The address range of the last large message to each member.
     received: Vec<Range<*const u8>>,
     /// Whether messages travel encoded.
     encodes: bool,
-    /// Of every 65,536 messages so many are lost.
+    /// The number of messages that are dropped out of every 65,536.
     loss: u64,
     random: u64,
     pub(crate) many_groups: bool,
@@ -122,7 +122,7 @@ impl<M: Member> Network<M> {
             return;
         }
         let inbox = &mut self.plain[(to - 1) as usize];
-        // Nearly always there is room: then the message goes straight to its place.
+        // Fast path: the inbox almost always has spare capacity.
         if inbox.len() < inbox.capacity() {
             inbox.push(message);
         } else {
@@ -140,7 +140,7 @@ impl<M: Member> Network<M> {
         self.encoded[(to - 1) as usize].push(bytes);
     }
 
-    /// Counts a message, unless it is lost.
+    /// Returns whether the next message is delivered, and counts it if so.
     #[inline(always)]
     fn arrives(&mut self) -> bool {
         let arrives = self.loss == 0 || !self.is_lost();
@@ -148,7 +148,7 @@ impl<M: Member> Network<M> {
         arrives
     }
 
-    /// Steps everything that waits for this member. Returns whether there was something.
+    /// Steps all messages in this member's inbox. Returns whether there were any.
     fn deliver(&mut self, at: usize, member: &mut M) -> bool {
         if self.encodes {
             return self.deliver_encoded(at, member);
@@ -178,7 +178,7 @@ impl<M: Member> Network<M> {
         true
     }
 
-    /// A pseudo-random number (xorshift), the same ones in every run.
+    /// Decides by xorshift with a fixed seed, so that every run loses the same messages.
     #[cold]
     fn is_lost(&mut self) -> bool {
         self.random ^= self.random << 13;
@@ -193,7 +193,7 @@ fn push_growing<T>(inbox: &mut Vec<T>, message: T) {
     inbox.push(message);
 }
 
-/// Where a member's work goes.
+/// Receives a member's messages, applied entries and read results.
 pub struct Out<'a, M: Member> {
     network: &'a mut Network<M>,
     applied: &'a mut Applied,
@@ -205,7 +205,7 @@ impl<M: Member> Out<'_, M> {
         self.network.many_groups
     }
 
-    /// What the members share.
+    /// The state that all members in this thread share.
     pub fn shared(&mut self) -> &mut M::Shared {
         &mut self.network.shared
     }
@@ -222,12 +222,12 @@ impl<M: Member> Out<'_, M> {
 
     /// Counts an answered read.
     pub fn answer_read(&mut self, index: u64) {
-        assert!(index <= self.applied.index, "a read of what is not applied");
+        assert!(index <= self.applied.index, "read index above the applied index");
         self.applied.reads += 1;
     }
 }
 
-/// A member and what it applied.
+/// A member and the summary of its applied entries.
 pub(crate) struct Place<M> {
     pub(crate) member: M,
     pub(crate) applied: Applied,
@@ -244,7 +244,7 @@ impl<M: Member> Group<M> {
         Self { places: (1..=setup.voters).map(place).collect() }
     }
 
-    /// A group whose node 1 was elected.
+    /// Creates a group and elects node 1.
     pub(crate) fn elected(setup: &Setup, network: &mut Network<M>) -> Self {
         let mut group = Self::new(setup);
         group.elect(network);
@@ -261,7 +261,7 @@ impl<M: Member> Group<M> {
         &mut self.places[0].member
     }
 
-    /// Moves messages and handles what the members want until nobody wants anything.
+    /// Delivers messages and handles Readies until no member has work left.
     pub(crate) fn drive(&mut self, network: &mut Network<M>) {
         loop {
             let mut progress = false;
@@ -278,14 +278,14 @@ impl<M: Member> Group<M> {
         }
     }
 
-    /// Every member compacts its log to what it applied.
+    /// Compacts each member's log up to its applied index.
     pub(crate) fn compact(&mut self) {
         for Place { member, applied } in &mut self.places {
             member.compact(applied.index);
         }
     }
 
-    /// Every member applied exactly these many entries, and the same ones.
+    /// Checks that every member has applied the same entries, and exactly this many.
     pub(crate) fn check(&self, entries: u64) -> u64 {
         let first = self.places[0].applied;
         for (at, Place { applied, .. }) in self.places.iter().enumerate() {

@@ -1,6 +1,6 @@
-//! W3: many groups that have nothing to do. What a member weighs, what a tick costs, and a round of
-//! heartbeats. One network serves all groups, so that its buffers weigh nothing, nor what a library
-//! lets members share.
+//! W3: many idle groups. Measures the memory of a member, the cost of a tick, and the cost of a
+//! round of heartbeats. All groups use one network, so that its buffers, and anything that a
+//! library lets members share, do not count per member.
 
 use crate::group::{Group, Network, Setup};
 use crate::meter::{Meter, Report, Taken, resident_bytes};
@@ -35,7 +35,7 @@ pub(crate) fn run<M: Member>(args: &Args) -> Report {
 
 fn tick<M: Member>(member: &mut M) {
     member.tick();
-    assert!(!member.has_ready(), "an idle member wants something");
+    assert!(!member.has_ready(), "an idle member has a Ready");
 }
 
 fn follower_ticks<M: Member>(groups: &mut [Group<M>], report: &mut Report) {
@@ -59,7 +59,8 @@ fn follower_ticks<M: Member>(groups: &mut [Group<M>], report: &mut Report) {
     }
 }
 
-/// Nine ticks that only count, and the tenth, which is heard around the group and back.
+/// Times nine ticks that only increment counters, and the tenth, which causes a round of
+/// heartbeats.
 fn leader_ticks<M: Member>(groups: &mut [Group<M>], network: &mut Network<M>, report: &mut Report) {
     let (mut idle, mut round) = (Taken::default(), Taken::default());
     for _ in 0..HEARTBEATS {
@@ -90,7 +91,7 @@ fn leader_ticks<M: Member>(groups: &mut [Group<M>], network: &mut Network<M>, re
     report.add_taken(names, &round, rounds);
 }
 
-/// The same by number, for counting instructions: ticks of a follower, and rounds of heartbeats.
+/// Runs a fixed number of follower ticks and heartbeat rounds, for counting instructions.
 pub(crate) fn run_counted<M: Member>(args: &Args) -> Report {
     let setup = Setup { election_ticks: 1_000_000, heartbeat_ticks: 10, ..Setup::default() };
     let mut network = Network::<M>::new(setup.voters, false);

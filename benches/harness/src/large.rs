@@ -1,6 +1,6 @@
-//! W5: large entries. How fast they go through, and how often their bytes are copied on the way:
-//! the applied bytes are looked at in memory. On the leader they are in place if they are the very
-//! buffer that was proposed, on a follower if they lie in the buffer that was received.
+//! W5: large entries. Measures their throughput, and how often their bytes are copied, by checking
+//! the address of the applied data. There was no copy if it is in the proposed buffer on the
+//! leader, or in the received buffer on a follower.
 
 use crate::commit::payload;
 use crate::group::{Group, Network, Setup};
@@ -40,7 +40,7 @@ pub(crate) fn run<M: Member>(args: &Args) -> Report {
     let mut report = Report::default();
     let payload_bytes = entries * bytes as u64;
     if cfg!(feature = "count") {
-        // The payload itself is one.
+        // The allocation of the payload itself is not a copy.
         let allocated = taken.allocations.large_bytes as f64 / payload_bytes as f64;
         report.add("copied_bytes_per_byte", allocated - 1.0);
         let followers = entries * (setup.voters - 1);
@@ -54,12 +54,11 @@ pub(crate) fn run<M: Member>(args: &Args) -> Report {
     report
 }
 
-/// What is freed goes back to the allocator, not to the system: otherwise much of what is measured
-/// is the kernel, which clears pages again and again, and how often depends on which buffer happens
-/// to be freed last.
+/// Keeps freed memory in the allocator. Otherwise much of the measured time is the kernel zeroing
+/// pages, and the amount depends on which buffer is freed last.
 pub(crate) fn keep_freed_memory() {
     for option in [libc::M_MMAP_THRESHOLD, libc::M_TRIM_THRESHOLD] {
-        // SAFETY: it sets a number in the allocator, before another thread could be there.
+        // SAFETY: this sets an allocator option before any other thread is started.
         let done = unsafe { libc::mallopt(option, 1 << 30) };
         assert_eq!(done, 1, "glibc's allocator takes the setting");
     }

@@ -1,6 +1,6 @@
-//! The workloads of the benchmarks, for every contender in Rust: a contender implements [`Member`]
-//! and calls [`main`], so that all of them run the very same loops. `benches/README.md` defines
-//! the workloads; nothing here knows a particular library.
+//! The workloads of the benchmarks, for every contender in Rust. A contender implements [`Member`]
+//! and calls [`main`], so that all contenders run the same loops. `benches/README.md` defines the
+//! workloads. This crate depends on no Raft library.
 
 mod args;
 mod commit;
@@ -14,19 +14,19 @@ pub use args::Args;
 pub use group::{Applied, Out, Setup};
 pub use meter::Report;
 
-/// One member of a Raft group, as a contender has it.
+/// A contender's implementation of one member of a Raft group.
 ///
-/// The harness moves messages between members and counts what they apply; everything else is the
-/// contender's, done as well as its library allows.
+/// The harness delivers messages between members and counts the applied entries. The contender does
+/// everything else, as efficiently as its library allows.
 pub trait Member: Sized {
-    /// A message between members, as the library has it.
+    /// The library's message type.
     type Message;
     /// A message's encoding.
     type Encoded: AsRef<[u8]>;
-    /// What members in one thread can share, as the library allows: buffers.
+    /// Buffers that members in one thread can share, if the library allows it.
     type Shared: Default;
 
-    /// A member of a group with these voters, the configuration given at start.
+    /// Creates a member of a group whose voters are configured from the start.
     fn new(id: u64, setup: &Setup) -> Self;
     /// Campaigns now.
     fn campaign(&mut self);
@@ -34,15 +34,15 @@ pub trait Member: Sized {
     fn propose(&mut self, payload: Vec<u8>);
     /// Proposes payloads in one call.
     fn propose_many(&mut self, payloads: impl Iterator<Item = Vec<u8>>);
-    /// Takes a message from a peer.
+    /// Steps a message from a peer.
     fn step(&mut self, message: Self::Message);
-    /// Takes a message from a peer as it came over the wire.
+    /// Decodes and steps a message from a peer.
     fn step_encoded(&mut self, message: Self::Encoded);
-    /// A message's encoding, in a fresh buffer.
+    /// Encodes a message into a new buffer.
     fn encode(message: Self::Message) -> Self::Encoded;
-    /// Whether there is something to do.
+    /// Whether the member has a Ready to handle.
     fn has_ready(&self) -> bool;
-    /// Does what the library wants done: sends, stores, applies, advances.
+    /// Processes the pending Ready: sends, stores, applies and advances.
     fn handle_ready(&mut self, out: &mut Out<'_, Self>);
     /// Drops the log up to and including this index.
     fn compact(&mut self, index: u64);

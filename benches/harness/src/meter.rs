@@ -1,13 +1,13 @@
-//! What is measured: wall time, the CPU time of the process, memory, and, in the counting build,
-//! allocations. And how it is printed.
+//! Measures and prints wall time, the CPU time of the process, memory and, in the counting build,
+//! allocations.
 
 use std::time::Instant;
 
-/// No bookkeeping is as large as this: it is payload.
+/// An allocation of this size or more is counted as payload; no bookkeeping is that large.
 pub(crate) const LARGE: usize = 32 << 10;
 
-/// The allocations so far: how many, how many bytes were asked for, and how many of these in
-/// blocks of at least [`LARGE`] bytes. Zeros in a build that does not count.
+/// The allocations so far: their number, their total bytes, and the bytes in blocks of at least
+/// [`LARGE`] bytes. All zero in a build that does not count.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Allocations {
     pub(crate) count: u64,
@@ -36,20 +36,20 @@ mod alloc {
         }
     }
 
-    // SAFETY: everything is handed on to the system's allocator as it came.
+    // SAFETY: every call is forwarded unchanged to the system's allocator.
     unsafe impl GlobalAlloc for Counting {
         unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
             count(layout.size());
-            // SAFETY: the caller's promise.
+            // SAFETY: the caller upholds the contract of `GlobalAlloc`.
             unsafe { System.alloc(layout) }
         }
         unsafe fn dealloc(&self, block: *mut u8, layout: Layout) {
-            // SAFETY: the caller's promise.
+            // SAFETY: the caller upholds the contract of `GlobalAlloc`.
             unsafe { System.dealloc(block, layout) }
         }
         unsafe fn realloc(&self, block: *mut u8, layout: Layout, size: usize) -> *mut u8 {
             count(size);
-            // SAFETY: the caller's promise.
+            // SAFETY: the caller upholds the contract of `GlobalAlloc`.
             unsafe { System.realloc(block, layout, size) }
         }
     }
@@ -75,14 +75,14 @@ impl Allocations {
     }
 }
 
-/// A stretch of work under way.
+/// A measurement in progress.
 pub(crate) struct Meter {
     wall: Instant,
     cpu_ns: u64,
     allocations: Allocations,
 }
 
-/// What a stretch of work took.
+/// The time and the allocations of a finished measurement.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Taken {
     pub(crate) wall_ns: u64,
@@ -113,19 +113,18 @@ impl Meter {
     }
 }
 
-/// The CPU time of this process, all threads, user and system: what `getrusage` says, in
-/// nanoseconds.
+/// The user and system CPU time of all threads of this process, in nanoseconds.
 fn cpu_ns() -> u64 {
     let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
     // SAFETY: the call fills the struct that it is given.
     let result = unsafe { libc::clock_gettime(libc::CLOCK_PROCESS_CPUTIME_ID, &raw mut time) };
-    assert_eq!(result, 0, "the clock of the process");
+    assert_eq!(result, 0, "clock_gettime failed");
     time.tv_sec as u64 * 1_000_000_000 + time.tv_nsec as u64
 }
 
 /// The resident memory of this process in bytes.
 pub(crate) fn resident_bytes() -> u64 {
-    let statm = std::fs::read_to_string("/proc/self/statm").expect("Linux tells it here");
+    let statm = std::fs::read_to_string("/proc/self/statm").expect("the resident size in /proc");
     let pages: u64 = statm.split(' ').nth(1).and_then(|n| n.parse().ok()).expect("the 2nd number");
     pages * 4096
 }
@@ -151,7 +150,7 @@ impl Report {
         self.figures.push((name, value));
     }
 
-    /// Times per unit of work, and in the counting build allocations instead.
+    /// Adds the time per unit of work. The counting build adds allocations instead.
     pub(crate) fn add_taken(&mut self, names: [&'static str; 4], taken: &Taken, units: u64) {
         let per_unit = |total: u64| total as f64 / units as f64;
         if cfg!(feature = "count") {

@@ -9,7 +9,7 @@ pub(crate) fn run<M: Member>(args: &Args) -> Report {
     let setup = Setup { lease: args.number("lease", 0) == 1, ..Setup::default() };
     let mut network = Network::<M>::new(setup.voters, false);
     let mut group = Group::elected(&setup, &mut network);
-    // A round of heartbeats, so that there is a lease.
+    // Run a round of heartbeats, so that the leader has a lease.
     (0..setup.heartbeat_ticks).for_each(|_| group.leader().tick());
     group.drive(&mut network);
     let messages = network.messages;

@@ -27,7 +27,7 @@ func tanLog(w work) raftio.ILogDB {
 	for _, name := range []string{"tan", "logdb", "config", "settings"} {
 		logger.GetLogger(name).SetLevel(logger.ERROR)
 	}
-	// The address is a name in its files; nothing listens there.
+	// Tan only uses the address in its file names; nothing listens on it.
 	host := config.NodeHostConfig{NodeHostDir: w.folder, RaftAddress: "localhost:1"}
 	host.RTTMillisecond = 100
 	check(host.Prepare())

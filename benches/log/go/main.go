@@ -26,8 +26,8 @@ type work struct {
 	data           []byte
 }
 
-// A contender makes a batch of entries from an index on. What it returns appends the batch and ends
-// when it is durable. Only that is measured.
+// A contender prepares a batch of entries that starts at an index. The returned function appends
+// the batch and returns when it is durable. Only that function is timed.
 type contender func(first uint64) func() error
 
 // optional has the actions of the contenders that a build tag can leave out.

@@ -19,12 +19,12 @@ use rustix::time::{ClockId, clock_gettime};
 
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
 
-/// A log that is measured. Only `append` counts: a node has made its entries before.
+/// A log under test. Only `append` is timed, because a node creates its entries beforehand.
 trait Log {
-    /// Makes a batch of entries from this index on.
+    /// Prepares a batch of entries that starts at this index.
     fn prepare(&mut self, first: u64);
 
-    /// Appends it, and returns when it is durable.
+    /// Appends the prepared batch, and returns when it is durable.
     fn append(&mut self) -> Result<()>;
 }
 
@@ -84,9 +84,9 @@ fn measure(work: &Work, mut log: impl Log) -> Result<()> {
     Ok(())
 }
 
-/// The times of the log and of the floor, which take turns of 25 batches: the medians, and what the
-/// fastest tenth takes at most, which other programs on the machine disturb less. The log is
-/// compacted now and then, so that it uses its files again, as in a running service.
+/// Times the log and the raw-write baseline, alternating every 25 batches. Reports the medians and
+/// the 10th percentiles, which other programs disturb less. The log is compacted periodically, so
+/// that it reuses its files, as in a running service.
 fn compare(work: &Work) -> Result<()> {
     const TURN: usize = 25;
     const COMPACTED_TURNS: usize = 8;
@@ -104,7 +104,7 @@ fn compare(work: &Work) -> Result<()> {
             times[0].push(time(&mut log)?);
         }
         for &first in firsts {
-            // The same work between two writes: a disk is slower after a rest.
+            // Do the same work between writes as for the log: a disk is slower after an idle gap.
             log.prepare(first);
             floor.prepare(first);
             times[1].push(time(&mut floor)?);
@@ -164,7 +164,7 @@ impl Log for Raftcore {
     }
 }
 
-/// Opens the log and makes a node.
+/// Opens the log and creates a node.
 fn open_log(work: &Work) -> Result<()> {
     let start = Instant::now();
     let storage = raftcore_log::open(&work.folder, ConfState::with_voters([1]))?;
@@ -248,12 +248,12 @@ const HUGE_PAGE: usize = 2 << 20;
 /// The length of the floor's file.
 const FLOOR_BYTES: u64 = 64 << 20;
 
-/// What every log must do at least: one direct write of the same bytes, synced, from a huge page
-/// into a file whose space is there already.
+/// The lower bound for any log: one synced direct write of the same bytes, from a huge page into a
+/// preallocated file.
 struct Floor {
     file: File,
     buffer: MmapMut,
-    /// How much of the buffer is written, and where.
+    /// The length of each write, and the file offset of the next one.
     bytes: usize,
     offset: u64,
 }
@@ -262,7 +262,7 @@ impl Floor {
     fn new(work: &Work) -> Result<Self> {
         std::fs::create_dir_all(&work.folder)?;
         let path = work.folder.join("floor");
-        // As much as the log writes for the same entries.
+        // Write as many bytes as the log does for the same entries.
         let bytes = work.batch as usize * (work.bytes + 5) * 512 / 500;
         let bytes = bytes.next_multiple_of(BLOCK);
         let file = OpenOptions::new().write(true).create(true).truncate(true).open(&path)?;

@@ -1,5 +1,5 @@
-//! raft-rs in the benchmarks, with its own storage in memory, and with the fastest one that we
-//! could think of: `storage=best`.
+//! The benchmark of raft-rs, with its own in-memory storage or, with `storage=best`, the fastest
+//! storage that we could write.
 
 mod storage;
 

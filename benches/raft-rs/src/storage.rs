@@ -1,5 +1,5 @@
-//! What raft-rs keeps its log in: its own `MemStorage`, behind a lock, and the best case, which
-//! has no lock, takes over entries instead of cloning them, and forgets from the front for free.
+//! Two storages for raft-rs: its own `MemStorage`, behind a lock, and a best case that has no lock,
+//! moves entries instead of cloning them, and compacts without copying.
 
 use std::collections::VecDeque;
 
@@ -34,11 +34,11 @@ impl Store for MemStorage {
     }
 }
 
-/// The best case.
+/// The fastest storage that we could write for raft-rs.
 pub(crate) struct Best {
     hard_state: HardState,
     conf_state: ConfState,
-    /// The position that the entries follow.
+    /// The position of the last compacted entry.
     base: (u64, u64),
     entries: VecDeque<Entry>,
 }

@@ -1,4 +1,4 @@
-"""The breaks that are known and accepted. CHANGELOG.md has the steps that users must take."""
+"""The known and accepted API breaks. docs/src/upgrades.md tells users what to change."""
 
 COMMIT_IN_VOTES = (
     "0.1.1 added the field, and programs of that release may name it. "

@@ -1,4 +1,4 @@
-"""Asks the usual tool of each language what this tree breaks of a release: a line for each."""
+"""Lists this tree's API breaks against a release, with the usual tool of each language."""
 
 import os
 import re
@@ -72,7 +72,7 @@ def go_api(tree: Path) -> Path:
     environment = {
         "CPATH": str(tree / "include"),
         "PKG_CONFIG": "true",
-        # The second name keeps these packages, which link nothing, apart in Go's build cache.
+        # The second macro gives these unlinked packages their own entries in Go's build cache.
         "CGO_CPPFLAGS": "-DRAFTCORE_INSTALLED -DRAFTCORE_API_ONLY",
         "GOFLAGS": "-mod=readonly",
     }
@@ -120,7 +120,7 @@ def in_crate(crate: str, released: Path) -> list[str]:
     sections = re.findall(r"(?s)--- failure (\w+):.*?\nFailed in:\n(.*?)(?:\n\n|\Z)", done.stdout)
     if (done.returncode != 0) != bool(sections):
         sys.exit(f"FAILED  {' '.join(command)}\n{done.stdout}{done.stderr}")
-    # The place of an item changes with every edit.
+    # Remove file and line from the report, because they change with every edit.
     place = re.compile(r",? (?:previously )?(?:in|at) (?:file )?\S+:\d+")
     lines = ((lint, line.strip()) for lint, text in sections for line in text.splitlines())
     return sorted({f"{lint}: {place.sub('', line)}" for lint, line in lines})

@@ -1,4 +1,4 @@
-"""Prints what the package in NEW breaks of the one in OLD. It runs where griffe is installed.
+"""Prints the API breaks of the package in NEW against the package in OLD. Needs griffe.
 
 usage: with_griffe.py OLD NEW
 """
@@ -9,7 +9,7 @@ import griffe
 
 
 def load(folder: str) -> griffe.Object | griffe.Alias:
-    # Only the files count, not a package that is installed.
+    # Load the package from its source files, and ignore any installed copy.
     return griffe.load(
         "raftcore",
         search_paths=[folder],

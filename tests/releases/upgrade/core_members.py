@@ -1,8 +1,9 @@
 """Members on the core and the durable log, for core_upgrade.py, which is their network and clock.
 
-The process runs on the package of a release or on today's, so it uses only what both have. It
-prints the folder of its package. Then each line is an order in JSON: the id of a member, a method
-of `Member` and its arguments. The member does all work that follows, and answers with a `Report`.
+The process runs on a released package or on this tree's, so it uses only their common API. It
+prints the folder of its package. Then each input line is a command in JSON: the id of a member, a
+method of `Member` and its arguments. The member handles all resulting Readies, and responds with a
+`Report`.
 """
 
 import json
@@ -23,7 +24,7 @@ class Report(TypedDict):
     sent: list[tuple[int, str]]
     """The receiver of each new message, and the message in hex."""
     errors: list[str]
-    """What the library has logged as errors since the last report."""
+    """The errors that the library has logged since the last report."""
 
 
 class Errors(logging.Handler):
@@ -36,10 +37,12 @@ class Errors(logging.Handler):
 
 
 class Member:
-    """Its state is a list of items. A start reads the snapshot and applies the log again."""
+    """A member whose state is a list of items. At startup it reads the snapshot and replays the
+    log."""
 
     def __init__(self, id: int, folder: str, voters: list[int], keeps_state: bool) -> None:
-        """With `keeps_state` it stores its state and its membership when it stops instead."""
+        """With `keeps_state`, the member stores its state and membership when it stops, and does
+        not replay."""
         first: dict[str, Any] = {"voters": voters} if voters else {}
         self.storage = raftcore.DurableStorage(folder, reserve_bytes=0, **first)
         self.checkpoint = Path(f"{folder}.json") if keeps_state else None

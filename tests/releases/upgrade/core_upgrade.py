@@ -1,4 +1,4 @@
-"""Groups on the core go on with today's library from the logs that a release has written.
+"""Checks that groups on the core continue with this tree's library from logs that a release wrote.
 
 usage: core_upgrade.py FOLDER_OF_THE_RELEASED_PACKAGE [OPTION OF UNITTEST...]
 
@@ -24,7 +24,7 @@ from processes import Process
 
 FOUNDERS, JOINERS = [1, 2, 3], [4, 5, 6]
 SAFE_WAYS = ("list given", "founders added again")
-# Each election timeout is shorter.
+# More ticks than any election timeout.
 TIMEOUT_TICKS = 20
 CURE = "propose an update of any member"
 # The release's entry that adds member 4, and the key of the protobuf field 15.
@@ -52,7 +52,7 @@ class Group:
             self.errors.extend((id, line) for line in report["errors"])
 
     def order(self, id: int, order: str, *arguments: object) -> None:
-        """Gives an order, and delivers all messages that follow."""
+        """Sends a command to a member, and delivers all resulting messages."""
         self.ask(id, order, *arguments)
         for _ in range(10_000):
             if not self.network:
@@ -118,7 +118,7 @@ class Group:
         self.tick(2)
 
     def remove_founders(self) -> None:
-        """They leave while a founder leads, and the last one is stopped as it leaves."""
+        """Removes the founders while one of them leads, and stops the last one as it is removed."""
         self.lead(FOUNDERS[-1])
         for id in FOUNDERS:
             self.order(FOUNDERS[-1], "change", "REMOVE", id)
@@ -143,7 +143,7 @@ class Upgrade(unittest.TestCase):
 
     @contextmanager
     def founded(self, *, keeps_state: bool = False, **case: object) -> Iterator[Group]:
-        """Three released founders, in a subtest."""
+        """Starts a subtest with three founders that run the release."""
         with self.subTest(keeps_state=keeps_state, **case), tempfile.TemporaryDirectory() as folder:
             group = Group(folder, keeps_state=keeps_state)
             for id in FOUNDERS:
@@ -166,11 +166,13 @@ class Upgrade(unittest.TestCase):
         group.restart_all(self.today)
         group.leader()
         if way == "founders added again":
-            # Until it has heard from a founder, a joiner cannot tell its log from an unsafe one.
+            # Until a founder contacts it, a joiner cannot tell whether its log is safe, and logs an
+            # error.
             group.errors = [it for it in group.errors if it[0] in FOUNDERS or CURE not in it[1]]
 
     def assert_works(self, group: Group, voters: list[int]) -> None:
-        """Each member leads and commits, and all have these voters and every write."""
+        """Asserts that each member can lead and commit, and that all have these voters and every
+        write."""
         group.write()
         for id in voters:
             group.lead(id)
@@ -255,7 +257,7 @@ class Upgrade(unittest.TestCase):
                 group.order(group.leader(), "transfer", 4)
                 self.assertNotIn(4, group.leaders())
                 self.assertEqual(group.reports[4]["items"], group.written)
-                # The leader takes no proposal until it has given the transfer up.
+                # The leader drops proposals until the transfer times out.
                 group.tick(TIMEOUT_TICKS)
 
                 group.change("UPDATE", updated)

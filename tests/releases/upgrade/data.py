@@ -3,7 +3,7 @@
     data.py together COMMAND...    starts all three nodes, with these commands in turn
     data.py alone NODE COMMAND     starts one node as a new cluster
 
-The members' addresses are a part of what is stored, so this needs a network of its own.
+The stored data contains the members' addresses, so this test needs its own network namespace.
 
 The data was written through all three nodes of a cluster: node 1 is kv-c, node 2 kv-go, node 3
 kv-python. It has overwritten, deleted, empty, binary, large and non-ASCII values, and logs that
@@ -66,7 +66,7 @@ def write(node, key):
 
 
 def open_together(service):
-    """The cluster goes on: each node has every value, and takes a write."""
+    """Starts all three nodes, and checks that each has every value and accepts a write."""
     commit = service.start_all().status()["commit"]
     values = stored()
     for node in service.nodes.values():
@@ -79,12 +79,13 @@ def open_together(service):
 
 
 def open_alone(service, node):
-    """One directory has everything by itself: no other node can send what is missing."""
+    """Starts one node alone, and checks that its directory has every value without help from the
+    other nodes."""
     service.start(node, "--force-new-cluster")
     service.wait_for_leader()
     check(node, stored())
     write(node, "new")
-    # Once more, from what this release has stored.
+    # Check again after a restart from the data that this tree has stored.
     node.kill()
     service.start(node)
     service.wait_for_leader()

@@ -3,7 +3,8 @@
     host_backups.py write FOLDER    makes them; a release packs them as backups-VERSION.tar.xz
     host_backups.py read FOLDER     restores them, and checks every value and every request id
 
-They have the three groups of host_data.py. The request id of an item is its place in its group.
+The backups have the three groups of host_data.py. An item's request id is its position in its
+group.
 """
 
 import subprocess

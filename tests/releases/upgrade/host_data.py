@@ -33,7 +33,7 @@ ENTRIES = [b"%d" % index for index in range(1, 101)]
 
 
 def expect(what: str, got: object, expected: object) -> None:
-    # The texts differ also where values of two types are equal, such as 1 and True.
+    # Compare the repr, which also tells apart equal values of different types, such as 1 and True.
     if repr(got) != repr(expected):
         sys.exit(f"{what}: got {got!r:.600}, expected {expected!r:.600}")
 
@@ -96,7 +96,7 @@ def read_hosts(folder: Path, *, written_since: list[str]) -> None:
 
 def read(folder: Path) -> None:
     read_hosts(folder, written_since=[])
-    # Once more, from what this tree has made of the folders.
+    # Check again, now that this tree has written to the folders.
     read_hosts(folder, written_since=["one more"])
     with raftcore.DurableStorage(folder / "log") as storage:
         expect("the log", [entry.data for entry in storage.entries(1, 101)], ENTRIES)

@@ -2,8 +2,8 @@
 
 usage: host_member.py FOLDER ID ADDRESS...
 
-The member runs on the package of a release or on today's, so it uses only what both have. It prints
-the folder of its package, and then answers each order with one line:
+The member runs on a released package or on this tree's, so it uses only their common API. It prints
+the folder of its package, and then responds to each command with one line:
 
     write ITEM    proposes the item in a session, and prints all items
     lead          becomes the leader, and prints "leads"
@@ -41,7 +41,7 @@ class Items(raftcore.StateMachine):
 def lead(group: raftcore.Group, id: int) -> None:
     def leads() -> bool:
         if group.status().leader != id:
-            # A leader gives a transfer up after one election timeout.
+            # A leader aborts a transfer after one election timeout.
             with suppress(raftcore.RaftError):
                 group.transfer_leadership(id, timeout=5)
         return group.status().leader == id

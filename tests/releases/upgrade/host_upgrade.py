@@ -2,8 +2,9 @@
 
 usage: host_upgrade.py FOLDER_OF_THE_RELEASED_PACKAGE
 
-After each write, the member that took it must have every earlier one exactly once. While the group
-is mixed, each member leads once, and a member of each age catches up from a leader of the other.
+After each write, the member that accepted it must have every earlier write exactly once. While the
+versions are mixed, each member leads once, and a member of each version catches up from a leader of
+the other version.
 """
 
 import sys
@@ -68,12 +69,12 @@ def upgrade(group: Group) -> None:
         group.start(id, is_released=True)
     group.write(30)
     group.cluster[1].ask("lead")
-    # The leader goes first, and catches up from a released one.
+    # Upgrade the leader first. It catches up from a leader that runs the release.
     group.restart(1, is_released=False)
     group.write_under_each_leader()
     group.restart(2, is_released=False)
     group.write_under_each_leader()
-    # The last released member catches up from one of today's.
+    # The last member on the release catches up from an upgraded leader.
     group.restart(3, is_released=True)
     group.restart(3, is_released=False)
     group.write_under_each_leader()

@@ -84,7 +84,7 @@ def is_new_in(release: str, path: str) -> bool:
 
 
 def other_part(release: str, path: str) -> str | None:
-    """The part of the tests that runs this very program, because this tree still has it."""
+    """The test part that already runs this program, if the program is unchanged in this tree."""
     return IN_OTHER_PARTS.get(path) if code(sources(release), path) == code(ROOT, path) else None
 
 
@@ -147,8 +147,8 @@ def services(release: str) -> list[list[str]]:
 def native_module(release: str) -> Path:
     """The library of a release's Python package. It is built once.
 
-    cargo gives this file the same name for all versions, so they would replace each other in the
-    shared folder. Therefore it is linked into a new folder, which also makes cargo link it.
+    cargo gives this file the same name in all versions, so they would overwrite each other in the
+    shared build folder. A separate target folder avoids that, and forces cargo to link again.
     """
     built = ROOT / "target/releases/built" / release
     module = built / "_raftcore.so"

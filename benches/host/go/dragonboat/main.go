@@ -48,7 +48,7 @@ func (c *counter) Close() error { return nil }
 type node struct {
 	*dragonboat.NodeHost
 	id, port uint64
-	// hasMany says that it runs many groups.
+	// hasMany is true if the node runs many groups.
 	hasMany bool
 }
 

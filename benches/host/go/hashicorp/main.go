@@ -75,7 +75,7 @@ func open(id int, folder string) (*node, error) {
 func (n *node) Leads() bool                { return n.State() == raft.Leader }
 func (n *node) Write(command []byte) error { return n.Apply(command, timeout).Error() }
 
-// Read only asks whether this member still leads: the library has no read of the state.
+// Read only verifies that this member still leads: the library has no call that reads the state.
 func (n *node) Read() error { return n.VerifyLeader().Error() }
 func (n *node) Close()      { _ = errors.Join(n.Shutdown().Error(), n.log.Close()) }
 

@@ -9,14 +9,14 @@ import (
 )
 
 const (
-	// slow begins a command or query that takes as many seconds as follow it.
+	// slow is the prefix of a command or query that sleeps for the number of seconds after it.
 	slow = "sleep "
-	// pace is the pause between the writes of the order beside.
+	// pace is the interval between the writes of the command "beside".
 	pace = 2 * time.Millisecond
 )
 
-// Groups is a [Node] with many groups. It takes the orders open, leaders, spread and beside, which
-// benches/host/groups.rs describes.
+// Groups is a [Node] with many groups. It supports the commands open, leaders, spread and beside,
+// which benches/host/groups.rs describes.
 type Groups interface {
 	ID() uint64
 	Open(group uint64) error
@@ -25,7 +25,8 @@ type Groups interface {
 	Query(group uint64, query []byte) error
 }
 
-// SleepIfAsked is what the state machine of [Groups] does first with each command and query.
+// SleepIfAsked sleeps if the data has the prefix slow. The state machine of [Groups] calls it for
+// each command and query.
 func SleepIfAsked(data []byte) {
 	if text, isSlow := bytes.CutPrefix(data, []byte(slow)); isSlow {
 		seconds, _ := strconv.ParseFloat(string(text), 64)

@@ -1,5 +1,5 @@
 // Package load is the load generator of the contenders in Go. It runs in the leader's process and
-// takes its orders from standard input, one line each, as examples/host/load.rs does.
+// reads commands from standard input, one per line, as examples/host/load.rs does.
 package load
 
 import (
@@ -35,12 +35,12 @@ func timed(call func() error) caller {
 	return func() (time.Time, error) { return time.Now(), call() }
 }
 
-// blocking returns so many callers, each of which makes one call at a time.
+// blocking returns count callers, each of which makes one call at a time.
 func blocking(count int, call func() error) []caller {
 	return slices.Repeat([]caller{timed(call)}, count)
 }
 
-// pipeline returns a caller that keeps so many calls in flight, and waits for the oldest.
+// pipeline returns a caller that keeps flight calls in flight, and waits for the oldest.
 func pipeline(flight int, start func() (wait func() error)) caller {
 	type call struct {
 		began time.Time
@@ -68,7 +68,7 @@ func (f *failures) note(err error) {
 	}
 }
 
-// run gives each caller a goroutine, and measures for a time after a warm-up of half of it.
+// run gives each caller a goroutine, warms up for half of seconds, and then measures for seconds.
 func run(callers []caller, seconds float64) map[string]any {
 	var hasEnded, isCounting atomic.Bool
 	var failed failures
@@ -102,7 +102,7 @@ func duration(seconds float64) time.Duration {
 	return time.Duration(seconds * float64(time.Second))
 }
 
-// summary is the answer to an order that measures. The latencies are in microseconds.
+// summary returns the result of a measurement. The latencies are in microseconds.
 func summary(took []uint32, seconds float64, fails int64) map[string]any {
 	slices.Sort(took)
 	result := map[string]any{"n": len(took), "secs": seconds, "fails": fails}
@@ -117,8 +117,9 @@ func say(value any) {
 	fmt.Printf("@%s\n", text)
 }
 
-// Serve takes orders until an unknown one: leader, write FLIGHT BYTES SECONDS, read FLIGHT SECONDS;
-// for a [Starter] also async FLIGHT BYTES SECONDS; for [Groups] also those of groups.go.
+// Serve executes commands until it reads an unknown one: leader, write FLIGHT BYTES SECONDS, read
+// FLIGHT SECONDS; for a [Starter] also async FLIGHT BYTES SECONDS; for [Groups] also the commands
+// of groups.go.
 func Serve(n Node) {
 	say(map[string]any{"up": true})
 	lines := bufio.NewScanner(os.Stdin)

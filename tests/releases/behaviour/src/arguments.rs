@@ -1,4 +1,4 @@
-//! Random arguments: options, membership changes, damaged messages and any calls on a storage.
+//! Random arguments: options, membership changes, damaged messages and arbitrary storage calls.
 
 use bytes::Bytes;
 use fastrand::Rng;
@@ -17,7 +17,7 @@ pub const IDS: [u64; 4] = [1, 2, 3, 4];
 /// The context of a membership change that every program vetoes.
 pub const VETO: &[u8] = b"veto";
 
-/// The options of a group. A node can start with each choice.
+/// Random valid options for a group.
 pub fn options(random: &mut Rng, release: Version) -> Vec<Setting> {
     use Setting::*;
     let mut choices = vec![
@@ -72,7 +72,7 @@ pub fn payload(random: &mut Rng) -> Bytes {
     vec![b'a' + random.u64(..26) as u8; random.pick(&[0, 1, 1, 5, 5, 40, 130])].into()
 }
 
-/// An entry with a membership change, which need not fit the group.
+/// An entry with a random membership change, which may be invalid for the group.
 pub fn change(random: &mut Rng) -> Entry {
     use ConfChangeKind::*;
     let context = Bytes::from_static(if random.one_in(5) { VETO } else { b"" });
@@ -121,7 +121,7 @@ pub fn damaged(random: &mut Rng, message: &Encoded, marks: &[u64]) -> Encoded {
     Encoded(bytes.into())
 }
 
-/// A membership that may be impossible.
+/// A random membership, which may be invalid.
 pub fn members(random: &mut Rng) -> ConfState {
     let mut ids = |times| IDS.into_iter().filter(|_| random.one_in(times)).collect::<Vec<_>>();
     let (voters, mut learners, voters_outgoing, learners_next) = (ids(2), ids(5), ids(12), ids(40));
@@ -131,7 +131,7 @@ pub fn members(random: &mut Rng) -> ConfState {
     ConfState { voters, learners, voters_outgoing, learners_next, auto_leave: random.one_in(20) }
 }
 
-/// The indexes at which a storage's answers change.
+/// The boundary indexes of a storage, at which its results change.
 pub fn marks(stored: &Stored) -> [u64; 5] {
     let Stored { first_index: first, last_index: last, .. } = *stored;
     [first, last, first.midpoint(last), stored.snapshot.index().0, stored.hard_state.commit.0]
@@ -145,7 +145,7 @@ pub fn storage_read(random: &mut Rng, stored: &Stored) -> StorageCall {
     }
 }
 
-/// Any write, whether or not it fits the log.
+/// A random storage write, which may be invalid for the log.
 pub fn storage_write(random: &mut Rng, stored: &Stored) -> StorageCall {
     let index = random.near(&marks(stored));
     let last_term = stored.entries.last().map(|entry| entry.term.0).or(stored.base_term);

@@ -1,4 +1,4 @@
-//! The calls that every version gets, and what it answers. Values have today's types.
+//! The calls that every version receives, and their results. All values have this tree's types.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use bytes::Bytes;
 use raftcore::wire::schema;
 use raftcore::{ConfState, Entry, HardState, Snapshot};
 
-/// The result of a call for which no Ready or response waits.
+/// The result of a call that needs a pending Ready or response when there is none.
 pub const NOTHING_TO_DO: &str = "nothing to do";
 
 /// One node and its storage, of one version of the library.
@@ -16,9 +16,10 @@ pub trait Subject {
 
 #[derive(Clone, Debug)]
 pub enum Call {
-    /// Takes a new storage with these first members.
+    /// Creates a new storage with these initial members.
     NewStorage(ConfState),
-    /// Makes the node. Options that are not named keep their defaults, which are thus compared.
+    /// Creates the node. Options that are not listed keep their defaults, so the defaults are
+    /// compared too.
     Start {
         id: u64,
         seed: u64,
@@ -58,11 +59,11 @@ pub enum NodeCall {
     Persist,
     /// Advances the last Ready, also if that was done before.
     Advance,
-    /// Passes on the oldest response of the append thread.
+    /// Delivers the oldest response of the append thread to the node.
     Appended,
-    /// Passes on the oldest response of the apply thread.
+    /// Delivers the oldest response of the apply thread to the node.
     Applied,
-    /// Passes on the last response of a storage thread again.
+    /// Delivers the last response of a storage thread a second time.
     RepeatResponse,
     Later(LaterCall),
 }
@@ -80,7 +81,7 @@ pub enum StorageCall {
     Append(Vec<Entry>),
     ApplySnapshot(Snapshot),
     SetHardState(HardState),
-    /// Only the durable log takes the index.
+    /// Stores a membership. Only the durable log uses the index.
     SetConfState {
         index: u64,
         members: ConfState,
@@ -120,7 +121,7 @@ pub enum Setting {
     StepDownOnRemoval(bool),
     VotesWaitForSync(bool),
     CoalesceAppends(bool),
-    // 0.1.0 lacks the rest.
+    // 0.1.0 lacks this setting and the following ones.
     MembershipIndex(u64),
     AnswerStaleRequests(bool),
     SnapshotTimeoutTicks(u32),
@@ -134,13 +135,13 @@ pub struct Answer {
     pub read: Vec<Entry>,
     pub events: Vec<String>,
     pub ready: Option<Ready>,
-    /// The messages that the call has handed out.
+    /// The outgoing messages that the call has returned.
     pub sent: Vec<Sent>,
     /// The membership that an applied change has returned.
     pub members: Option<ConfState>,
-    /// Absent while no node runs.
+    /// The node's status, or `None` while no node runs.
     pub status: Option<Status>,
-    /// Present after the calls that write to the storage.
+    /// The contents of the storage, after a call that writes to it.
     pub stored: Option<Stored>,
 }
 

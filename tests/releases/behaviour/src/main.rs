@@ -1,7 +1,7 @@
 //! Makes the same seeded calls on each released core and on today's, and compares the answers.
 //!
-//! `plan` and `program` choose the calls, `versions` carries them out, `pair` compares, and
-//! `known` lists the differences that are meant. `run` says how to start it.
+//! `plan` and `program` choose the calls, `versions` executes them, `pair` compares the results,
+//! and `known` lists the intended differences. The script `run` starts the test.
 
 mod arguments;
 mod call;
@@ -26,9 +26,10 @@ const COMPARISONS: [Comparison; 5] = [
     Comparison { old: Version::V0_1_2, new: Version::Today, storage: StorageKind::Memory },
     Comparison { old: Version::V0_1_2, new: Version::Today, storage: StorageKind::Durable },
 ];
-/// The default. From so many seeds on, everything that is not rare must have occurred.
+/// The default number of seeds. With at least this many, every known difference that is not rare
+/// must occur.
 const SEEDS: u64 = 400;
-/// So many of the calls before a difference are printed, unless one seed is asked for.
+/// The number of calls that are printed before a difference. With `--seed`, all are printed.
 const CALLS_SHOWN: usize = 12;
 
 fn main() -> ExitCode {
@@ -75,7 +76,7 @@ fn compare(comparison: Comparison, seeds: Range<u64>) -> bool {
         let times = counts.get(what).copied().unwrap_or(0);
         println!("{times:>9} {what}");
         if times == 0 && must_occur && count >= SEEDS {
-            // A known difference that has gone is a fix that was lost, or an entry to delete.
+            // If a known difference no longer occurs, its fix was lost or its entry is obsolete.
             println!("FAILED: this did not occur: {what}");
             is_complete = false;
         }
@@ -86,7 +87,7 @@ fn compare(comparison: Comparison, seeds: Range<u64>) -> bool {
     failed == 0 && is_complete
 }
 
-/// Such as `Storage(Append`.
+/// The name of the call that showed the difference, such as `Storage(Append`.
 fn name_of_last_call(difference: &Difference) -> String {
     let call = format!("{:?}", difference.calls[difference.calls.len() - 1]);
     call.split(['(', ')', ' ']).take(2).collect::<Vec<_>>().join("(")

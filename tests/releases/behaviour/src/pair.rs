@@ -10,7 +10,7 @@ use crate::call::{Answer, Call, NodeCall, StorageCall, Subject};
 use crate::known::{self, Case, Past, Then};
 use crate::versions::{StorageKind, Version};
 
-/// What is compared with what.
+/// The two versions and the storage of one comparison.
 #[derive(Clone, Copy)]
 pub struct Comparison {
     pub old: Version,
@@ -31,11 +31,11 @@ pub struct Difference {
     pub calls: Vec<Call>,
     /// The names of the parts of the answers that differ.
     pub parts: Vec<&'static str>,
-    /// Those parts, of both versions.
+    /// The differing parts of both versions' results, as text.
     pub text: String,
 }
 
-/// How often each known difference and each thing that `Pair::count` is told of has happened.
+/// How often each known difference, and each event passed to `Pair::count`, has occurred.
 pub type Counts = BTreeMap<&'static str, u64>;
 
 pub const CALLS: &str = "calls";
@@ -53,7 +53,7 @@ pub struct Pair<'a> {
 /// How the nodes of a seed get their first members.
 #[derive(PartialEq)]
 pub enum Founding {
-    /// The seed plays no group.
+    /// The seed tests a single storage, without a group.
     None,
     Bootstrap(Vec<u64>),
     /// The founders have this list in their storages.

@@ -1,4 +1,4 @@
-//! What a seed plays: a group of four under faults, or any calls on one storage.
+//! The test plan of a seed: a group of four under faults, or arbitrary calls on one storage.
 
 use std::collections::VecDeque;
 
@@ -12,7 +12,7 @@ use crate::program::{Program, World};
 use crate::random::Choices;
 use crate::versions::Version;
 
-/// What the seeds of a comparison must have reached, or the plans have stopped testing it.
+/// The situations that the seeds of a comparison must reach. A missing one means lost coverage.
 pub const REACHED: [&str; 7] = [
     "compactions",
     "membership changes",
@@ -26,7 +26,8 @@ pub const REACHED: [&str; 7] = [
 pub fn play(pair: Pair<'_>, seed: u64) -> Result<(), End> {
     let mut random = Rng::with_seed(seed);
     let options = arguments::options(&mut random, pair.comparison.old);
-    // Earlier releases cannot propose the bytes that today's core makes of other changes.
+    // Releases before 0.1.2 cannot propose the bytes that this tree produces for a change that is
+    // not encoded.
     let encodes_changes = pair.comparison.old != Version::V0_1_2 || seed.is_multiple_of(5);
     let mut world = World { pair, random, options, encodes_changes, network: VecDeque::new() };
     if seed.is_multiple_of(3) {
@@ -36,7 +37,7 @@ pub fn play(pair: Pair<'_>, seed: u64) -> Result<(), End> {
     }
 }
 
-/// Writes anything to a storage, and starts a node from what has become of it.
+/// Makes arbitrary writes to a storage, and starts a node from the result.
 fn play_storage(world: &mut World<'_>) -> Result<(), End> {
     let members = if world.random.one_in(3) {
         ConfState::default()
@@ -148,7 +149,7 @@ impl<'a> Group<'a> {
         Ok(())
     }
 
-    /// Some rounds in which every program does its work and every message arrives.
+    /// Runs some rounds in which every program handles its Readies and every message arrives.
     fn exchange(&mut self) -> Result<(), End> {
         for _ in 0..=self.world.random.u64(..5) {
             self.programs.iter_mut().try_for_each(|program| program.drain(&mut self.world))?;
@@ -189,7 +190,7 @@ impl<'a> Group<'a> {
     }
 }
 
-/// What a program may ask of any node at any time.
+/// A random call that is allowed on any node at any time.
 fn request(world: &mut World<'_>) -> NodeCall {
     let has_later_calls = world.pair.comparison.old != Version::V0_1_0;
     let random = &mut world.random;

@@ -15,7 +15,7 @@ use crate::pair::{End, Pair};
 use crate::random::Choices;
 use crate::versions::Version;
 
-/// What all programs of a seed share.
+/// The state that all programs of a seed share.
 pub struct World<'a> {
     pub pair: Pair<'a>,
     pub random: Rng,
@@ -34,7 +34,7 @@ enum StoresMembers {
     AtCheckpoints,
 }
 
-/// What a program does next with a Ready.
+/// The next step in the handling of a Ready.
 #[derive(Clone, Copy, PartialEq)]
 enum Stage {
     Take,
@@ -45,12 +45,12 @@ enum Stage {
 
 pub struct Program {
     pub id: u64,
-    /// Absent while the node is stopped.
+    /// The node's status, or `None` while the node is stopped.
     pub status: Option<Status>,
     pub stored: Stored,
     stores_members: StoresMembers,
     applies_by_entry: bool,
-    /// Whether it leaves the membership of a snapshot to the storage.
+    /// Whether the program lets the storage choose a snapshot's membership.
     omits_members: bool,
     /// The last applied index, and the membership after it.
     applied: (u64, ConfState),
@@ -90,7 +90,7 @@ impl Program {
         self.status.as_ref().is_some_and(|status| status.leader == self.id)
     }
 
-    /// Makes a call, and takes on the work that its answer brings.
+    /// Makes a call, and queues the work that its result contains.
     pub fn call(&mut self, world: &mut World<'_>, call: Call) -> Result<Answer, End> {
         let is_persist = matches!(call, Call::Node(NodeCall::Persist));
         let mut answer = world.pair.call(self.id, call)?;
@@ -258,7 +258,7 @@ impl Program {
         Ok(())
     }
 
-    /// Makes a snapshot of what is applied, and mostly drops entries that it contains.
+    /// Creates a snapshot at the applied index, and usually compacts the entries that it covers.
     pub fn compact(&mut self, world: &mut World<'_>) -> Result<(), End> {
         if self.stage != Stage::Take {
             return Ok(());

@@ -7,7 +7,7 @@ pub trait Choices {
 
     fn pick<T: Clone>(&mut self, choices: &[T]) -> T;
 
-    /// One of the marks or a neighbour of one; now and then a limit of the type.
+    /// A random value at or next to one of the marks, or occasionally a limit of the type.
     fn near(&mut self, marks: &[u64]) -> u64;
 }
 

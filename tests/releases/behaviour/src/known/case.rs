@@ -1,4 +1,4 @@
-//! Two answers that differ, and what the known differences ask about them.
+//! Two results that differ, and the helpers with which known differences inspect them.
 
 use raftcore::{Body, Entry, Message, MessageKind};
 
@@ -6,9 +6,9 @@ use super::Past;
 use crate::call::{Answer, Call, NodeCall, Ready, Sent, Setting, Status, StorageCall, Stored};
 
 pub struct Case<'a> {
-    /// The calls on the node. The answers are those to the last one.
+    /// All calls on the node so far. The two results belong to the last call.
     pub calls: &'a [Call],
-    /// The storage before that call.
+    /// The storage before the last call.
     pub stored: &'a Stored,
     pub past: &'a Past,
     /// Whether some node was bootstrapped although the group was not, or with another list.
@@ -32,7 +32,7 @@ pub(super) fn stepped(call: &Call) -> Option<Message> {
     message.decode()
 }
 
-/// The member in an event such as `SnapshotSent { to: NodeId(2), .. }`.
+/// The receiver's id in an event such as `SnapshotSent { to: NodeId(2), .. }`.
 pub(super) fn receiver(event: &str, name: &str) -> Option<u64> {
     let rest = event.strip_prefix(name)?.strip_prefix(" { to: NodeId(")?;
     rest.split(')').next()?.parse().ok()
@@ -93,7 +93,7 @@ impl Case<'_> {
         }
     }
 
-    /// Whether the call passes on an acknowledgement of this member.
+    /// Whether the call steps an append response from this member.
     pub(super) fn is_answer_of(&self, member: u64) -> bool {
         stepped(self.call()).is_some_and(|message| {
             message.from.get() == member && matches!(message.body, Body::AppendResponse(_))
@@ -125,12 +125,12 @@ impl Case<'_> {
                 | adopt(&mut old.snapshot.conf_state, &new.snapshot.conf_state)
     }
 
-    /// Accepts the whole answer, where the two versions take different ways.
+    /// Accepts the whole new result, for cases in which the two versions diverge.
     pub(super) fn take_new_answer(&mut self) -> bool {
         adopt(&mut self.old, &self.new)
     }
 
-    /// Removes what follows from a snapshot that only one version sends to a member.
+    /// Removes the effects of a snapshot that only one version sends to a member.
     pub(super) fn forget_snapshot_for(&mut self, to: u64) {
         for answer in [&mut self.old, &mut self.new] {
             answer.events.retain(|event| {

@@ -1,6 +1,6 @@
 //! The protobuf field 15 of a membership change, which holds the membership before the change.
 //!
-//! The core's own code for it is not used, so that the comparison checks its bytes too.
+//! This module does not use the core's codec, so that the comparison also checks the encoding.
 
 use bytes::Bytes;
 use raftcore::{ConfState, Entry, Position, Snapshot, wire};
@@ -11,7 +11,7 @@ const KEY_IN_SNAPSHOT: u8 = 2 << 3 | 2;
 /// The empty field, with which a follower asks the leader to fill it in.
 pub const REQUEST: [u8; 2] = [KEY, 0];
 
-/// The data of a change that becomes the entry at this position.
+/// The data of a change with the membership field added, for the entry at this position.
 pub fn added(change: &[u8], position: Position, prior: &ConfState) -> Bytes {
     let snapshot = Snapshot { position, conf_state: prior.clone(), data: Bytes::new() };
     let encoded = wire::encode_snapshot(&snapshot);

@@ -1,4 +1,5 @@
-//! Further effects of the prior membership, on storages, recoveries and starts.
+//! Known differences in storages, recoveries and restarts that the prior membership in change
+//! entries causes.
 
 use super::Then::{EndSeed, StopNode};
 use super::case::{Case, receiver, stepped};
@@ -39,15 +40,16 @@ fn snapshot_from_entry(case: &mut Case<'_>) -> bool {
     has_field(case, 0, index) && !was_right && case.take_members_of_new_snapshot()
 }
 
-/// It does so even if the node has not followed the field, and has reported that the leader has
-/// other members. The release's snapshot had those of the node. Only a misuse leads there.
+/// `create_snapshot` uses the entry's membership even if the node has not adopted it, and has
+/// reported that the leader has other members. The release's snapshot had the node's members. Only
+/// a misuse causes this.
 fn snapshot_of_leader(case: &mut Case<'_>) -> bool {
     case.past.has_other_members
         && has_field(case, 0, u64::MAX)
         && case.take_members_of_new_snapshot()
 }
 
-/// It keeps an empty membership if the node did not know its members.
+/// `create_snapshot` keeps an empty membership if the node did not know its members.
 fn snapshot_of_joiner(case: &mut Case<'_>) -> bool {
     case.past.is_joiner
         && case.new.stored.as_ref().is_some_and(|new| new.snapshot.conf_state.voters.is_empty())
@@ -73,7 +75,8 @@ fn recovery_of_joiner(case: &mut Case<'_>) -> bool {
     case.past.is_joiner && has_recovered_with_more_entries(case) && case.take_new_answer()
 }
 
-/// Such a node reads more of its log at its start, and so refuses terms that fall there.
+/// A node without a stored membership reads more of its log at startup, and so rejects decreasing
+/// terms in that part.
 fn falling_terms(case: &mut Case<'_>) -> bool {
     let terms = case.stored.entries.iter().map(|entry| entry.term.0);
     case.is_start()
@@ -83,7 +86,8 @@ fn falling_terms(case: &mut Case<'_>) -> bool {
         && case.take_new_answer()
 }
 
-/// It takes its members from the changes up to `membership_index`. A release passed over them.
+/// A node without a stored membership takes its members from the changes up to `membership_index`.
+/// A release skipped those changes.
 fn members_up_to_index(case: &mut Case<'_>) -> bool {
     let is_named = |it: &Setting| matches!(it, Setting::MembershipIndex(1..));
     case.is_start()
@@ -95,8 +99,8 @@ fn members_up_to_index(case: &mut Case<'_>) -> bool {
         && super::v0_1_2::take_members(case)
 }
 
-/// A leader warns when a member rejects its way back to entry 1 of a log without the founders. Its
-/// next Ready has one more heartbeat.
+/// A leader warns when a member's rejections lead back to entry 1 of a log that lacks the founders.
+/// The leader's next Ready has one more heartbeat.
 fn missing_founder(case: &mut Case<'_>) -> bool {
     let Some(rejection) = stepped(case.call()) else { return false };
     let count = case.new.events.len();

@@ -1,8 +1,8 @@
-//! The differences from the releases that are meant. Any other one fails.
+//! The intended differences from the releases. Any other difference fails the test.
 //!
-//! The file of each release lists them, each with its reason. An entry removes from the two answers
-//! only what it explains, and the rest must still be equal. Each entry must also occur, so that the
-//! test notices a fix that is lost.
+//! Each release's file lists the differences with their reasons. An entry removes from the two
+//! results only the part that it explains, and the rest must still be equal. Each entry must also
+//! occur, so that the test notices a lost fix.
 
 mod case;
 mod field;
@@ -21,29 +21,29 @@ use crate::call::Call;
 use crate::pair::Comparison;
 use crate::versions::{StorageKind, Version};
 
-/// One reason for which answers differ.
+/// One intended difference between a release and this tree.
 pub struct Known {
     pub name: &'static str,
-    /// None if the release gets another call instead: see `substitute`.
+    /// Empty if the release receives a different call instead: see `substitute`.
     pub effects: &'static [Effect],
-    /// Whether so few seeds reach it that it need not occur.
+    /// Whether the difference is so rare that a run need not reach it.
     pub is_rare: bool,
 }
 
 /// The function removes a difference from the answers, and returns whether it was there.
 pub type Effect = (fn(&mut Case<'_>) -> bool, Then);
 
-/// What follows a known difference.
+/// How the comparison continues after a known difference.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Then {
-    /// Only the answers differ.
+    /// Only the results differ, so the seed continues.
     Continue,
     /// The two nodes are in different states now. Both restart from their storages.
     StopNode,
-    /// The same, for a node that has joined. Both storages get the founders' list, which is the
-    /// cure, so that the node does not differ again after each restart.
+    /// Like `StopNode`, for a node that has joined. Both storages also get the founders' list, so
+    /// that the node does not differ again after each restart.
     GiveFounders,
-    /// The two storages differ.
+    /// The two storages differ, so the seed ends.
     EndSeed,
 }
 
@@ -63,7 +63,7 @@ pub fn of(comparison: Comparison) -> impl Iterator<Item = &'static Known> {
     lists.iter().copied().flatten().chain(founders::KNOWN)
 }
 
-/// The call as a release gets it.
+/// Adapts a call to what the release expects.
 pub fn adapt(release: Version, call: &Call) -> Call {
     let mut call = v0_1_0::adapt(release, call);
     v0_1_2::step_down_by_default(&mut call);

@@ -9,11 +9,11 @@ use crate::call::{Answer, Call, LaterCall, NodeCall, Status, Stored};
 
 #[derive(Default)]
 pub struct Past {
-    /// What the release has said of its storage before the present call.
+    /// The contents of the release's storage before the current call.
     pub stored: Stored,
     /// The release's status before that call.
     pub status: Option<Status>,
-    /// Today's count before that call.
+    /// The uncommitted bytes of this tree's node before the current call.
     pub uncommitted_bytes: u64,
     /// Whether today's node has reported that the leader has other members.
     pub has_other_members: bool,
@@ -28,7 +28,7 @@ pub struct Past {
 }
 
 impl Past {
-    /// Notes what the present call has done on the release.
+    /// Records the effect of the current call on the release's node.
     pub fn note(&mut self, call: &Call, answer: &Answer) {
         let is_ok = answer.result.starts_with("Ok");
         match (call, &self.status, &answer.status) {

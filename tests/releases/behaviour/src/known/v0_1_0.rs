@@ -45,13 +45,13 @@ pub const KNOWN: &[Known] = &[
     rare("has_ready is exact more often", &[(needless_has_ready, Continue)]),
 ];
 
-/// 0.1.0 lacks these options, and behaves as if they were off. Their defaults let a group recover
-/// where it stood still; they are compared with 0.1.1.
+/// 0.1.0 lacks these options, and behaves as if they were off. With their defaults a group recovers
+/// where 0.1.0 stalled, so the defaults are compared with 0.1.1 only.
 pub const OPTIONS: [Setting; 2] =
     [Setting::AnswerStaleRequests(false), Setting::SnapshotTimeoutTicks(0)];
 
-/// The call as a release gets it. Since 0.1.1 a node mixes its id into its seed, so that members
-/// with the same seed draw different timeouts. 0.1.0 gets the mixed seed.
+/// Adapts a call for a release. Since 0.1.1 a node mixes its id into its seed, so that members with
+/// the same seed draw different timeouts. 0.1.0 gets the mixed seed.
 pub(super) fn adapt(release: Version, call: &Call) -> Call {
     let mut call = call.clone();
     if let (Version::V0_1_0, Call::Start { id, seed, .. }) = (release, &mut call) {
@@ -60,7 +60,7 @@ pub(super) fn adapt(release: Version, call: &Call) -> Call {
     call
 }
 
-/// As the core mixes an id: the first number of SplitMix64 with this seed.
+/// Mixes an id as the core does: the first output of SplitMix64 with this seed.
 fn mixed(id: u64) -> u64 {
     let z = id.wrapping_add(0x9e37_79b9_7f4a_7c15);
     let z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -117,7 +117,8 @@ fn order_of_votes(case: &mut Case<'_>) -> bool {
         && adopt(&mut case.old.sent, &case.new.sent)
 }
 
-/// The same with storage threads, where those messages left with the work of the append thread.
+/// Like `order_of_votes`, with storage threads: 0.1.0 attached those messages to the append
+/// thread's work.
 fn order_of_async_votes(case: &mut Case<'_>) -> bool {
     let own = NodeId::new(case.start().0);
     let has_campaigned = case.old.ready.as_ref().is_some_and(|ready| {
@@ -144,7 +145,8 @@ fn timeout_after_vote(case: &mut Case<'_>) -> bool {
     is_tick(case.call()) && got_request && times_out_earlier && case.take_new_answer()
 }
 
-/// Some checks of a message have another order. If it fails two of them, the error names the other.
+/// The checks of a message run in a different order. If a message fails two of them, the versions
+/// report different errors.
 fn first_flaw(case: &mut Case<'_>) -> bool {
     let pairs = [
         ("Refused(TermAboveMessage", "Refused(TermAboveMessage"),
@@ -157,8 +159,8 @@ fn first_flaw(case: &mut Case<'_>) -> bool {
             | adopt(&mut case.old.events, &case.new.events)
 }
 
-/// `has_ready` may say yes when there is nothing, and did so more often on 0.1.0. The next call
-/// of `ready` is compared all the same.
+/// `has_ready` may return true when there is no work, and did so more often in 0.1.0. The next call
+/// of `ready` is still compared.
 fn needless_has_ready(case: &mut Case<'_>) -> bool {
     case.statuses()
         .is_some_and(|(old, new)| old.has_ready && adopt(&mut old.has_ready, &new.has_ready))
@@ -179,8 +181,8 @@ fn members_in_empty_snapshot(case: &mut Case<'_>) -> bool {
         && adopt(&mut old.snapshot.conf_state, &new.snapshot.conf_state)
 }
 
-/// A leader counts its own write without a message to itself, which also ended a probe. Nothing is
-/// sent by its own progress, so only the status shows it.
+/// A leader counts its own write directly. In 0.1.0 it sent itself a message, which also ended the
+/// probe state of its own progress. Only the status shows the difference.
 fn own_progress(case: &mut Case<'_>) -> bool {
     let (id, _) = case.start();
     let is_report =
@@ -193,8 +195,8 @@ fn own_progress(case: &mut Case<'_>) -> bool {
     was_reported && old.replace("StateReplicate", "StateProbe") == *new && adopt(old, new)
 }
 
-/// For the same reason one write commits in one step. Without coalescing, 0.1.0 sent an empty
-/// append for each proposal in it.
+/// A leader counts its own write directly, so one write commits in one step. Without coalescing,
+/// 0.1.0 sent an empty append for each proposal in that write.
 fn one_commit_step(case: &mut Case<'_>) -> bool {
     if !case.start().1.contains(&Setting::CoalesceAppends(false)) {
         return false;
@@ -246,7 +248,8 @@ fn term_from_log(case: &mut Case<'_>) -> bool {
             | adopt(&mut old.hard_state.vote, &new.hard_state.vote)
 }
 
-/// A start reads the applied entries to find changes, and so refuses a log whose terms fall.
+/// A starting node reads the applied entries to find changes, and so rejects a log with decreasing
+/// terms.
 fn falling_terms(case: &mut Case<'_>) -> bool {
     let terms = case.stored.entries.iter().map(|entry| entry.term.0);
     case.is_start()
@@ -276,8 +279,8 @@ fn members_at_applied(case: &mut Case<'_>) -> bool {
     case.statuses().is_some_and(|(old, new)| adopt(&mut old.members, &new.members))
 }
 
-/// A node may start before the index of its stored membership. It hands out the changes between
-/// them again, but passes over them: applying one twice could bring back a removed member.
+/// A node may start before the index of its stored membership. It returns the changes in between
+/// again, but skips them: applying a change twice could bring back a removed member.
 fn change_before_start(case: &mut Case<'_>) -> bool {
     let Call::Node(NodeCall::ApplyChangeEntry(entry)) = case.call() else { return false };
     let Stored { snapshot, hard_state, members, .. } = case.stored;

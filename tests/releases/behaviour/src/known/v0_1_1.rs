@@ -28,7 +28,7 @@ pub const IN_MEMORY: &[Known] = &[
 
 pub const IN_LOG: &[Known] = &[known("the log refuses a huge index", &[(huge_index, EndSeed)])];
 
-/// The log does not show a veto, so a node that takes changes from it at its start says so.
+/// The log does not record a veto, so a node warns when it takes changes from the log at startup.
 pub(super) fn warning_at_start(case: &mut Case<'_>) -> bool {
     let is_warning = |event: &String| {
         event.starts_with("MembershipFromLog") || event.starts_with("MembershipAssumed")
@@ -40,8 +40,8 @@ pub(super) fn warning_at_start(case: &mut Case<'_>) -> bool {
     case.new.events.len() < count
 }
 
-/// It says so, too, at the tick after a snapshot has taken changes from the log, or a stored
-/// membership that may contain a later change.
+/// A node also warns at the tick after a snapshot has taken changes from the log, or has taken a
+/// stored membership that may contain a later change.
 pub(super) fn warning_of_snapshot(case: &mut Case<'_>) -> bool {
     let count = case.new.events.len();
     if matches!(case.call(), Call::Node(NodeCall::Tick)) {
@@ -58,7 +58,7 @@ fn valid_membership(case: &mut Case<'_>) -> bool {
         && case.take_new_answer()
 }
 
-/// The `membership_index` of the start that this call is.
+/// The `membership_index` of this call, if the call starts a node.
 fn named_index(case: &Case<'_>) -> Option<u64> {
     case.start().1.iter().filter(|_| case.is_start()).find_map(|setting| match setting {
         Setting::MembershipIndex(index) => Some(*index),
@@ -93,8 +93,9 @@ fn exact_membership(case: &mut Case<'_>) -> bool {
     has_started && !was_right && case.take_members_of_new_snapshot()
 }
 
-/// It does so even if the program has named a `membership_index` that is too high, and the node has
-/// applied changes up to there again without their entries. 0.1.1 took them from the log.
+/// `create_snapshot` trusts the stored membership even if the program gave a `membership_index`
+/// that is too high, and the node has applied the changes up to it again without their entries.
+/// 0.1.1 took those changes from the log.
 fn wrong_index(case: &mut Case<'_>) -> bool {
     let named = case.start().1.iter().find_map(|setting| match setting {
         Setting::MembershipIndex(index) => Some(1..=*index),

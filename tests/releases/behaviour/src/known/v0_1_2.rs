@@ -47,8 +47,8 @@ pub const OF_PROPOSALS: &[Known] = &[
 const PRIOR_MEMBERSHIP: &str = "a proposed change names the prior membership";
 const STALE_REJECTION: &str = "repeated rejections of an acknowledged entry are ignored";
 
-/// The call with which a release must do what today's core has done, and the name of that known
-/// difference. The answers are compared in full, and both nodes go on.
+/// Returns the call that makes a release do what this tree's core has done, and the name of that
+/// known difference. The results are compared in full, and both nodes continue.
 pub fn substitute(call: &Call, past: &Past, today: &Answer) -> Option<(Call, &'static str)> {
     let with_field = with_prior_membership(call, past, today).map(|it| (it, PRIOR_MEMBERSHIP));
     with_field.or_else(|| Some((stale_rejection(call, past)?, STALE_REJECTION)))
@@ -62,9 +62,9 @@ pub(super) fn step_down_by_default(call: &mut Call) {
     }
 }
 
-/// A leader may add its membership to the entry of a change, for members that join. If today's has
-/// done so, the release is asked to propose the bytes that the entry must have. So the logs and all
-/// sizes stay equal, and the other nodes receive the field.
+/// A leader may add its membership to the entry of a change, for members that join. If this tree's
+/// leader has done so, the release proposes the resulting bytes. So the logs and all sizes stay
+/// equal, and the other nodes receive the field.
 fn with_prior_membership(call: &Call, past: &Past, today: &Answer) -> Option<Call> {
     let Call::Node(NodeCall::ProposeChange(change)) = call else { return None };
     let (before, after) = past.status.as_ref().zip(today.status.as_ref())?;
@@ -155,14 +155,15 @@ fn is_own(past: &Past, entry: &Entry) -> bool {
     past.own_entries.contains(&(entry.term.0, entry.index.0))
 }
 
-/// Whether today's entries end earlier, where an entry with the field can be the reason.
+/// Whether this tree's list of entries is shorter, and an entry with the membership field explains
+/// that.
 fn is_cut(past: &Past, old: &[Entry], new: &[Entry]) -> bool {
     (1..old.len()).contains(&new.len())
         && old.starts_with(new)
         && old[..=new.len()].iter().any(|entry| is_own(past, entry))
 }
 
-/// With the field, fewer entries fit into the limit of a read.
+/// With the membership field, fewer entries fit into the size limit of a read.
 fn shorter_read(case: &mut Case<'_>) -> bool {
     let Call::Storage(StorageCall::Entries { max_bytes, .. }) = *case.call() else { return false };
     max_bytes < u64::MAX
@@ -170,7 +171,7 @@ fn shorter_read(case: &mut Case<'_>) -> bool {
         && adopt(&mut case.old.read, &case.new.read)
 }
 
-/// Fewer fit into a Ready or an append, too.
+/// With the membership field, fewer entries fit into a Ready or an append.
 fn shorter_batch(case: &mut Case<'_>) -> bool {
     let has_limit = case.start().1.iter().any(|setting| {
         use Setting::{MaxCommittedBytesPerReady, MaxMessageBytes};
@@ -195,7 +196,7 @@ fn shorter_batch(case: &mut Case<'_>) -> bool {
 
 /// A new leader that inherits such entries counts more uncommitted bytes.
 fn more_bytes(case: &mut Case<'_>) -> bool {
-    // A field with the members of the plans is no longer than this.
+    // An upper bound for the size of the membership field in the generated groups.
     let most = 40 * case.past.own_entries.len() as u64;
     let Some((old, new)) = case.statuses() else { return false };
     (old.uncommitted_bytes..=old.uncommitted_bytes + most).contains(&new.uncommitted_bytes)
@@ -220,13 +221,13 @@ fn lacks_founders(case: &Case<'_>) -> bool {
     case.past.is_joiner && !is_bootstrapped(case)
 }
 
-/// Whether today's node has no members for that reason.
+/// Whether this tree's node has an empty membership because it lacks the founders.
 fn lacks_members(case: &Case<'_>) -> bool {
     lacks_founders(case)
         && case.new.status.as_ref().is_some_and(|new| new.members == ConfState::default())
 }
 
-/// Accepts today's membership, with the events and the result that tell of it.
+/// Accepts this tree's membership, with the events and the result that contain it.
 pub(super) fn take_members(case: &mut Case<'_>) -> bool {
     let Some((old, new)) = case.statuses() else { return false };
     let has_differed = adopt(&mut old.members, &new.members);
@@ -249,7 +250,8 @@ fn unknown_members(case: &mut Case<'_>) -> bool {
     lacks_members(case) && take_members(case)
 }
 
-/// It records the leader as its vote, so that it knows after a restart whether the log names it.
+/// A node that lacks the founders records the leader as its vote, so that it knows after a restart
+/// whether the log names that leader.
 fn vote_for_leader(case: &mut Case<'_>) -> bool {
     if !lacks_founders(case) {
         return false;
@@ -267,7 +269,7 @@ fn vote_for_leader(case: &mut Case<'_>) -> bool {
     has_voted
 }
 
-/// It does not campaign while it only assumes its members.
+/// A node that lacks the founders does not campaign.
 fn no_campaign(case: &mut Case<'_>) -> bool {
     let is_start =
         |event: &String| event.starts_with("BecamePre") || event.starts_with("BecameCand");
@@ -277,7 +279,8 @@ fn no_campaign(case: &mut Case<'_>) -> bool {
         && case.take_new_answer()
 }
 
-/// It logs the cure, also in place of the reason for which it cannot campaign.
+/// A node that lacks the founders logs how to fix that, also instead of the reason why it cannot
+/// campaign.
 fn cure(case: &mut Case<'_>) -> bool {
     let count = case.new.events.len();
     if lacks_founders(case) {
@@ -290,7 +293,7 @@ fn cure(case: &mut Case<'_>) -> bool {
     has_logged
 }
 
-/// Without the members it cannot tell that a change is impossible, so it does not say so.
+/// A node that does not know its members cannot detect an invalid change, so it reports none.
 fn no_verdict(case: &mut Case<'_>) -> bool {
     let is_silent = lacks_members(case)
         && case.old.result.starts_with("Ok((false, Some(Inapplicable(")
@@ -352,9 +355,9 @@ fn mixed_founding(case: &mut Case<'_>) -> bool {
         && case.take_new_answer()
 }
 
-/// A leader ignores the fifth rejection of a member's match index, and the later ones. A release
-/// probed again at once, and without end if the member had lost its log. It did so only for the
-/// index before the next one, so it gets another index, which it ignores.
+/// A leader ignores the fifth and all later rejections of a member's match index. A release probed
+/// again at once, and endlessly if the member had lost its log. A release only reacts to a
+/// rejection of `next - 1`, so it receives another index here, which it ignores.
 fn stale_rejection(call: &Call, past: &Past) -> Option<Call> {
     let mut message = stepped(call).filter(|message| past.is_rejection_of_match(message))?;
     let earlier = past.rejections_of_match.get(&message.from.get())?;

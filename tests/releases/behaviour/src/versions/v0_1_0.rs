@@ -13,7 +13,7 @@ use core_0_1_0 as library;
 
 pub use store::in_memory;
 
-/// Stands in for what later releases have added.
+/// Stubs for the API that later releases have added.
 mod later {
     use super::library::{Config, Error, Node, Storage};
     use crate::call::{LaterCall, Setting};

@@ -1,4 +1,5 @@
-//! Stands in for `encoded` before 0.1.2. The release encodes the change again, to the same bytes.
+//! Replaces the module `encoded` for releases before 0.1.2. The release decodes the change and
+//! encodes it again, to the same bytes.
 
 use super::library::{ConfChangeOutcome, Entry, Error, Node, Storage, wire};
 

@@ -11,7 +11,7 @@ use crate::call::{Answer, StorageCall, Subject};
 pub trait Store: Storage + Clone {
     type Disk;
     fn create(members: ConfState) -> (Self::Disk, Self);
-    /// The storage as the next process finds it.
+    /// Closes and reopens the storage, as a process restart does.
     fn reopen(self, disk: &Self::Disk) -> Self;
     fn write_ready(&mut self, ready: &Ready) -> String;
     fn write_work(&mut self, work: &StorageAppend) -> String;

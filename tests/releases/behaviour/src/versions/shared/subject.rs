@@ -1,4 +1,5 @@
-//! Carries out calls on a node and its storage, and collects the answers. It decides nothing.
+//! Executes calls on a node and its storage, and collects the results. The caller chooses the
+//! calls.
 
 use std::collections::VecDeque;
 use std::sync::mpsc::{Receiver, channel};
@@ -14,7 +15,7 @@ use super::values::{self, common, node_id, own, text};
 use crate::call::{Answer, Call, NOTHING_TO_DO, NodeCall, Setting, Subject};
 
 pub struct Member<S: Store> {
-    /// While a node runs, it has the newer state of the storage.
+    /// The storage. While a node runs, the node's copy is the current one.
     storage: Option<(S::Disk, S)>,
     running: Option<Running<S>>,
 }

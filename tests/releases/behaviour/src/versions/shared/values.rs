@@ -58,7 +58,7 @@ pub fn node_id(id: u64) -> NodeId {
     NodeId::new(id).expect("the calls name no node 0")
 }
 
-/// The `Debug` form without quoted texts, whose wording may change.
+/// The `Debug` output without its quoted strings, whose wording may change between versions.
 pub fn text(value: impl Debug) -> String {
     format!("{value:?}").split('"').step_by(2).collect()
 }
