@@ -12,7 +12,7 @@ ROOT = Path(__file__).resolve().parent.parent
 
 
 class Level(Enum):
-    """When a command runs. All but those of SOAK use fixed seeds."""
+    """The make target that runs a command. All levels except SOAK use fixed seeds."""
 
     QUICK = "make test"
     CI = ".ci/run, after make test"
@@ -31,9 +31,10 @@ class Part:
     soak: str = ""
     """These commands start from the seed $SEED, and run for about $DURATION seconds."""
     after: tuple[str, ...] = ()
-    """Parts that build what this one uses. They run first, also when only this one is asked for."""
+    """The parts that build this part's inputs. They run first, even if only this part is
+    selected."""
     waits: bool = False
-    """Whether it mostly waits for running processes. Such a part does not take a whole core."""
+    """Whether the part mostly waits for other processes, and so does not need a whole core."""
 
     def commands(self, levels: set[Level]) -> list[str]:
         texts = zip(Level, (self.quick, self.ci, self.long, self.soak), strict=True)
@@ -63,7 +64,7 @@ RUST_EXAMPLES = "\n".join(
     for folder in ("raft-core", "raft-log")
     for path in sorted((ROOT / folder / "examples").glob("*.rs")))
 
-# The longest come first, so that none is left over at the end.
+# The longest parts come first, so that no long part runs alone at the end.
 PARTS = [
     Part("build", quick=f"""
         make --silent lib queues kv-c kv-go member
@@ -120,7 +121,8 @@ PARTS = [
     Part("tests/peers/ported", long="tests/peers/ported/run", after=BUILD),
     Part("tests/packages/install", ci="tests/packages/install/run", after=BUILD),
     Part("tests/packages/dist", long="tests/packages/dist/run", after=BUILD),
-    Part("tests/guide", quick="tests/guide/run", after=("build", "rust")),
+    Part("tests/guide", quick="tests/guide/run", ci="tests/guide/tutorial.py",
+         after=("build", "rust")),
     Part("tests/mutants", quick="tests/mutants/run --check"),
 
     Part("tests/host/examples", ci="tests/host/examples/run", after=BUILD, waits=True),

@@ -1,0 +1,72 @@
+#!/usr/bin/env python3
+"""Runs the commands of docs/src/tutorial.md in one shell, as a reader does.
+
+Every command must succeed, and one that ends in `# prints TEXT` must print that text. The first
+block, which installs the package, is replaced by target/python-env. The tutorial has fixed ports,
+so the shell runs in its own network namespace.
+"""
+
+import os
+import re
+import shlex
+import signal
+import subprocess
+import sys
+import tempfile
+from contextlib import suppress
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support/python"))
+
+from processes import OWN_NETWORK, PATIENCE_SECONDS
+
+ROOT = Path(__file__).resolve().parents[2]
+PRELUDE = """\
+set -eEu
+trap 'echo "FAILED: $BASH_COMMAND" >&2' ERR
+. target/python-env/bin/activate
+expect() { [ "$2" = "$1" ] || { echo "FAILED: expected $1, got $2" >&2; exit 1; }; }
+"""
+
+
+def with_check(line: str) -> str:
+    command, found, text = line.partition("# prints ")
+    if found:
+        return f'expect {shlex.quote(text)} "$({command.strip()})"'
+    # `set -e` ignores a failure before `||`, which the page has so that a reader's loop stops.
+    return line.removesuffix(" || break")
+
+
+def script(page: str) -> str:
+    install, *blocks = re.findall(r"(?ms)^```sh\n(.*?)^```$", page)
+    if f"`{install.strip()}`" not in (ROOT / "README.md").read_text():
+        sys.exit(f"the tutorial and README install the package differently: {install}")
+    return PRELUDE + "\n".join(map(with_check, "".join(blocks).splitlines()))
+
+
+def main() -> int:
+    commands = script((ROOT / "docs/src/tutorial.md").read_text())
+    with tempfile.TemporaryDirectory() as folder:
+        shell = subprocess.Popen(
+            [*OWN_NETWORK, "bash", "-c", commands],
+            cwd=ROOT,
+            env={**os.environ, "TMPDIR": folder, "no_proxy": "127.0.0.1"},
+            stdin=subprocess.DEVNULL,
+            start_new_session=True,
+        )
+        try:
+            code = shell.wait(PATIENCE_SECONDS)
+        finally:
+            with suppress(ProcessLookupError):
+                os.killpg(shell.pid, signal.SIGKILL)
+        if code != 0:
+            for log in sorted(Path(folder).glob("*/*.log")):
+                print(f"---- {log.name}\n{log.read_text()}", file=sys.stderr)
+            return 1
+    checked = commands.count("\nexpect ")
+    print(f"the tutorial's commands succeed, with {checked} expected outputs")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
