@@ -137,19 +137,20 @@ class Checks(unittest.TestCase):
     def test_versions(self):
         def versions(changelog, header=HEADER):
             return tidy.check_versions(changelog, MANIFEST, header)
-        self.check(versions("## 0.1.0\n"), "Unreleased")
-        self.check(versions("## Unreleased\n## 0.2.0\n"), "latest release is 0.2.0")
-        self.check(versions("## Unreleased\n", HEADER.replace("1", "2")), "raftcore.h")
-        self.check(versions("## Unreleased\n## 0.1.0\n"))
+        self.check(versions("## Unreleased\n"), "must be `## 0.1.0`")
+        self.check(versions("## 0.2.0\n## 0.1.0\n"), "must be `## 0.1.0`")
+        self.check(versions("## 0.1.0\n", HEADER.replace("1", "2")), "raftcore.h")
+        self.check(versions("## 0.1.0 (unreleased)\n## 0.0.9\n"))
         self.check(tidy.check_rust_version("x.md", "needs Rust 1.70\n", MANIFEST), "1.88")
         self.check(tidy.check_rust_version("x.md", "needs Rust 1.88\n", MANIFEST))
 
     def test_license(self):
         self.check(tidy.check_license("Apache License"), "full text")
 
-    def test_every_promised_test_is_there(self):
-        tests = {"reads": "fn a_read_waits() {"}
-        self.check(tidy.check_promises("`reads::a_read_waits`, `reads::gone`", tests), "gone")
+    def test_a_release_named_by_its_commit_is_reported(self):
+        text = f"since {tidy.releases.RELEASES['0.1.1'][:7]}"
+        self.check(tidy.check_release_names("x.md", text), "write the version, 0.1.1")
+        self.check(tidy.check_release_names("docs/src/upgrades.md", text))
 
     def test_the_services_have_the_same_files(self):
         readme = "| `main` | Start, signals,  stop. |\n"

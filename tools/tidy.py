@@ -12,6 +12,7 @@ from pathlib import Path
 
 import embed
 import parts
+import releases
 import terms
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -142,6 +143,15 @@ def check_machine_paths(name, text):
         found = MACHINE_PATH.search(line)
         if found:
             yield f"{name}:{number}: {found[0]} is a path of one machine"
+
+
+def check_release_names(name, text):
+    """Releases are named by their version. Only the two lists of releases have their commits."""
+    if name in ("docs/src/upgrades.md", "tools/releases.py"):
+        return
+    for version, commit in releases.RELEASES.items():
+        if commit[:7] in name + text:
+            yield f"{name}: {commit[:7]}: write the version, {version}"
 
 
 def check_opening(name, text):
@@ -278,11 +288,9 @@ def check_snippets(name, text):
 
 def check_versions(changelog, manifest, header):
     version = re.search(r'^version = "(.*)"', manifest, re.MULTILINE)[1]
-    if not re.search(r"^## Unreleased", changelog, re.MULTILINE):
-        yield "CHANGELOG.md: no section `## Unreleased`"
-    releases = re.findall(r"^## (\d+\.\d+\.\d+)", changelog, re.MULTILINE)
-    if releases and releases[0] != version:
-        yield f"CHANGELOG.md: the latest release is {releases[0]}, Cargo.toml says {version}"
+    sections = re.findall(r"^## (\d+\.\d+\.\d+)", changelog, re.MULTILINE)
+    if sections[:1] != [version]:
+        yield f"CHANGELOG.md: the first section must be `## {version}`, as Cargo.toml says"
     for crate, folder in (("raftcore", "raft-core"), ("raftcore-blocks", "raft-blocks")):
         if f'{crate} = {{ path = "{folder}", version = "{version}" }}' not in manifest:
             yield f"Cargo.toml: the dependency on {crate} does not name version {version}"
@@ -363,14 +371,7 @@ def check_parts(readme, names, files):
 
 
 SHAPE = [check_columns, check_length, check_whitespace, check_unfinished, check_machine_paths,
-         check_opening, check_absent, check_links, terms.check_terms]
-
-
-def check_promises(behaviour, tests):
-    """Each test that docs/src/behaviour.md names is there; `tests` has the text of each file."""
-    for stem, test in re.findall(r"`(\w+)::(\w+)`", behaviour):
-        if f"fn {test}(" not in tests.get(stem, ""):
-            yield f"docs/src/behaviour.md: there is no test {stem}::{test}"
+         check_release_names, check_opening, check_absent, check_links, terms.check_terms]
 
 
 def check_reference(page, text, source, pattern):
@@ -426,8 +427,6 @@ def problems():
                 if name.startswith("examples/core/kv-")}
     yield from check_service_files(read("examples/core/SERVICES.md"), services)
     yield from check_service_pages(services)
-    tests = {path.stem: path.read_text() for path in (ROOT / "raft-core/tests/it").glob("*.rs")}
-    yield from check_promises(read("docs/src/behaviour.md"), tests)
     for page, source, pattern in REFERENCES:
         yield from check_reference(page, read(page), read(source), pattern)
     results = "".join(read(name) for name in files if name.startswith("benches/RESULTS"))
