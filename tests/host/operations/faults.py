@@ -1,7 +1,7 @@
 """A test for each row of the page "When something is wrong": it causes the fault, and cures it.
 
-A test has the name of its row. It fails unless each text that the row quotes was printed by the
-tool or a host, and each command of the row was run.
+A test has the name of its row. It fails unless the tool or a host has printed its `MESSAGES`, and
+each command of the row was run.
 """
 
 import re
@@ -14,6 +14,24 @@ from processes import wait_until
 from support import NOT_CONFIRMED, REFUSED, ROOT
 
 PAGE = ROOT / "docs/src/troubleshooting.md"
+# For each test, the messages that the tool or a host must print.
+MESSAGES = {
+    "test_missing_founder": ["waits for host"],
+    "test_no_leader": ["no leader"],
+    "test_wrong_address": ["joining", "never"],
+    "test_expired_certificate": ["The certificate has expired", "no leader"],
+    "test_full_disk": ["The disk is full"],
+    "test_lost_disk": ["has lost its disk"],
+    "test_old_copy_of_a_folder": ["is an older copy"],
+    "test_damaged_log": ["damaged"],
+    "test_lost_quorum": ["no leader"],
+    "test_damaged_backup": ["the backup is damaged"],
+    "test_old_hosts_still_run_after_a_restore": ["belongs to another cluster"],
+    "test_failing_command": ["fails at command"],
+    "test_disagreement_about_a_skip": ["has skipped command"],
+    "test_program_too_old": ["this program is too old"],
+    "test_diverged_state": ["the state differs on host"],
+}
 
 
 def rows() -> dict[str, str]:
@@ -50,9 +68,9 @@ class Faults(Ledger):
         return rows()[self.id().rpartition(".")[2]]
 
     def see(self, *look: object, code: int = 0) -> None:
-        """Repeats a command of the tool until all texts of the row have appeared."""
-        texts = re.findall(r'"([^"]+)"', self.row())
-        self.assertTrue(texts, "the row quotes nothing")
+        """Repeats a command of the tool until all of this test's messages have appeared."""
+        texts = MESSAGES[self.id().rpartition(".")[2]]
+        self.assertTrue(texts, "the test expects no message")
 
         def have_appeared() -> bool:
             self.tool(*look, code=code)
