@@ -1,5 +1,5 @@
-# Rules for Prometheus about raftcore hosts. The guide's page "When something is wrong" has the
-# cures. After a change, run: promtool test rules alerts_test.yml
+# Prometheus alerting rules for raftcore hosts. docs/src/troubleshooting.md has the fixes.
+# After a change, run: promtool test rules alerts_test.yml
 groups:
   - name: raftcore
     rules:
@@ -38,7 +38,7 @@ groups:
         annotations:
           summary: "The {{ $labels.file }} has {{ $value }} days left: renew it"
 
-      # A process that does not start, as on a damaged folder, has no metrics to alert on.
+      # A process that fails to start, for example on a damaged folder, serves no metrics.
       - alert: RaftcoreHostGone
         expr: >-
           max by (job, instance) (last_over_time(raftcore_host_connections[1h]))
@@ -64,7 +64,7 @@ groups:
         annotations:
           summary: "A member of group {{ $labels.group }} has lost its disk: add it again"
 
-      # The member's own host has no metrics of a group that it has not opened.
+      # This uses the leader's view, because a host has no metrics for a group it has not opened.
       - alert: RaftcoreMemberNotRunning
         expr: raftcore_host_member_health{state="not_running"} == 1
         for: 5m
@@ -79,7 +79,7 @@ groups:
         annotations:
           summary: "This member of group {{ $labels.group }} does not keep up with its leader"
 
-      # `changes` ignores the size of a step: a restore or a recovery raises the term by much.
+      # `changes` counts the large term jump of a restore or a recovery as one election.
       - alert: RaftcoreFrequentElections
         expr: changes(raftcore_host_term[15m]) > 5
         labels: {severity: warning}

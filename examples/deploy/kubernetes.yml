@@ -1,18 +1,18 @@
-# Three members of examples/host/store-axum, for Kubernetes 1.32 or later. The guide's page
-# "systemd and Kubernetes" has the steps.
+# Three members of examples/host/store-axum, for Kubernetes 1.32 or later.
+# docs/src/deployment.md has the steps.
 apiVersion: v1
 kind: Service
 metadata:
   name: store-peers
 spec:
   clusterIP: None
-  # A member gets ready only after the others have found it by its name.
+  # A member becomes ready only after the other members have resolved its name.
   publishNotReadyAddresses: true
   selector: {app: store}
   ports:
     - {name: raft, port: 7100}
 ---
-# For clients, which the example does not authenticate. It leads to ready members only.
+# The service for clients, which the example does not authenticate. It routes only to ready members.
 apiVersion: v1
 kind: Service
 metadata:
@@ -22,6 +22,7 @@ spec:
   ports:
     - {name: http, port: 8100}
 ---
+# Keeps the quorum while nodes are drained. It does not prevent "kubectl delete".
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -38,9 +39,9 @@ metadata:
 spec:
   serviceName: store-peers
   replicas: 3
-  # The ordinal is the id of the host, and no host has the id zero.
+  # The pod's ordinal is the host's id, and ids start at 1.
   ordinals: {start: 1}
-  # No member gets ready alone, so the second must not wait for the first.
+  # No member becomes ready alone, so pods must not wait for each other to start.
   podManagementPolicy: Parallel
   minReadySeconds: 5
   selector:
@@ -75,9 +76,10 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.labels['apps.kubernetes.io/pod-index']
+            # Names, because a pod's IP address changes.
             - name: STORE_MEMBERS
               value: 1=store-1.store-peers:7100,2=store-2.store-peers:7100,3=store-3.store-peers:7100
-            # The pod's own name may not resolve yet, or still to its last address.
+            # The pod's own name may not resolve yet, or may resolve to its previous address.
             - {name: STORE_LISTEN, value: "0.0.0.0:7100"}
             - {name: STORE_HTTP, value: "0.0.0.0:8100"}
             - {name: STORE_FOLDER, value: /data/store}
@@ -85,13 +87,14 @@ spec:
           ports:
             - {name: raft, containerPort: 7100}
             - {name: http, containerPort: 8100}
+          # Keeps clients away from lagging members, and makes a rolling update wait for each pod.
           readinessProbe:
             exec:
               command: [raftcore, ready, /data/store]
             periodSeconds: 5
             timeoutSeconds: 15
-          # A missing quorum does not fail it. Ten minutes leave time to restore a large state, and
-          # to look at a member that has stopped.
+          # A missing quorum does not fail this probe. The ten minutes until a restart leave time to
+          # restore a large state, and to inspect a member that has stopped.
           livenessProbe:
             exec:
               command: [raftcore, alive, /data/store]
@@ -99,7 +102,7 @@ spec:
             timeoutSeconds: 15
             failureThreshold: 20
           lifecycle:
-            # It delays the stop, and cannot prevent it. The budget does that for evictions.
+            # This hook can only delay a stop. The disruption budget prevents unsafe evictions.
             preStop:
               exec:
                 command: [raftcore, wait-safe-to-stop, /data/store, --timeout, "30"]
@@ -111,7 +114,7 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /data}
-            # Without subPath, so that renewed certificates arrive.
+            # Without subPath, so that the pod sees renewed certificates.
             - {name: tls, mountPath: /tls, readOnly: true}
       volumes:
         - name: tls
