@@ -5,6 +5,7 @@ Neither systemd nor Kubernetes runs here. The tests read the files, and play the
 
 import re
 import shlex
+import shutil
 import signal
 from pathlib import Path
 from string import Template
@@ -182,6 +183,104 @@ class Kubernetes(Case):
         names.records[f"{self.name(3)}.{DOMAIN}"] = addresses[1]
         self.wait_for_probe("readinessProbe")
         self.assertEqual(fetch(f"{addresses[1]}:8100", "GET", "/keys/a"), "after")
+
+    def test_the_tool_pod_follows_the_schemas_and_matches_the_set(self) -> None:
+        for version in ("1.32", "1.37"):
+            done = self.execute(
+                "kubernetes-validate", "--strict", "-k", version, DEPLOY / "tool-pod.yml"
+            )
+            self.assertEqual((done.returncode, done.stdout.count(" passed ")), (0, 1), done)
+        pod = yaml.safe_load((DEPLOY / "tool-pod.yml").read_text())["spec"]
+        self.assertEqual(pod["securityContext"], self.set["template"]["spec"]["securityContext"])
+        [container], [volume] = pod["containers"], pod["volumes"]
+        self.assertEqual(container["image"], self.container["image"])
+        self.assertIn(container["volumeMounts"][0], self.container["volumeMounts"])
+        [claim] = self.set["volumeClaimTemplates"]
+        name = f"{claim['metadata']['name']}-store-1"
+        self.assertEqual(volume["persistentVolumeClaim"]["claimName"], name)
+
+    def start_set(self) -> None:
+        """Starts all members, and writes the value "before"."""
+        network = Network(self)
+        for host in HOSTS:
+            self.pods[host] = network.add_pod(f"10.77.0.1{host}")
+            network.names.records[f"{self.name(host)}.{DOMAIN}"] = f"10.77.0.1{host}"
+        certificates = (f"{host}={self.name(host)}" for host in HOSTS)
+        self.must("raftcore", "certs", "init", self.folder / "tls", *certificates)
+        self.play("kubectl scale statefulset store --replicas=3")
+        self.wait_for_probe("readinessProbe")
+        fetch("10.77.0.11:8100", "PUT", "/keys/a", "before")
+
+    def follow(self, heading: str) -> None:
+        """Plays the commands under a heading of the guide's page."""
+        page = (ROOT / "docs/src/deployment.md").read_text().replace("\\\n", "")
+        section = page.split(f"\n### {heading}\n")[1].split("\n#")[0]
+        for block in re.findall(r"(?s)```sh\n(.*?)```", section):
+            for line in block.splitlines():
+                self.play(line)
+
+    def play(self, line: str) -> None:
+        """Stands in for kubectl: pods are processes, and volumes are folders."""
+        match line.split():
+            case ["kubectl", "scale", "statefulset", "store", "--replicas=0"]:
+                running = (host for host in HOSTS if host in self.cluster.running)
+                self.cluster.stop(*running, signal=signal.SIGTERM)
+            case ["kubectl", "scale", "statefulset", "store", "--replicas=3"]:
+                for host in HOSTS:
+                    self.start(host, self.pods[host])
+            case ["kubectl", "delete", "pvc", *claims]:
+                for claim in claims:
+                    shutil.rmtree(self.folder / claim.replace("data-store-", "data-"))
+            case ["kubectl", "rollout", "status", "statefulset", "store"]:
+                self.wait_for_probe("readinessProbe")
+            case ["kubectl", "exec", *words]:
+                *flags, pod = words[: words.index("--")]
+                host = int(pod.split("-")[1])
+                command = [self.in_pod(host, it) for it in words[words.index("--") + 1 :]]
+                self.assertEqual(host in self.cluster.running, not pod.endswith("-tool"), line)
+                if host in self.cluster.running:
+                    probe = self.container["readinessProbe"]
+                    wait_until("readiness", lambda: self.probe(host, probe) == 0)
+                    command = self.pods[host] + command
+                # On a terminal, the operator confirms.
+                self.shell(" ".join(command + ["--yes"] * ("-it" in flags)))
+            case ["raftcore", *_]:
+                self.shell(line)
+            case _:
+                self.assertRegex(line, r"kubectl (apply|wait|delete pod) ")
+
+    def shell(self, line: str) -> None:
+        self.must("sh", "-c", f"cd {self.folder} && {line}")
+
+    def assert_all_vote_and_read(self, value: str) -> None:
+        self.wait_for_probe("readinessProbe")
+        for host in HOSTS:
+            self.assertEqual(fetch(f"10.77.0.1{host}:8100", "GET", "/keys/a"), value)
+        # Two members commit without the third only if both vote.
+        for host in HOSTS:
+            self.stop_when_safe(host)
+            fetch(f"10.77.0.1{host % 3 + 1}:8100", "PUT", "/keys/b", str(host))
+            self.start(host, self.pods[host])
+
+    def stop_when_safe(self, host: int) -> None:
+        wait_until("preStop", lambda: self.probe(host, self.container["lifecycle"]["preStop"]) == 0)
+        self.cluster.stop(host, signal=signal.SIGTERM)
+
+    def test_the_steps_of_the_guide_restore_a_backup(self) -> None:
+        self.start_set()
+        self.follow("Make a backup")
+        fetch("10.77.0.11:8100", "PUT", "/keys/a", "after the backup")
+        self.follow("Stop all hosts")
+        self.follow("Restore a backup")
+        self.assert_all_vote_and_read("before")
+
+    def test_the_steps_of_the_guide_recover_a_lost_quorum(self) -> None:
+        self.start_set()
+        self.assertEqual(fetch("10.77.0.12:8100", "GET", "/keys/a"), "before")
+        self.cluster.kill(1, 3)
+        self.follow("Stop all hosts")
+        self.follow("Recover a lost quorum")
+        self.assert_all_vote_and_read("before")
 
     def check_metrics(self, addresses: list[str]) -> None:
         """promtool accepts what the members serve, and that has all that the alerts use."""
