@@ -1,5 +1,4 @@
-/* Single calls, as the guide prints them. A group of one, so that each can be seen at work. The
- * lines that say ANCHOR mark what is printed. */
+/* Runs the guide's excerpts on a group of one member. The ANCHOR lines delimit the excerpts. */
 #include <raftcore.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -34,25 +33,25 @@ static void work(void) {
 }
 
 /* ANCHOR: receive */
-/* Takes what came over the network. Whatever the bytes are, they cannot harm the node. */
+/* Handles a message from the network. Invalid bytes cannot harm the node. */
 static void receive(const void *bytes, size_t len) {
     raftcore_error error = {.struct_size = sizeof error};
     switch (raftcore_node_step(node, bytes, len, &error)) {
     case RAFTCORE_OK:
         break;
-    case RAFTCORE_ERR_REFUSED: /* a peer's fault or the network's: a line in the log, and on */
+    case RAFTCORE_ERR_REFUSED: /* the message is invalid: log it and continue */
         fprintf(stderr, "refused a message: %s\n", error.message);
         break;
-    case RAFTCORE_ERR_DROPPED: /* nobody's: a proposal was passed on to us, and we lead no more */
+    case RAFTCORE_ERR_DROPPED: /* a forwarded proposal arrived, but this node no longer leads */
         break;
-    default: /* ours, or the storage's */
+    default: /* a bug in this program, or a storage error */
         fail(&error);
     }
 }
 /* ANCHOR_END: receive */
 
 /* ANCHOR: member */
-/* Adds a learner. The change counts when it is applied, and so on every member alike. */
+/* Proposes a new learner. The change takes effect on each member when that member applies it. */
 static void add_learner(uint64_t id, const char *url) {
     raftcore_error error = {.struct_size = sizeof error};
     raftcore_conf_change_step step = {.node = id, .kind = RAFTCORE_CONF_CHANGE_ADD_LEARNER};
@@ -71,8 +70,8 @@ static void add_learner(uint64_t id, const char *url) {
 /* ANCHOR_END: member */
 
 /* ANCHOR: read */
-/* Asks for an index at which a read is linearizable. The answer comes with the same context in a
- * Ready's read_states, or never: ask again after a while, with another context. */
+/* Requests a read index. The response arrives in a Ready's read_states with the same context. It
+ * can be lost, so retry after a timeout with a new context. */
 static void ask(uint64_t request) {
     raftcore_error error = {.struct_size = sizeof error};
     raftcore_status status =

@@ -12,7 +12,7 @@ static void check(raftcore_status status) {
 }
 
 /* ANCHOR: start */
-/* The same for the first start and for every later one. A joiner has no founders. */
+/* Starts or restarts a node. A member that joins passes no founders. */
 static raftcore_node *start(const char *folder, uint64_t id, const raftcore_peer *founders,
                             size_t count) {
     raftcore_storage *storage;
@@ -24,7 +24,7 @@ static raftcore_node *start(const char *folder, uint64_t id, const raftcore_peer
     check(raftcore_config_init(&config, sizeof config, &error));
     config.id = id;
     check(raftcore_node_create(&config, storage, &node, &error));
-    raftcore_storage_destroy(storage); /* the node keeps it alive */
+    raftcore_storage_destroy(storage); /* the node holds its own reference */
     if (count > 0 && last == 0) check(raftcore_node_bootstrap(node, founders, count, &error));
     return node;
 }
@@ -46,7 +46,7 @@ static int work(raftcore_node *node) {
     }
 }
 
-/* Adds one entry, and returns how many there are. */
+/* Proposes one entry, and returns the number of committed proposals. */
 static int live(const char *folder) {
     const raftcore_peer founder = {.id = 1};
     raftcore_node *node = start(folder, founder.id, &founder, 1);
