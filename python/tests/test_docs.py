@@ -1,4 +1,4 @@
-"""What README and the guide show is run, on free ports: the blocks of a page are one program."""
+"""Runs the Python code of README and guide on free ports. The blocks of a page are one program."""
 
 import re
 import subprocess
@@ -9,15 +9,30 @@ import pytest
 from conftest import free_addresses
 
 ROOT = Path(__file__).resolve().parents[2]
-PAGES = [ROOT / "python" / "README.md", *sorted((ROOT / "docs/src/python").glob("*.md"))]
+GUIDE = ROOT / "docs/src/python"
+SNIPPETS = ROOT / "docs/snippets"
+# api.md is generated and has only signatures.
+PAGES = [ROOT / "python/README.md", *sorted(set(GUIDE.glob("*.md")) - {GUIDE / "api.md"})]
+# The counters have their own test below, and tests/guide/run runs stock.py.
+PROGRAMS = PAGES + [
+    file for file in sorted(SNIPPETS.glob("*.py")) if not file.name.startswith(("counter", "stock"))
+]
 
 
-def blocks(page, language="python"):
-    return re.findall(rf"^```{language}\n(.*?)^```", page.read_text(), re.DOTALL | re.MULTILINE)
+def blocks(page):
+    """Return the Python blocks of a page. A snippet file is one block."""
+    if page.suffix == ".py":
+        return [page.read_text()]
+    return re.findall(r"^```python\n(.*?)^```", page.read_text(), re.DOTALL | re.MULTILINE)
+
+
+def block(page, word):
+    """Return the first block of a page that contains a word."""
+    return next(code for code in blocks(page) if word in code)
 
 
 def run(program, folder):
-    """Run a program in a folder. Each address in it gets a port that nobody else uses."""
+    """Run a program in a folder. Each address in it is replaced by a free one."""
     free = iter(free_addresses(9).values())
     addresses = {address: next(free) for address in set(re.findall(r"127\.0\.0\.1:\d+", program))}
     for address, own in addresses.items():
@@ -29,36 +44,35 @@ def run(program, folder):
     )
 
 
-def test_every_page_has_something_to_run():
-    assert len(PAGES) >= 7
-    assert all(blocks(page) for page in PAGES)
+def test_every_page_has_python_code():
+    assert len(PROGRAMS) >= 7
+    assert all(blocks(page) for page in PROGRAMS)
 
 
-@pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
-def test_a_page_runs(page, tmp_path):
+@pytest.mark.parametrize("page", PROGRAMS, ids=lambda page: page.stem)
+def test_page_or_snippet_runs_without_errors(page, tmp_path):
     result = run("\n".join(blocks(page)), tmp_path)
     assert result.returncode == 0, result.stderr
     if page.name == "README.md":
         assert result.stdout == "applied as number 1\nmember 2 has ['hello']\n"
-        # The promise of thirty lines counts code.
+        # The first program has at most thirty lines, without blank lines.
         (program_text,) = blocks(page)
         assert len([line for line in program_text.splitlines() if line]) <= 30
 
 
-def test_the_programs_for_pysyncobj_and_raftcore_say_the_same(tmp_path):
-    page = ROOT / "docs/src/python/coming-from-pysyncobj.md"
-    (theirs,), (ours,) = blocks(page, "py"), blocks(page)
-    # Its threads go on without end, and it warns where it is.
+def test_pysyncobj_and_raftcore_counters_print_the_same_output(tmp_path):
+    theirs, ours = blocks(ROOT / "docs/src/coming-from-other-libraries.md")
+    # PySyncObj emits warnings, and its threads never exit.
     theirs = "import os, warnings; warnings.simplefilter('ignore')\n" + theirs
     theirs += "\nprint(end='', flush=True)\nos._exit(0)\n"
     results = [run(theirs, tmp_path), run(ours, tmp_path)]
     assert [result.stdout for result in results] == ["2\n4\n6\n"] * 2, results
 
 
-def test_the_picture_in_the_guide_is_what_the_page_draws(tmp_path):
-    page = ROOT / "docs/src/python/testing.md"
+def test_committed_timeline_svg_equals_the_output_of_the_page(tmp_path):
+    page = GUIDE / "core.md"
     program = tmp_path / "page.py"
-    program.write_text(blocks(page)[0])
+    program.write_text(block(page, "timeline.svg"))
     subprocess.run([sys.executable, str(program)], cwd=tmp_path, check=True, timeout=120)
     drawn = (tmp_path / "timeline.svg").read_text()
     assert (page.parent / "timeline.svg").read_text() == drawn

@@ -1,4 +1,4 @@
-"""The guide's transport, storage and loops, taken one step further than their pages go."""
+"""Tests the guide's transport, storage and loops in cases that the snippets do not cover."""
 
 import asyncio
 import contextlib
@@ -9,14 +9,12 @@ import textwrap
 import pytest
 from conftest import free_addresses
 from test_aio import TICK, Counter, run
-from test_docs import ROOT, blocks
+from test_docs import SNIPPETS
 from test_transport_errors import until
 
 import raftcore as raft
 from raftcore import aio
 from raftcore import threading as raft_threading
-
-GUIDE = ROOT / "docs/src/python"
 
 
 @pytest.fixture(autouse=True)
@@ -24,21 +22,21 @@ def in_own_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-def block(page, word):
-    return next(code for code in blocks(GUIDE / page) if word in code)
+def snippet(name):
+    return (SNIPPETS / name).read_text()
 
 
 def execute(code):
-    names = {"raftcore": raft}
+    names = {"__name__": "snippet"}
     exec(code, names)
     return names
 
 
 class TcpGroup:
-    """Members as transport.md makes them. Each is told only its own address at a restart."""
+    """A group of the members of tcp_transport.py. A restarted member gets only its own address."""
 
     def __init__(self):
-        self.guide = execute("\n".join(blocks(GUIDE / "transport.md")).split("async def main")[0])
+        self.guide = execute(snippet("tcp_transport.py"))
         self.addresses = {i: self.guide["address"](text) for i, text in free_addresses(6).items()}
         self.members, self.stacks = {}, {}
 
@@ -62,7 +60,7 @@ class TcpGroup:
             await self.stacks.pop(i).aclose()
 
     async def on_leader(self, call):
-        """Repeat a call until a leader has done it."""
+        """Repeat a call until it succeeds on a leader."""
         again = (raft.NotLeader, raft.OutcomeUnknown, raft.ProposalDropped, raft.TransferFailed)
         while True:
             for member in self.members.values():
@@ -91,7 +89,7 @@ class TcpGroup:
 
 
 @pytest.mark.parametrize("compacts", [False, True], ids=["log", "snapshot"])
-def test_joiners_replace_all_founders_and_restart_they_find_each_other(compacts):
+def test_joiners_that_replaced_all_founders_reconnect_after_a_restart(compacts):
     @run
     async def main():
         async with TcpGroup() as group:
@@ -117,7 +115,7 @@ def test_joiners_replace_all_founders_and_restart_they_find_each_other(compacts)
 
 
 @run
-async def test_a_member_returns_to_a_leader_that_joined_meanwhile_it_catches_up():
+async def test_member_catches_up_from_a_leader_that_joined_while_it_was_down():
     async with TcpGroup() as group:
         await group.all_get("founded")
         await group.stop(3)
@@ -128,7 +126,7 @@ async def test_a_member_returns_to_a_leader_that_joined_meanwhile_it_catches_up(
 
 
 @run
-async def test_a_member_is_removed_the_connections_to_it_end():
+async def test_connections_to_a_removed_member_are_closed():
     async with TcpGroup() as group:
         group.guide["IDLE_SECONDS"] = 0.5
         await group.on_leader(lambda node: node.transfer_leader(1))
@@ -139,7 +137,7 @@ async def test_a_member_is_removed_the_connections_to_it_end():
 
 
 @pytest.mark.parametrize("context", [b"", b"\xff", b"[]", b'{"4": 1}', b'{"x": [1, 2]}'])
-def test_a_change_has_no_address_the_group_goes_on(context, caplog):
+def test_change_without_an_address_does_not_stop_the_group(context, caplog):
     @run
     async def main():
         async with TcpGroup() as group:
@@ -150,8 +148,8 @@ def test_a_change_has_no_address_the_group_goes_on(context, caplog):
     main()
 
 
-def test_many_groups_are_ticked_the_loop_goes_on():
-    code = block("storage.md", "create_group")
+def test_loop_of_many_groups_keeps_working_after_ticks():
+    code = snippet("many_groups.py")
     loop = re.search(r"^    while .*?(?=^    assert)", code, re.DOTALL | re.MULTILINE).group()
     tick = textwrap.indent("for node, _ in nodes:\n    node.tick()\n", "    ")
     execute(code + (tick + loop) * 3)
@@ -159,8 +157,8 @@ def test_many_groups_are_ticked_the_loop_goes_on():
 
 @contextlib.asynccontextmanager
 async def on_sqlite(machine, i=1, founders=(1,), network=None):
-    """A node on the storage of storage.md."""
-    log = execute(block("storage.md", "class SqliteLog"))["SqliteLog"](f"{i}.sqlite", None)
+    """Run a node on the storage of sqlite_log.py."""
+    log = execute(snippet("sqlite_log.py"))["SqliteLog"](f"{i}.sqlite", None)
     node = aio.Node(
         raft.Config(id=i, election_timeout_ticks=100 if network else 10),
         storage=log,
@@ -184,7 +182,7 @@ def stored_indexes(i):
 
 
 @pytest.mark.parametrize("keep", [0, 2])
-def test_a_node_compacts_the_storage_of_the_guide_restarts_from_the_snapshot(keep):
+def test_compacted_sqlite_log_restarts_from_the_snapshot(keep):
     @run
     async def main():
         async with on_sqlite(Counter()) as node:
@@ -214,7 +212,7 @@ async def test_a_restart_before_the_write_after_a_compaction_loses_nothing():
 
 
 @run
-async def test_a_leaders_snapshot_overtakes_an_unwritten_one_the_newer_is_stored():
+async def test_leader_snapshot_replaces_an_older_unwritten_local_snapshot():
     network, ids = aio.LocalNetwork(), (1, 2, 3)
     machines = {i: Counter() for i in ids}
     async with contextlib.AsyncExitStack() as stack:
@@ -234,7 +232,7 @@ async def test_a_leaders_snapshot_overtakes_an_unwritten_one_the_newer_is_stored
         assert machine.log == [b"A", b"B"]
 
 
-def test_three_nodes_for_threads_are_founded_as_in_the_guide_and_restart():
+def test_three_threading_nodes_bootstrapped_as_in_the_guide_survive_a_restart():
     ids, nodes = (1, 2, 3), {}
 
     class Direct:
@@ -242,7 +240,7 @@ def test_three_nodes_for_threads_are_founded_as_in_the_guide_and_restart():
             for data in messages:
                 nodes[to].step(data)
 
-    for life in (1, 2):
+    for start in (1, 2):
         with contextlib.ExitStack() as stack:
             for i in ids:
                 config = raft.Config(id=i)
@@ -256,5 +254,5 @@ def test_three_nodes_for_threads_are_founded_as_in_the_guide_and_restart():
                 )
                 nodes[i] = stack.enter_context(node)
             leader = nodes[nodes[1].wait_for_leader(timeout=60)]
-            assert leader.propose(b"once in each life").result(60) == life
+            assert leader.propose(b"once after each start").result(60) == start
             assert leader.status().conf_state.voters == ids

@@ -1,35 +1,17 @@
-# Python: your own transport
+"""A TCP transport for `raftcore.aio.Node`, and a group in which one member joins and one leaves.
 
-A transport sends bytes from one member to another. `send(to, messages)` is called in the event loop
-and must not wait; received messages go into `node.step`. Raft repeats lost messages, so the rules
-are few:
+The transport learns addresses from three sources:
 
-- Keep the order of one member's messages where that is cheap.
-- Limit the queues, and drop the oldest messages when one is full.
-- Never send a message twice on purpose.
-- Check who sent a message before it goes into `step`.
+- the context of each membership change in the log. It reads the log itself, because the node may
+  call `send` for a new member before the program has seen `MembersChanged`;
+- the program's snapshot, because compaction drops those changes;
+- the first frame of each connection, because a member that joins or is behind must answer a leader
+  that its log does not name yet.
 
-If `send` raises an exception, its messages count as lost, and those for other members still go out.
-An exception from `send_snapshot` counts as a failed snapshot, which the leader repeats. The logger
-`raftcore` gets a warning, for each member one in 60 election timeouts: a minute by default.
+It connects on demand and closes idle connections, so a removed member needs no cleanup. It trusts
+every peer: outside a trusted network, add TLS with client certificates.
+"""
 
-## A transport over TCP
-
-Members come and go, so a fixed list of addresses is not enough. This transport learns them in three
-ways:
-
-| from | needed by |
-|---|---|
-| the context of each membership change in the log | every member, also after a restart |
-| the program's snapshot | a member that restarts from a snapshot or receives one, because the changes before it are gone |
-| the first frame of each connection | a member that joins or is behind: it must answer a leader that its log does not name yet |
-
-It reads the changes from the log, because the node may call `send` for a new member before the
-program has seen `MembersChanged`. It connects only when it has something to send, and closes an
-idle connection, so a member that was removed needs no call. It believes every caller: outside a
-trusted network, add TLS with client certificates.
-
-```python
 import asyncio
 import contextlib
 import json
@@ -45,7 +27,7 @@ REFUSED = (
 
 
 def context(member, address):
-    """The address of a member, as a membership change carries it."""
+    """Encode a member's address as the context of a membership change."""
     return json.dumps({member: address}).encode()
 
 
@@ -55,26 +37,26 @@ async def read_frame(reader):
 
 
 class TcpTransport:
-    """A connection to each member that gets messages; each frame has its length before it."""
+    """Keeps one outgoing connection for each recipient. Frames have a length prefix."""
 
     def __init__(self, addresses, limit=1024):
-        """`addresses` maps members to (host, port). This member's own is enough."""
+        """`addresses` maps members to (host, port). This member's own address is enough."""
         self.addresses = dict(addresses)
         self.limit = limit
         self.node = self.server = self.greeting = None
-        self.scanned = 0  # The changes up to here are in `addresses`.
+        self.scanned = 0  # `addresses` includes the changes up to this index.
         self.queues = {}
         self.senders = set()
         self.receivers = {}
 
     def learn(self, text):
-        """Take addresses from JSON. Other contexts have none, such as that of a removal."""
+        """Add the addresses in a JSON context. Ignore other contexts, such as a removal's."""
         with contextlib.suppress(ValueError, TypeError, AttributeError):
             for member, (host, port) in json.loads(text).items():
                 self.addresses[int(member)] = (host, port)
 
     def known_addresses(self):
-        """Return the addresses, with those of all applied changes. A snapshot must have them."""
+        """Return all addresses up to the applied index. Store them in each snapshot."""
         log, applied = self.node.storage, self.node.applied
         first = max(self.scanned + 1, log.first_index())
         for entry in log.entries(first, applied + 1) if first <= applied else ():
@@ -110,7 +92,7 @@ class TcpTransport:
                     async with asyncio.timeout(IDLE_SECONDS):
                         data = await self.queues[to].get()
         except OSError:
-            pass  # The connection failed or timed out. The next message makes a new one.
+            pass  # The connection failed or timed out. The next message reconnects.
         finally:
             del self.queues[to]
 
@@ -135,17 +117,10 @@ class TcpTransport:
         for task in self.senders:
             task.cancel()
         for writer in self.receivers.values():
-            writer.close()  # Its receiver then reads the end of the connection.
+            writer.close()  # The receiving task then reads EOF and exits.
         await asyncio.gather(*self.senders, *self.receivers, return_exceptions=True)
-```
 
-## A member joins and one leaves
 
-The founders put their addresses into the contexts of `bootstrap`. The member that joins knows only
-its own address, and so does a member that restarts. [Membership changes](../membership.md) has the
-rules.
-
-```python
 class Member:
     """A node with its folder, its transport and its state: a list of words."""
 
@@ -203,12 +178,12 @@ async def main():
         await leader.node.propose(b"over TCP")
 
         await leader.node.add_learner(4, context(4, fourth))
-        leader.compact()  # If the log is compacted, a new member needs a snapshot that names it.
+        leader.compact()  # After a compaction, a new member needs a snapshot that includes it.
         joiner = await stack.enter_async_context(Member(4, fourth).running())
-        await joiner.node.read_index()  # It has caught up.
+        await joiner.node.read_index()  # Wait until the learner has caught up.
         await leader.node.add_voter(4)
 
-        await joiner.node.read_index()  # It knows that it votes.
+        await joiner.node.read_index()  # Wait until it has applied its promotion.
         await leader.node.transfer_leader(4)
         await joiner.node.propose(b"from the joiner")
         voters = (await joiner.node.remove(leader.node.id)).voters
@@ -216,8 +191,5 @@ async def main():
         assert joiner.words == ["over TCP", "from the joiner"]
 
 
-asyncio.run(main())
-```
-
-A snapshot is a message too and may be large. Send it on a connection of its own, so that heartbeats
-do not wait behind it: `examples/core/kv-python/peers.py` does that over HTTP.
+if __name__ == "__main__":
+    asyncio.run(main())

@@ -1,0 +1,82 @@
+"""A storage in SQLite for `raftcore.aio.Node`, and its test with `check_storage`.
+
+`Node.compact` changes only the `MemoryStorage` that `load` returned. So `persist` looks there for a
+newer snapshot, stores it, and deletes the entries that it covers. A restart before that write loses
+nothing: it begins with the previous snapshot and the longer log.
+"""
+
+import sqlite3
+
+import raftcore
+from raftcore.testing import check_storage
+
+
+class SqliteLog:
+    """One transaction for each Ready; COMMIT is the sync."""
+
+    def __init__(self, path, members=None):
+        self.members = members  # Only for a group that is founded without `bootstrap`.
+        self.db = sqlite3.connect(path, isolation_level=None, check_same_thread=False)
+        self.db.execute("PRAGMA journal_mode=WAL")
+        self.db.execute("PRAGMA synchronous=FULL")
+        self.db.execute(
+            "CREATE TABLE IF NOT EXISTS log (idx INTEGER PRIMARY KEY, term, kind, data)"
+        )
+        self.db.execute("CREATE TABLE IF NOT EXISTS meta (name PRIMARY KEY, value)")
+
+    def load(self):
+        meta = dict(self.db.execute("SELECT name, value FROM meta"))
+        if "snapshot" in meta:
+            snapshot = raftcore.Snapshot.decode(meta["snapshot"])
+            memory = raftcore.MemoryStorage(snapshot=snapshot)
+        else:
+            memory = raftcore.MemoryStorage(conf_state=self.members)
+        rows = self.db.execute("SELECT term, idx, data, kind FROM log ORDER BY idx")
+        kinds = raftcore.EntryKind
+        memory.append(raftcore.Entry(term, i, data, kinds(kind)) for term, i, data, kind in rows)
+        memory.set_hard_state(raftcore.HardState.decode(meta.get("hard_state", b"")))
+        self.memory, self.snapshot_index = memory, memory.snapshot().index
+        return memory
+
+    def persist(self, ready):
+        # A snapshot comes from the leader, or from `Node.compact`.
+        snapshot = ready.snapshot or self.memory.snapshot()
+        with self.db:
+            self.db.execute("BEGIN IMMEDIATE")
+            if ready.snapshot is not None:
+                self.db.execute("DELETE FROM log")
+            if snapshot.index > self.snapshot_index:
+                self.db.execute("DELETE FROM log WHERE idx <= ?", (snapshot.index,))
+                self.put("snapshot", snapshot.encode())
+            if ready.entries:
+                self.db.execute("DELETE FROM log WHERE idx >= ?", (ready.entries[0].index,))
+                self.db.executemany("INSERT INTO log VALUES (?, ?, ?, ?)", ready.entries.rows())
+            if ready.hard_state is not None:
+                self.put("hard_state", ready.hard_state.encode())
+        self.snapshot_index = snapshot.index
+
+    def put(self, name, value):
+        self.db.execute("INSERT OR REPLACE INTO meta VALUES (?, ?)", (name, value))
+
+
+class Tested:
+    """Adapts a SqliteLog and its MemoryStorage to `check_storage`."""
+
+    def __init__(self, members):
+        self.log = SqliteLog("log.sqlite", members)
+        self.memory = self.log.load()
+
+    def __getattr__(self, name):
+        return getattr(self.memory, name)
+
+    def write(self, ready):
+        self.log.persist(ready)
+        self.memory.persist(ready)
+
+    def reopen(self):
+        self.log.db.close()
+        return Tested(self.log.members)
+
+
+if __name__ == "__main__":
+    check_storage(Tested, Tested.write, reopen=Tested.reopen)
