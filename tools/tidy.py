@@ -52,9 +52,8 @@ ABSENT = [
 PATH_BASES = ["raft-core/src", "raft-core/examples", "raft-ffi/src", "raft-sim/src", "include"]
 PATH_SUFFIXES = ("rs", "c", "h", "hpp", "py", "go", "md", "toml", "proto", "txt")
 # Pages about other projects, whose identifiers are not in our sources.
-OTHERS_NAMES = {"docs/src/coming-from-etcd-raft.md", "docs/src/coming-from-c-rafts.md",
-                "docs/src/coming-from-hashicorp-dragonboat.md"}
-# Words in backticks that are not identifiers.
+OTHERS_NAMES = {"docs/src/coming-from-etcd-raft.md", "docs/src/coming-from-other-libraries.md"}
+# Names in backticks that are nobody's identifier here.
 WORDS = {"situation_outcome"}
 # Reference pages: the page, the source, and the names in the source that the page must list.
 REFERENCES = [
