@@ -197,9 +197,9 @@ abi: lib ### what programs were compiled against: ACCEPT=1 takes in an addition
 semver: ### the API of the crates against each release; compiles cargo-semver-checks if it is missing
 	tests/releases/api/run rust
 
-picture: demo ### the guide's pictures of the demo and of the page, in four minutes
+picture: demo ### the pictures of examples/core/SERVICES.md, in four minutes
 	tests/services/page/run picture
-	cp target/demo/demo.svg docs/src/demo.svg
+	cp target/demo/demo.svg examples/core/demo.svg
 
 header: ## write include/raftcore.h from the sources of raft-ffi
 	cargo run --locked --quiet -p raftcore-header
