@@ -25,11 +25,13 @@ const (
 func TestAPIDiffersAsTheGuideSays(t *testing.T) {
 	ours, theirs := load(t)
 	found := differences(ours, theirs)
-	page, err := os.ReadFile("../../docs/src/go-migration.md")
+	page, err := os.ReadFile("../../docs/src/coming-from-etcd-raft.md")
 	must(t, err)
 	var listed []string
-	for _, m := range regexp.MustCompile("(?m)^- `([+~-] [^`]+)`").FindAllSubmatch(page, -1) {
-		listed = append(listed, string(m[1]))
+	_, added, _ := strings.Cut(string(page), "## What the Go package adds")
+	added, _, _ = strings.Cut(added, "\n## ")
+	for _, m := range regexp.MustCompile("`([A-Z][^`]*)`").FindAllStringSubmatch(added, -1) {
+		listed = append(listed, "+ "+m[1])
 	}
 	sort.Strings(listed)
 	for _, d := range found {
