@@ -4,7 +4,8 @@
 //	import "github.com/raftcore/raftcore/bindings/go" // was "go.etcd.io/raft/v3"
 //
 // Messages, entries, plain types and errors are upstream's own, so that packages written for
-// upstream work with this one. The guide's page "Moving a Go program" lists the differences.
+// upstream work with this one. The guide's page "Coming from etcd's raft" lists the
+// differences.
 //
 // Start a [Node] with [StartNode] or [RestartNode] and serve its channels, or drive a [RawNode].
 // The README says how a program gets the library, which is written in Rust.

@@ -2,7 +2,7 @@
 // with upstream and once with the replacement, and the outputs must be equal.
 //
 // Where a comment says "Differs", the calls or the output avoid a difference that the guide's page
-// "Moving a Go program" explains.
+// "Coming from etcd's raft" explains.
 package trace
 
 import (
