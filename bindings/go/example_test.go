@@ -83,12 +83,10 @@ func Example() {
 	s := &server{node, storage, time.NewTicker(time.Millisecond), make(chan string)}
 	go s.run(ctx)
 
-	// ANCHOR: propose
 	// Waits until there is a leader.
 	if err := node.Propose(ctx, []byte("hello")); err != nil {
 		log.Fatal(err)
 	}
-	// ANCHOR_END: propose
 	fmt.Println(<-s.applied)
 	// Output: hello
 }

@@ -271,13 +271,11 @@ static void apply(const raftcore_entry *entry) {
 static void handle_ready(const raftcore_ready *ready) {
     /* 1. Send what need not wait for the disk. */
     send_messages(&ready->messages);
-    /* ANCHOR: save */
     /* 2. Write snapshot, entries and hard state, and sync. A failure ends the process. */
     if (ready->snapshot != NULL || ready->entries.count > 0 || ready->hard_state != NULL) {
         check(raftcore_node_persist(node, ready, &error));
         save();
     }
-    /* ANCHOR_END: save */
     /* 3. Send what depends on step 2. */
     send_messages(&ready->messages_after_sync);
     /* 4. Apply the snapshot, then the committed entries. */
