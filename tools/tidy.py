@@ -53,7 +53,7 @@ PATH_BASES = ["raft-core/src", "raft-core/examples", "raft-ffi/src", "raft-sim/s
 PATH_SUFFIXES = ("rs", "c", "h", "hpp", "py", "go", "md", "toml", "proto", "txt")
 # Pages about other projects, whose identifiers are not in our sources.
 OTHERS_NAMES = {"docs/src/coming-from-etcd-raft.md", "docs/src/coming-from-other-libraries.md"}
-# Names in backticks that are nobody's identifier here.
+# Words in backticks that are not identifiers.
 WORDS = {"situation_outcome"}
 # Reference pages: the page, the source, and the names in the source that the page must list.
 REFERENCES = [
