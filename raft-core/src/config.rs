@@ -1,6 +1,6 @@
-//! What a node is told once, when it is made.
+//! The configuration of a node, fixed when the node is created.
 //!
-//! [`Config`] is what the caller fills in, [`Settings`] the same after the checks.
+//! The caller fills in a [`Config`]. [`Settings`] is the validated form.
 
 use std::ops::Deref;
 
@@ -12,20 +12,21 @@ use crate::progress::Limits;
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]
 #[repr(i32)]
 pub enum ReadOnly {
-    /// A round of heartbeats proves that the leader still leads. Safe whatever the clocks do.
+    /// A round of heartbeats confirms that the node is still the leader. Does not depend on clocks.
     #[default]
     Safe = 0,
-    /// No round while the leader holds a lease: a quorum answered heartbeats that it sent less than
-    /// an election timeout ago, and whoever answered votes for nobody for that long, restarts
-    /// included. Linearizable as long as no two members' ticks differ by more than a tenth in
-    /// length; a process that stands still counts as a clock that does. Without a lease, and in a
-    /// leadership that was ever handed over, reads take a round. The election timeout must be at
-    /// least four ticks for there to be a lease at all.
+    /// The leader skips the heartbeat round while it holds a lease: a quorum has acknowledged
+    /// heartbeats that were sent less than an election timeout ago, and each of those members
+    /// grants no vote for that long, even after a restart. Reads are linearizable as long as the
+    /// tick lengths of any two members differ by at most 10 %; a paused process counts as a stopped
+    /// clock. Reads fall back to a heartbeat round when there is no lease, and for the rest of a
+    /// term in which the leader has started a leadership transfer. A lease needs an election
+    /// timeout of at least four ticks.
     LeaseBased = 1,
-    /// As upstream has it: no round as long as the node believes that it leads. That can be up to
-    /// two election timeouts after its last contact with a quorum, while others may elect a leader
-    /// after one: **reads can be stale under any clocks**. For groups shared with upstream's
-    /// nodes that are set up so.
+    /// The lease reads of etcd's raft: no heartbeat round as long as the node believes that it is
+    /// the leader. That can last up to two election timeouts after its last contact with a quorum,
+    /// while the other members can elect a new leader after one: **reads can be stale even with
+    /// perfect clocks**. For groups that include etcd raft nodes with this setting.
     LeaseUnverified = 2,
 }
 
@@ -39,88 +40,92 @@ pub enum ReadOnly {
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Config {
-    /// This node's id: not zero, not one of the two highest numbers, never used before.
+    /// This node's id. It must not be zero, one of the two highest numbers, or an id that was used
+    /// before.
     pub id: u64,
-    /// Seeds the randomized election timeouts. Give each node its own, from the operating
-    /// system's randomness; a simulation gives fixed ones and gets the same run again.
+    /// Seeds the randomized election timeouts. Give each node its own seed from the operating
+    /// system's random source. A simulation uses fixed seeds to make runs repeatable.
     pub seed: u64,
-    /// Ticks without a word from a leader after which a follower campaigns; the actual timeout is
-    /// drawn from `[n, 2n)`. Ten heartbeat intervals are a good value. Default 10.
+    /// Ticks without a message from a leader after which a follower campaigns. The actual timeout
+    /// is drawn from `[n, 2n)`. Ten heartbeat intervals are a good value. Default 10.
     pub election_timeout_ticks: u32,
     /// Ticks between a leader's heartbeats. Default 1.
     pub heartbeat_interval_ticks: u32,
-    /// The last index that the application's state contains at a restart: that of its own stored
-    /// state, or of the snapshot that it was restored from. The entries up to there are not handed
-    /// out again. They are committed, whatever the stored hard state says. Zero: it gets every
-    /// entry that the log still has, also those that the stored snapshot contains.
+    /// The index of the last entry that the application has applied before a restart, according to
+    /// its own stored state or the snapshot that it restored. Entries up to this index are not
+    /// returned for applying again, and count as committed even if the stored hard state has a
+    /// lower commit index. Zero: the node returns every entry that is still in the log, including
+    /// those that the stored snapshot covers.
     pub applied: Index,
-    /// Up to which index the stored membership counts: the last entry whose membership change it
-    /// contains, or that the application rejected. Store it together with the membership. Later
-    /// changes up to `applied` are taken from the log. `None`: the index of the snapshot that the
-    /// membership comes from; without one, the node refuses to start from a membership that is not
-    /// the result of the changes up to `applied` or a later committed entry. Default `None`.
+    /// The index up to which the stored membership is current: the last entry whose membership
+    /// change it contains, or whose change the application rejected. Store this index together with
+    /// the membership. The node replays later changes up to `applied` from the log. `None` means
+    /// the index of the snapshot that the membership comes from. Without such a snapshot, the node
+    /// refuses to start unless the membership is the result of the changes up to `applied`, or up
+    /// to a later committed entry. Default `None`.
     pub membership_index: Option<Index>,
     /// Persist through two storage threads instead of Ready and advance. Default off.
     pub async_storage_writes: bool,
-    /// The greatest size in bytes of the entries in one append message; at least one entry always
-    /// travels. Zero: one entry a message. Default 1 MiB.
+    /// The maximum size in bytes of the entries in one append message. A message can always carry
+    /// one entry, however large. Zero: one entry per message. Default 1 MiB.
     pub max_message_bytes: u64,
-    /// The greatest size in bytes of all committed entries that were handed out and are not yet
-    /// acknowledged as applied; at least one entry always is. Zero: as `max_message_bytes`.
-    /// Default 0.
+    /// The maximum total size in bytes of the committed entries that were returned for applying and
+    /// are not yet acknowledged as applied. One entry is always allowed, however large. Zero: the
+    /// same as `max_message_bytes`. Default 0.
     pub max_committed_bytes_per_ready: u64,
-    /// The greatest size in bytes of the payloads that a leader holds proposed and not yet
-    /// applied; above it proposals are dropped. Zero: no limit. Default 0.
+    /// The maximum total size in bytes of the payloads that a leader has appended and not yet
+    /// applied. Proposals beyond this limit are dropped. Zero: no limit. Default 0.
     pub max_uncommitted_bytes: u64,
-    /// Append messages in flight to one member before the leader waits. Default 256.
+    /// The maximum number of unacknowledged append messages to one member. Default 256.
     pub max_inflight_messages: usize,
-    /// Payload bytes in flight to one member before the leader waits; at least
+    /// The maximum number of unacknowledged payload bytes to one member; at least
     /// `max_message_bytes`. Zero: no limit. Default 0.
     pub max_inflight_bytes: u64,
-    /// A leader that does not hear from a quorum within an election timeout steps down, and
-    /// members that hear from a leader refuse votes. Default on.
+    /// Whether a leader steps down after an election timeout without contact with a quorum, and
+    /// members in contact with a leader ignore vote requests. Default on.
     pub check_quorum: bool,
-    /// Ask whether an election could be won before raising the term, so that a member that was
-    /// cut off does not disturb the group when it returns. Default on.
+    /// Whether a node runs a pre-vote before it raises its term, so that a member that was
+    /// partitioned does not disrupt the group when it returns. Default on.
     pub pre_vote: bool,
-    /// How reads are confirmed. Leases need `check_quorum`, and all members set up alike. Default
-    /// safe.
+    /// How reads are confirmed. Leases need `check_quorum`, and the same settings on all members.
+    /// Default `Safe`.
     pub read_only: ReadOnly,
-    /// The greatest number of reads that a leader keeps waiting for confirmation, so that no peer
-    /// can exhaust its memory. Default 65,536.
+    /// The maximum number of unconfirmed reads on a leader, so that no peer can exhaust its memory.
+    /// Default 65,536.
     pub max_pending_reads: usize,
-    /// Whether a follower passes proposals on to the leader. Default on.
+    /// Whether a follower forwards proposals to the leader. Default on.
     pub forward_proposals: bool,
-    /// Whether a leader replaces a membership change that cannot follow the present one. Off only
-    /// for applications that check this themselves. Default on.
+    /// Whether a leader replaces a membership change with an empty entry if another change is
+    /// pending, or if the change does not fit the joint state. Turn it off only if the application
+    /// checks this itself. Default on.
     pub validate_conf_changes: bool,
-    /// Whether a leader that is removed or demoted steps down when it applies the change. Keep it
-    /// running until the others have elected a leader: they may need its vote. Off, as upstream has
-    /// it, a removed leader drops every proposal, and its heartbeats prevent an election until the
-    /// program stops it. Default on.
+    /// Whether a leader that is removed or demoted steps down when it applies the change. Keep the
+    /// node running until the other members have elected a leader: they may need its vote. When
+    /// off, as in etcd's raft, a removed leader drops every proposal, and its heartbeats prevent an
+    /// election until the program stops it. Default on.
     pub step_down_on_removal: bool,
-    /// Whether requests for votes wait until the term, the vote and the log that they speak of are
-    /// durable. Off, as upstream has it, a candidate that dies before its write can come back in
-    /// the same term with a shorter log and count a vote that was given to the longer one. Default
+    /// Whether vote requests are sent only after the candidate's term, vote and log are durable.
+    /// When off, as in etcd's raft, a candidate that crashes before its write can restart in the
+    /// same term with a shorter log, and count a vote that was granted for the longer log. Default
     /// on.
     pub votes_wait_for_sync: bool,
-    /// Whether a leader builds its appends when the Ready is taken: one for each member, with
-    /// everything that was proposed, acknowledged and committed meanwhile. Likewise heartbeats: one
-    /// is enough, and all reads that were asked for meanwhile share it. Off, as upstream has it,
-    /// every proposal, every commit, every read and every heartbeat makes a message of its own. And
-    /// whether a member leaves an append unanswered that only told it how much is committed of what
-    /// it acknowledged before. Default on.
+    /// Whether a leader builds its appends when the Ready is taken: one per member, with everything
+    /// that was proposed, acknowledged and committed since the last Ready. It also sends only one
+    /// heartbeat per member, which all new reads share. A follower does not acknowledge an append
+    /// that only raises the commit index over entries that it has acknowledged before. When off, as
+    /// in etcd's raft, every proposal, commit, read and heartbeat causes a separate message.
+    /// Default on.
     pub coalesce_appends: bool,
-    /// Whether a request of an earlier term is always answered with the present term (paper,
-    /// figure 2: "Reply false if term < currentTerm"). Off, as upstream has it, a leader is
-    /// answered only with `check_quorum` or `pre_vote`, and a candidate never: without both, a
-    /// leader or the only candidate that can win may never hear of the later term, and the group
-    /// stands still. Default on.
+    /// Whether a request with a stale term always gets a response with the current term (paper,
+    /// figure 2: "Reply false if term < currentTerm"). When off, as in etcd's raft, a stale leader
+    /// gets a response only with `check_quorum` or `pre_vote`, and a stale candidate never. Without
+    /// both options, a leader, or the only candidate that can win, may never learn the current
+    /// term, and the group makes no progress. Default on.
     pub answer_stale_requests: bool,
-    /// Ticks after which a leader sends a snapshot again if its outcome was not reported and the
-    /// member still lacks it. Each repetition doubles them. While a transfer takes longer, call
-    /// [`report_snapshot_sending`](crate::Node::report_snapshot_sending). Zero, as upstream has it:
-    /// the leader waits forever. Default 500.
+    /// Ticks after which a leader resends a snapshot if the outcome was not reported and the member
+    /// still lacks the snapshot. The timeout doubles with each attempt. While a transfer takes
+    /// longer, call [`report_snapshot_sending`](crate::Node::report_snapshot_sending). Zero: the
+    /// leader waits forever, as in etcd's raft. Default 500.
     pub snapshot_timeout_ticks: u32,
 }
 
@@ -155,16 +160,16 @@ impl Config {
         }
     }
 
-    /// The greatest size of what is handed out to be applied.
+    /// The maximum size of the committed entries that may be outstanding for applying.
     pub(crate) fn max_applying_bytes(&self) -> u64 {
         match self.max_committed_bytes_per_ready {
-            // A limit of zero would never let anything be applied: one byte lets one entry pass.
+            // A limit of zero would block all applying. A limit of one byte allows one entry.
             0 => self.max_message_bytes.max(1),
             bytes => bytes,
         }
     }
 
-    /// Checks everything that can be checked without the storage.
+    /// Validates all options that can be checked without the storage.
     pub(crate) fn settings(&self) -> Result<Settings, ConfigError> {
         let id = NodeId::new(self.id).ok_or(ConfigError::BadId(self.id))?;
         if self.heartbeat_interval_ticks == 0 {
@@ -203,12 +208,12 @@ impl Config {
     }
 }
 
-/// Zero stands for "no limit" in the configuration.
+/// Converts a limit of zero, which means "no limit", to the maximum value.
 const fn or_unlimited(bytes: u64) -> u64 {
     if bytes == 0 { u64::MAX } else { bytes }
 }
 
-/// A configuration that was checked, in which "no limit" is the highest number.
+/// A validated configuration, in which "no limit" is `u64::MAX`.
 #[derive(Clone, Debug)]
 pub(crate) struct Settings {
     pub(crate) id: NodeId,
@@ -225,7 +230,8 @@ impl Deref for Settings {
 }
 
 impl Settings {
-    /// Whether what this node promises by answering a heartbeat must hold strictly.
+    /// Whether a heartbeat response from this node is a binding promise not to vote, as lease reads
+    /// require.
     pub(crate) fn keeps_leases(&self) -> bool {
         self.read_only == ReadOnly::LeaseBased
     }
@@ -242,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn each_impossible_configuration_is_named() {
+    fn each_invalid_config_has_a_distinct_error() {
         check(|_| (), Ok(()));
         check(|c| c.id = 0, Err(ConfigError::BadId(0)));
         check(|c| c.id = u64::MAX, Err(ConfigError::BadId(u64::MAX)));

@@ -1,7 +1,7 @@
-//! What is handed along with a read or a heartbeat and comes back unchanged.
+//! The opaque context that is attached to a read or a heartbeat and echoed in the response.
 //!
-//! Nearly always it is a number or two, and passes through four messages and as many queues:
-//! memory on the heap would cost more than the rest of it.
+//! A context is nearly always one or two integers, and passes through four messages and four
+//! queues. It is stored inline because a heap allocation would dominate the cost of a read.
 
 use std::borrow::Borrow;
 use std::cmp::Ordering;
@@ -11,10 +11,11 @@ use std::ops::Deref;
 
 use bytes::{Bytes, BytesMut};
 
-/// Bytes by which somebody recognises an answer. Up to [`IN_PLACE_MAX`](Self::IN_PLACE_MAX) of
-/// them are kept in place and cost no allocation; longer ones are shared, as [`Bytes`] are.
+/// Opaque bytes that match a response to its request. Up to [`IN_PLACE_MAX`](Self::IN_PLACE_MAX)
+/// bytes are stored inline, without an allocation. Longer contexts are reference-counted, like
+/// [`Bytes`].
 ///
-/// Everything that makes `Bytes` makes a `Context`, and so do arrays and borrowed bytes:
+/// Everything that converts to `Bytes` converts to a `Context`, and so do arrays and byte slices:
 ///
 /// ```
 /// # use raftcore::Context;
@@ -31,30 +32,30 @@ enum Form {
         bytes: [u8; Context::IN_PLACE_MAX],
         len: usize,
     },
-    /// Longer than would fit in place.
+    /// A context that is too long to be stored inline.
     Long(Bytes),
 }
 
 impl Context {
-    /// So many bytes fit in place. On 64-bit systems a context is as large as `Bytes`, whichever it
-    /// holds.
+    /// The maximum length of a context that is stored inline. On 64-bit systems a `Context` has the
+    /// size of `Bytes`.
     pub const IN_PLACE_MAX: usize = 16;
 
-    /// No bytes.
+    /// Creates an empty context.
     #[must_use]
     pub const fn new() -> Self {
         Self(Form::Short { bytes: [0; Self::IN_PLACE_MAX], len: 0 })
     }
 
-    /// How many bytes it has, and the two numbers that they are, unless they are too many for that:
-    /// zeros follow.
+    /// Returns the length and the bytes as two zero-padded integers, or `None` if the context is
+    /// not stored inline.
     pub(crate) fn numbers(&self) -> Option<(usize, [u64; 2])> {
         let Form::Short { bytes, len } = self.0 else { return None };
         let both = u128::from_le_bytes(bytes);
         Some((len, [both as u64, (both >> 64) as u64]))
     }
 
-    /// A copy of these bytes in place, if they fit.
+    /// Copies the bytes into an inline context, if they fit.
     #[inline]
     fn in_place(from: &[u8]) -> Option<Self> {
         let mut bytes = [0; Self::IN_PLACE_MAX];
@@ -81,7 +82,7 @@ impl Deref for Context {
     }
 }
 
-/// So a map with contexts for keys can be asked for bytes.
+/// Allows a map with `Context` keys to be searched with a byte slice.
 impl Borrow<[u8]> for Context {
     fn borrow(&self) -> &[u8] {
         self
@@ -151,7 +152,7 @@ impl From<&str> for Context {
     }
 }
 
-/// What is kept as it is when it does not fit in place.
+/// Implements `From` for owned buffers. A buffer that does not fit inline is kept without a copy.
 macro_rules! from_owned {
     ($($owned:ty)*) => {$(
         impl From<$owned> for Context {

@@ -1,8 +1,8 @@
 //! The state that a node has in every role, and [`Core::send_as`], which every message goes
 //! through.
 //!
-//! What only a leader or a candidate has lives in that role (`role`), so that a follower cannot
-//! change it by mistake.
+//! State that only a leader or a candidate needs lives in the `role` module, so that a follower
+//! cannot change it by accident.
 
 use crate::config::Settings;
 use crate::error::{DropReason, Error};
@@ -26,39 +26,40 @@ pub(crate) struct Core<S> {
     vote: Option<NodeId>,
     leader: Option<NodeId>,
     pub(crate) log: Log<S>,
-    /// Empty while it is unknown.
+    /// Empty while the membership is unknown.
     pub(crate) membership: Membership,
     pub(crate) founding: Founding,
-    /// How far this node has told the leader of this term that their logs match.
+    /// The highest index that this node has acknowledged to the leader of the current term.
     pub(crate) acknowledged: Index,
-    /// The membership contains all changes up to this index: from a snapshot that was restored, or
-    /// from the stored state.
+    /// The membership already contains all changes up to this index, because it came from a
+    /// restored snapshot or from the storage.
     pub(crate) restored: Index,
-    /// Ticks since the leader was last heard; on a leader, since it last checked its quorum.
+    /// Ticks since the last message from the leader. On a leader: ticks since the last quorum
+    /// check.
     pub(crate) election_elapsed: u32,
-    /// Ticks since any leader was last heard, whatever became of the term since: what this node
-    /// promised by its answer does not end with the term (see `ReadOnly::LeaseBased`).
+    /// Ticks since the last message from any leader. A term change does not reset this counter,
+    /// because the promise not to vote outlasts the term (see `ReadOnly::LeaseBased`).
     pub(crate) since_leader: u32,
     /// This node's election timeout until its role or term changes (paper, section 5.2).
     pub(crate) randomized_timeout: u32,
     random: Random,
     pub(crate) pending: Pending,
-    /// Messages for the next Ready that are sent at once.
+    /// Messages for the next Ready that may be sent before its writes are durable.
     pub(crate) messages: Vec<Message>,
-    /// Messages for the next Ready that are sent when all of it is durable: see
+    /// Messages for the next Ready that must wait until its writes are durable: see
     /// [`send_as`](Self::send_as).
     pub(crate) messages_after_sync: Vec<Message>,
-    /// This node's messages to itself, which it takes when the next Ready is advanced. With
-    /// asynchronous storage writes they are in `messages_after_sync`.
+    /// Messages from this node to itself, which are handled when the next Ready is advanced. With
+    /// asynchronous storage writes they go into `messages_after_sync` instead.
     pub(crate) own_messages: Vec<Message>,
-    /// Reads for the next Ready: they can be answered.
+    /// Confirmed reads for the next Ready.
     pub(crate) read_states: Vec<ReadState>,
     pub(crate) metrics: Metrics,
     /// Boxed, so that a node without an observer spends only one word on it.
     observer: Option<Box<ObserverSlot>>,
 }
 
-/// The observer, or an event that happened before there could be one.
+/// Holds the observer, or an event from the node's start that waits for the first observer.
 enum ObserverSlot {
     Set(Observer),
     Awaited(Box<Event>),
@@ -66,7 +67,7 @@ enum ObserverSlot {
 
 impl<S: Storage> Core<S> {
     pub(crate) fn new(settings: Settings, seed: u64, log: Log<S>, membership: Membership) -> Self {
-        // Members that were given one seed, and began together, would split every vote.
+        // Mix in the id: members with the same seed that start together would split every vote.
         let random = Random(seed ^ Random(settings.id.get()).next());
         let mut core = Self {
             settings,
@@ -102,12 +103,12 @@ impl<S: Storage> Core<S> {
         self.term
     }
 
-    /// Whom this node voted for in this term.
+    /// The candidate that this node voted for in the current term.
     pub(crate) const fn vote(&self) -> Option<NodeId> {
         self.vote
     }
 
-    /// Who leads this term, as far as this node knows.
+    /// The leader of the current term, if known.
     pub(crate) const fn leader(&self) -> Option<NodeId> {
         self.leader
     }
@@ -116,23 +117,24 @@ impl<S: Storage> Core<S> {
         HardState { term: self.term, vote: self.vote, commit: self.log.committed() }
     }
 
-    /// Whether this node may become leader: a voter whose log is not about to be replaced.
+    /// Whether this node may become leader: it is a voter and has no pending snapshot.
     pub(crate) fn is_promotable(&self) -> bool {
         self.membership.contains(self.id())
             && !self.membership.is_learner(self.id())
             && self.log.unstable_snapshot().is_none()
     }
 
-    /// The term of the next election. A node that was founded from a snapshot may have no term of
-    /// its own yet: what it appends as a leader must not fall behind what it has.
+    /// The term of the next election. It is at least the term of the last log entry, because a node
+    /// that was initialised from a snapshot alone may have no stored term.
     pub(crate) fn next_term(&self) -> Term {
         self.term.next().max(self.log.last().term)
     }
 
-    /// Continues from the stored state.
+    /// Restores the term and the vote from the stored hard state.
     ///
-    /// A Ready's entries are written before its hard state. A crash in between leaves entries of a
-    /// term in which this node has not voted yet: what depends on a write is sent after all of it.
+    /// A Ready's entries are written before its hard state, so a crash in between leaves entries
+    /// with a higher term. The node adopts that term without a vote. This is safe because a vote is
+    /// sent only after the whole Ready is durable.
     pub(crate) fn recover(&mut self, hard_state: &HardState) {
         let last = self.log.last().term;
         let is_newer = last > hard_state.term && self.log.last_index() > self.log.base();
@@ -140,7 +142,8 @@ impl<S: Storage> Core<S> {
         self.vote = if is_newer { None } else { hard_state.vote };
     }
 
-    /// Enters a term, or starts over in the present one. A vote belongs to one term.
+    /// Resets the per-term state for a new term or a new role. The vote is cleared only if the term
+    /// changes.
     pub(crate) fn reset(&mut self, term: Term) {
         if self.term != term {
             self.term = term;
@@ -154,7 +157,7 @@ impl<S: Storage> Core<S> {
         self.draw_election_timeout();
     }
 
-    /// Votes in this term.
+    /// Records this node's vote for the current term.
     pub(crate) fn vote_for(&mut self, candidate: NodeId) {
         if self.vote != Some(candidate) {
             self.vote = Some(candidate);
@@ -162,7 +165,7 @@ impl<S: Storage> Core<S> {
         }
     }
 
-    /// Learns who leads this term, or that nobody is known to.
+    /// Sets the leader of the current term; `None` if it is unknown.
     pub(crate) fn set_leader(&mut self, leader: Option<NodeId>) {
         if self.leader != leader {
             self.leader = leader;
@@ -170,13 +173,14 @@ impl<S: Storage> Core<S> {
         }
     }
 
-    /// Draws from `[n, 2n)`: split votes are rare because timeouts differ (paper, section 5.2).
+    /// Picks a random election timeout in `[n, 2n)`, which makes split votes rare (paper, section
+    /// 5.2).
     fn draw_election_timeout(&mut self) {
         let base = self.settings.election_timeout_ticks;
         self.randomized_timeout = base.saturating_add(self.random.below(base));
     }
 
-    /// Sends a message in this node's name and term.
+    /// Sends a message with this node's id and current term.
     pub(crate) fn send(&mut self, to: NodeId, body: Body) {
         debug_assert!(
             !matches!(body, Body::Propose(_) | Body::ReadIndex { .. }),
@@ -187,18 +191,18 @@ impl<S: Storage> Core<S> {
 
     /// Puts a message into the next Ready.
     ///
-    /// A message that promises something waits until everything in that Ready is durable. If it
-    /// left earlier, a crash could make this node forget the promise: it would vote twice in a
-    /// term, or be counted for entries that it has lost (thesis, section 3.8).
+    /// Votes and acknowledgements wait until everything in that Ready is durable. If they were sent
+    /// earlier, a crash could make this node vote twice in a term, or be counted for entries that
+    /// it has lost (thesis, section 3.8).
     #[inline(always)] // Callers know the kind of their message, so that only one arm is left.
     pub(crate) fn send_as(&mut self, message: Message) {
         debug_assert!(message.to != self.id(), "`send_own` is for that");
         self.metrics.count_sent(message.body.kind());
         let waits_for_sync = match message.body {
             Body::AppendResponse(_) | Body::VoteResponse(_) | Body::PreVoteResponse(_) => true,
-            // With leases it promises to vote for nobody else for a while.
+            // With lease reads, the response is a promise not to vote for an election timeout.
             Body::HeartbeatResponse { .. } => self.settings.keeps_leases(),
-            // It says that this node votes for itself in this term.
+            // A vote request implies that this node has voted for itself in this term.
             Body::Vote(_) => self.settings.votes_wait_for_sync,
             _ => false,
         };
@@ -210,7 +214,7 @@ impl<S: Storage> Core<S> {
         }
     }
 
-    /// Passes a request on to the leader, in the name of the member that made it.
+    /// Forwards a request to the leader, keeping the original sender.
     pub(crate) fn forward(
         &mut self,
         from: NodeId,
@@ -225,8 +229,9 @@ impl<S: Storage> Core<S> {
         Ok(leader)
     }
 
-    /// Sends a message to this node itself, which handles it when all of the next Ready is durable:
-    /// its own vote and acknowledgement count no earlier than those of others.
+    /// Sends a message to this node itself, to be handled once the next Ready is durable. The
+    /// node's own vote and acknowledgement must be durable before they count, like those of its
+    /// peers.
     pub(crate) fn send_own(&mut self, term: Term, body: Body) {
         let own = self.id();
         let message = Message { to: own, from: own, term, body };
@@ -238,8 +243,9 @@ impl<S: Storage> Core<S> {
         }
     }
 
-    /// A leader acknowledges its own entries. That counts when they are durable (thesis, section
-    /// 10.2.1). Where `advance` persists, it does so without a message: see `Raft::on_written`.
+    /// Queues the leader's acknowledgement of its own entries, which counts once they are durable
+    /// (thesis, section 10.2.1). With synchronous writes `advance` does this without a message: see
+    /// `Raft::on_written`.
     pub(crate) fn acknowledge_own(&mut self, index: Index) {
         if self.settings.async_storage_writes {
             let response = AppendResponse { index, rejection: None };
@@ -247,7 +253,7 @@ impl<S: Storage> Core<S> {
         }
     }
 
-    /// Raises the commit index and counts what became committed.
+    /// Raises the commit index and updates the `committed` metric.
     pub(crate) fn commit_to(&mut self, index: Index) {
         let before = self.log.committed();
         if index > before {
@@ -257,7 +263,8 @@ impl<S: Storage> Core<S> {
         }
     }
 
-    /// Counts and reports a message that was refused, or a proposal in it that was dropped.
+    /// Updates the metrics and emits an event for a refused message or a dropped forwarded
+    /// proposal.
     #[cold]
     pub(crate) fn count_failed(&mut self, from: NodeId, kind: MessageKind, error: Error) -> Error {
         match &error {
@@ -274,14 +281,14 @@ impl<S: Storage> Core<S> {
         error
     }
 
-    /// Reports an event, which is built only if somebody listens.
+    /// Emits an event. The closure runs only if an observer is set.
     pub(crate) fn emit(&mut self, event: impl FnOnce() -> Event) {
         if let Some(ObserverSlot::Set(observer)) = self.observer.as_deref_mut() {
             observer(&event());
         }
     }
 
-    /// Passes a warning of the storage on, if somebody listens.
+    /// Passes the storage's pending warning to the observer, if one is set.
     #[inline]
     pub(crate) fn report_storage_warning(&mut self) {
         if let Some(ObserverSlot::Set(observer)) = self.observer.as_deref_mut()
@@ -291,7 +298,7 @@ impl<S: Storage> Core<S> {
         }
     }
 
-    /// Keeps an event of the node's start for the first observer.
+    /// Stores an event from the node's start until the first observer is set.
     pub(crate) fn keep_for_observer(&mut self, event: Event) {
         self.observer = Some(Box::new(ObserverSlot::Awaited(Box::new(event))));
     }
@@ -308,7 +315,7 @@ impl<S: Storage> Core<S> {
     }
 }
 
-/// A small generator (SplitMix64): the same seed gives the same timeouts on every machine.
+/// A small random number generator (SplitMix64): a seed gives the same timeouts on every machine.
 #[derive(Debug)]
 pub(crate) struct Random(pub(crate) u64);
 
@@ -321,9 +328,9 @@ impl Random {
         z ^ (z >> 31)
     }
 
-    /// A number in `[0, bound)`; zero when the bound is.
+    /// Returns a number in `[0, bound)`, or zero if `bound` is zero.
     pub(crate) fn below(&mut self, bound: u32) -> u32 {
-        // The high half of a 32 by 32 bit product: below `bound`, so it fits.
+        // The high half of a 32 x 32 bit product is below `bound`, so it fits in a `u32`.
         (((self.next() >> 32).wrapping_mul(u64::from(bound))) >> 32) as u32
     }
 }
@@ -333,8 +340,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_are_those_of_the_generator_that_is_named() {
-        // The first ones of SplitMix64 from this seed, as others publish them.
+    fn random_matches_the_splitmix64_reference_values() {
+        // The published first outputs of SplitMix64 for this seed.
         let mut random = Random(1_234_567);
         let expected = [
             6_457_827_717_110_365_317,
@@ -347,7 +354,7 @@ mod tests {
     }
 
     #[test]
-    fn drawn_numbers_stay_below_their_bound_and_reach_all_of_it() {
+    fn random_below_is_uniform_within_the_bound() {
         let mut random = Random(7);
         let mut seen = [0u32; 10];
         for _ in 0..10_000 {

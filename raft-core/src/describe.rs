@@ -1,10 +1,9 @@
-//! Text forms of what a node says and holds, for scenarios, tests and debugging.
+//! Formats messages, entries and node state as text, for scenarios, tests and debugging.
 //!
-//! The forms are those of this protocol family, so that a scenario of theirs and one of ours can
-//! be compared byte for byte. They are stable: scenarios depend on them. Messages are taken in the
-//! flat form, so that those to and from the storage threads print as well. Nothing is checked and
-//! nothing fails: what has no name prints as its number. Human words about errors are not here but
-//! on the error types.
+//! The formats are those of etcd's raft, so that its scenario output and ours can be compared byte
+//! for byte. They are stable: scenarios depend on them. Messages are passed as `schema::Message`,
+//! so that storage thread messages can be printed too. Nothing is validated and nothing fails: an
+//! unknown enum value prints as its number. Errors are formatted by their own types.
 
 use std::fmt;
 
@@ -58,7 +57,7 @@ fn indented_message(m: &schema::Message, indent: &str) -> String {
     text
 }
 
-/// A member in hexadecimal, or the name of what is no member.
+/// Formats a node id in hexadecimal, or a reserved id by its name.
 fn address(id: u64) -> String {
     match id {
         0 => "None".to_owned(),
@@ -84,7 +83,7 @@ pub fn entry(e: &Entry) -> String {
             format!("EntryConfChangeV2 {}", steps.unwrap_or_else(|flaw| flaw.to_string()))
         }
     };
-    // A change without steps leaves a space.
+    // An empty membership change would leave a trailing space.
     format!("{} {}", e.position(), content.trim_end())
 }
 
@@ -95,20 +94,20 @@ fn flat_entry(e: &schema::Entry) -> String {
     }
 }
 
-/// Entries, each followed by the end of a line.
+/// Formats entries, one per line.
 #[must_use]
 pub fn entries(list: &Entries) -> String {
     list.iter().map(|e| entry(e) + "\n").collect()
 }
 
-/// A hard state, for example `Term:1 Vote:2 Commit:4`; no vote is left out.
+/// A hard state, for example `Term:1 Vote:2 Commit:4`. `Vote` is omitted if there is no vote.
 #[must_use]
 pub fn hard_state(state: &HardState) -> String {
     let vote = state.vote.map_or_else(String::new, |vote| format!(" Vote:{}", vote.get()));
     format!("Term:{}{vote} Commit:{}", state.term, state.commit)
 }
 
-/// A soft state, for example `Lead:1 State:StateFollower`; nobody leading is 0.
+/// A soft state, for example `Lead:1 State:StateFollower`. An unknown leader prints as 0.
 #[must_use]
 pub fn soft_state(state: &SoftState) -> String {
     format!("Lead:{} State:{}", NodeId::or_zero(state.leader), role(state.role))
@@ -145,9 +144,9 @@ pub fn snapshot(s: &Snapshot) -> String {
     format!("Index:{} Term:{} ConfState:{}", s.index(), s.term(), conf_state(&s.conf_state))
 }
 
-/// A membership change with all it contains, the older form as the general one that does the same:
-/// `transition:ConfChangeTransitionAuto changes:{type:ConfChangeAddNode node_id:2}`, then
-/// ` context:"…"` if there is one.
+/// Formats a membership change in full; a `ConfChange` prints as the equivalent `ConfChangeV2`:
+/// `transition:ConfChangeTransitionAuto changes:{type:ConfChangeAddNode node_id:2}`, then `
+/// context:"…"` if there is one.
 #[must_use]
 pub fn conf_change(change: &AnyConfChange) -> String {
     let change = ConfChangeV2::from(change.clone());
@@ -167,14 +166,14 @@ pub fn conf_change(change: &AnyConfChange) -> String {
     text
 }
 
-/// The steps of a membership change as tokens, for example `v3 r1`: a voter, a learner (`l`), a
-/// removal, an update (`u`).
+/// Formats the steps of a membership change as tokens, for example `v3 r1`: `v` adds a voter, `l`
+/// adds a learner, `r` removes a member, `u` updates one.
 #[must_use]
 pub fn changes(steps: &[ConfChangeSingle]) -> String {
     joined(steps.iter().map(|change| step(change.kind as i32, change.node)))
 }
 
-/// One step, whose kind is the number of a [`ConfChangeKind`].
+/// Formats one step. `kind` is the numeric value of a [`ConfChangeKind`].
 fn step(kind: i32, node: u64) -> String {
     let token = match kind {
         0 => "v",
@@ -194,13 +193,13 @@ pub fn read_states(states: &[ReadState]) -> String {
     format!("[{}]", joined(texts))
 }
 
-/// Separated by spaces.
+/// Joins the items with spaces.
 fn joined(items: impl IntoIterator<Item = impl ToString>) -> String {
     items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(" ")
 }
 
-/// Bytes as a quoted string: printable characters as they are, the rest escaped, bytes that are no
-/// UTF-8 as `\xNN`. One line, whatever the data.
+/// Formats bytes as a quoted string on one line. Printable characters are kept, other characters
+/// are escaped, and invalid UTF-8 prints as `\xNN`.
 #[must_use]
 pub fn quoted(data: &[u8]) -> String {
     let mut text = String::from("\"");
@@ -229,17 +228,17 @@ fn escaped(c: char) -> String {
     }
 }
 
-/// Whether a character above ASCII is shown as it is.
+/// Whether a non-ASCII character is printed unescaped.
 ///
-/// The standard library knows, but tells only through its debug form. A letter goes before the
-/// character because combining marks are escaped at the start of a string and shown elsewhere.
+/// The standard library exposes this only through its debug escaping. A letter is put in front
+/// because combining marks are escaped only at the start of a string.
 fn is_printable(c: char) -> bool {
     let pair: String = ['a', c].iter().collect();
     pair.escape_debug().eq(pair.chars())
 }
 
-/// The parts of a Ready, to be printed: those that are there, each on lines of its own, or
-/// `<empty Ready>` if there are none.
+/// The parts of a Ready, for printing. Each non-empty part gets its own lines; a Ready with no
+/// parts prints as `<empty Ready>`.
 #[derive(Clone, Copy, Debug)]
 pub struct ReadyParts<'a> {
     /// The soft state, if it changed.
@@ -254,14 +253,14 @@ pub struct ReadyParts<'a> {
     pub snapshot: Option<&'a Snapshot>,
     /// Entries to apply.
     pub committed: &'a Entries,
-    /// Messages to send, those to the storage threads included.
+    /// Messages to send, including those for the storage threads.
     pub messages: &'a [schema::Message],
-    /// Whether what is persisted must be synced before messages leave. Does not by itself make a
-    /// Ready that is not empty.
+    /// Whether the writes must be synced before messages are sent. This flag alone does not make a
+    /// Ready non-empty.
     pub must_sync: bool,
 }
 
-/// Every line is ended, except that of `<empty Ready>`.
+/// Every line ends with a newline, except `<empty Ready>`.
 impl fmt::Display for ReadyParts<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut parts = String::new();

@@ -1,5 +1,5 @@
-//! Elections: when a node campaigns, whom it votes for, and when it keeps still because a leader
-//! lives (paper, sections 5.2 and 5.4.1; thesis, sections 4.2.3 and 9.6).
+//! Elections: when a node campaigns, when it grants a vote, and when it ignores vote requests
+//! because it has a live leader (paper, sections 5.2 and 5.4.1; thesis, sections 4.2.3 and 9.6).
 
 use smallvec::SmallVec;
 
@@ -14,32 +14,32 @@ use crate::quorum::VoteResult;
 use crate::role::{Raft, Role};
 use crate::step::check_limit;
 
-/// Why a node campaigns.
+/// The kind of a campaign.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Campaign {
-    /// To find out whether it could win.
+    /// A pre-vote, which checks whether the node could win without raising its term.
     PreVote,
-    /// To win.
+    /// A normal election.
     Election,
-    /// Because the leader handed over: nobody's lease stands in the way, and there is nothing to
-    /// find out first.
+    /// An election for a leadership transfer. It skips the pre-vote and overrides leases.
     Transfer,
 }
 
 impl<S: Storage> Core<S> {
-    /// Whether a leader was heard so recently that this node votes for nobody else.
+    /// Whether this node had contact with a leader so recently that it must not vote for another
+    /// node.
     pub(crate) fn is_in_lease(&self) -> bool {
         let timeout = self.settings.election_timeout_ticks;
         let follows = self.leader().is_some() && self.election_elapsed < timeout;
         self.settings.check_quorum && (follows || self.is_bound_by_lease())
     }
 
-    /// Whether a leader may serve reads because this node answered it.
+    /// Whether a leader may still hold a read lease that relies on this node's response.
     fn is_bound_by_lease(&self) -> bool {
         self.settings.keeps_leases() && self.since_leader < self.settings.election_timeout_ticks
     }
 
-    /// Answers a request for a vote or pre-vote.
+    /// Sends the response to a vote or pre-vote request.
     pub(crate) fn answer_vote(&mut self, to: NodeId, term: Term, rejected: bool, pre_vote: bool) {
         let response = VoteResponse { rejected, committed: self.commit_point() };
         let body =
@@ -49,7 +49,7 @@ impl<S: Storage> Core<S> {
         self.emit(|| Event::Voted { candidate: to, term, granted, pre_vote });
     }
 
-    /// What vote messages say about the commit index.
+    /// The term and index of the last committed entry, which vote messages carry.
     fn commit_point(&self) -> CommitPoint {
         let index = self.log.committed();
         let point = |term| CommitPoint::new(Position { term, index });
@@ -58,7 +58,8 @@ impl<S: Storage> Core<S> {
 }
 
 impl<S: Storage> Raft<S> {
-    /// A tick of a node that does not lead. Returns whether more happened than that time passed.
+    /// Handles a tick on a follower or candidate. Returns whether the tick did more than advance
+    /// the timers.
     pub(crate) fn tick_election(&mut self) -> Result<bool, Error> {
         let core = &mut self.core;
         core.since_leader = core.since_leader.saturating_add(1);
@@ -74,18 +75,19 @@ impl<S: Storage> Raft<S> {
             return Ok(false);
         }
         core.election_elapsed = 0;
-        // What failed was a read before anything else happened: the time has not passed.
+        // `campaign` fails only on a storage read, before it changes anything. Undo the tick.
         self.campaign().inspect_err(|_| self.core.election_elapsed = before)?;
         Ok(true)
     }
 
-    /// Campaigns, because time is up or the application wants it.
+    /// Starts a campaign, after an election timeout or at the application's request.
     pub(crate) fn campaign(&mut self) -> Result<(), Error> {
         let pre_vote = self.core.settings.pre_vote;
         self.campaign_as(if pre_vote { Campaign::PreVote } else { Campaign::Election })
     }
 
-    /// The leader handed over to this node (thesis, section 3.10).
+    /// Handles `TimeoutNow`: the leader is transferring leadership to this node (thesis, section
+    /// 3.10).
     #[cold]
     pub(crate) fn on_timeout_now(&mut self) -> Result<(), Error> {
         self.campaign_as(Campaign::Transfer)
@@ -103,11 +105,10 @@ impl<S: Storage> Raft<S> {
         } else if self.core.founding.is_mixed() {
             Some("this node's bootstrap does not match the log of its group")
         } else if campaign != Campaign::Transfer && self.core.is_bound_by_lease() {
-            // Its own vote would be the first to break what it promised.
+            // Voting for itself would break this node's promise not to vote during the lease.
             Some("the leader's lease has not run out")
         } else if self.core.log.has_unapplied_conf_change()? {
-            // The configuration that would count the votes is not the newest committed one
-            // (thesis, section 4.1).
+            // The votes would be counted with an outdated configuration (thesis, section 4.1).
             Some("a committed membership change is not applied yet")
         } else {
             None
@@ -122,7 +123,7 @@ impl<S: Storage> Raft<S> {
     fn ask_for_votes(&mut self, campaign: Campaign) {
         let term = if campaign == Campaign::PreVote {
             self.become_pre_candidate();
-            // The term that the election would have.
+            // A pre-vote carries the term that the real election would use.
             self.core.next_term()
         } else {
             self.become_candidate();
@@ -134,7 +135,7 @@ impl<S: Storage> Raft<S> {
         for to in voters {
             let is_pre_vote = campaign == Campaign::PreVote;
             if to == own {
-                // Its own vote counts when it is durable, like any other.
+                // The node's own vote counts only once it is durable, like any other vote.
                 let vote = VoteResponse::default();
                 let pre_vote = Body::PreVoteResponse(vote);
                 core.send_own(term, if is_pre_vote { pre_vote } else { Body::VoteResponse(vote) });
@@ -148,11 +149,11 @@ impl<S: Storage> Raft<S> {
         }
     }
 
-    /// Gives its vote to the first candidate of a term whose log is at least as up to date
-    /// (paper, figure 2, RequestVote). Learners vote too: who asks may know of a promotion that
-    /// this node has not heard of yet, and then its vote is needed.
+    /// Grants the vote to the first candidate of a term whose log is at least as up to date (paper,
+    /// figure 2, RequestVote). Learners vote too: the candidate may know of a promotion that this
+    /// node has not applied yet, and then it needs this vote.
     ///
-    /// To a pre-vote it only says whether it would vote. Term, vote and timeout stay as they are
+    /// A pre-vote request gets a response but changes neither term, vote nor election timer
     /// (thesis, section 9.6).
     #[cold]
     pub(crate) fn on_vote_request(
@@ -166,7 +167,8 @@ impl<S: Storage> Raft<S> {
         self.learn_commit(term, request.committed);
         self.core.founding.on_candidate(from);
         let core = &mut self.core;
-        // A term that began by anything but a request for a vote does not end what was promised.
+        // The promise not to vote during a lease still holds after another message has raised the
+        // term.
         let is_bound = core.is_bound_by_lease() && !request.transfer && !is_pre_vote;
         let may_vote = (core.vote().is_none() && core.leader().is_none() && !is_bound)
             || core.vote() == Some(from)
@@ -176,20 +178,21 @@ impl<S: Storage> Raft<S> {
             core.election_elapsed = 0;
             core.vote_for(from);
         }
-        // A grant answers in the term that was asked about: in this node's own, lower one it would
-        // be ignored as stale.
+        // A granted vote carries the term of the request. With this node's lower term, the
+        // candidate would ignore a pre-vote response as stale.
         let answer_term = if granted { term } else { core.term() };
         core.answer_vote(from, answer_term, !granted, is_pre_vote);
         Ok(())
     }
 
-    /// Commits what another member knows to be committed, if this log has the same entry: then it
-    /// has the same log up to there (paper, section 5.3, Log Matching). After a membership change
-    /// the group may depend on it: who counts the votes by the new membership can lack the vote of
-    /// a member that does not know that the change is committed, and the other way round.
+    /// Adopts the commit index from a vote message if this log has the same entry at that index,
+    /// and therefore the same prefix (paper, section 5.3, Log Matching). Elections after a
+    /// membership change can depend on this: without it, members that disagree on whether the
+    /// change is committed count votes with different configurations, and none may reach a quorum.
     ///
-    /// A leader commits only by its own count. A candidate stops if it thus learns of a change that
-    /// it has not applied, since it counts the votes by the membership before it.
+    /// A leader ignores the index: it commits only by counting acknowledgements. A candidate steps
+    /// down if this commits a membership change that it has not applied, because it counts votes
+    /// with the old configuration.
     #[cold]
     pub(crate) fn learn_commit(&mut self, term: Term, committed: CommitPoint) {
         let Some(at) = committed.position() else { return };
@@ -202,7 +205,7 @@ impl<S: Storage> Raft<S> {
             return;
         }
         core.commit_to(at.index);
-        // A log that cannot be read may hold a change.
+        // If the log cannot be read, assume that it has an unapplied membership change.
         if !self.role.is_follower() && core.log.has_unapplied_conf_change().unwrap_or(true) {
             self.become_follower(self.core.term(), None);
         }
@@ -239,8 +242,8 @@ impl<S: Storage> Raft<S> {
         }
     }
 
-    /// A leader that heard from no quorum for an election timeout steps down (thesis, section
-    /// 6.2): clients are better served by whoever leads the others.
+    /// Makes the leader step down if it had no contact with a quorum for an election timeout
+    /// (thesis, section 6.2), so that its clients can move to a new leader.
     pub(crate) fn check_quorum(&mut self) {
         let Role::Leader(leader) = &mut self.role else { return };
         let active = |id| leader.progress(id).map(|progress| progress.is_recent_active());

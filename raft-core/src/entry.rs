@@ -1,9 +1,8 @@
-//! Log entries, and runs of them that are shared instead of copied.
+//! Log entries, and reference-counted lists of entries.
 //!
-//! An entry is in the log in memory, in a message to every peer, in the Ready that persists it, in
-//! the storage, and in the Ready that applies it. [`Entries`] is a counted reference to consecutive
-//! entries of an immutable block, so that each of these places costs one reference for all of its
-//! entries and no copy.
+//! The same entry is held by the in-memory log, a message to every peer, the Ready that persists
+//! it, the storage, and the Ready that applies it. [`Entries`] is a reference-counted range of an
+//! immutable block, so each holder costs one reference per list and no copy.
 
 use std::{fmt, slice};
 
@@ -12,14 +11,14 @@ use raftcore_blocks::{Shared, Writer};
 
 use crate::ids::{Index, Position, Term};
 
-/// What the data of an entry is.
+/// The type of an entry's payload.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]
 #[repr(i32)]
 pub enum EntryKind {
-    /// The application's own bytes, or nothing at all (a new leader's first entry).
+    /// Application data, or an empty payload (a new leader's first entry).
     #[default]
     Normal = 0,
-    /// An encoded [`crate::ConfChange`]: one member at a time.
+    /// An encoded [`crate::ConfChange`], which changes one member.
     ConfChange = 1,
     /// An encoded [`crate::ConfChangeV2`]; no data means "leave the joint configuration".
     ConfChangeV2 = 2,
@@ -28,22 +27,22 @@ pub enum EntryKind {
 /// One entry of the replicated log.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Entry {
-    /// The term of the leader that created it.
+    /// The term of the leader that created the entry.
     pub term: Term,
-    /// Its place in the log.
+    /// The entry's index in the log.
     pub index: Index,
-    /// What `data` is.
+    /// The type of `data`.
     pub kind: EntryKind,
-    /// The payload. Counted, never copied by the core.
+    /// The payload. It is reference-counted; the core never copies it.
     pub data: Bytes,
 }
 
 impl Entry {
-    /// The most that the encoding adds to the payload: a tag for each of four fields, a byte for
-    /// the kind, and three numbers.
+    /// The maximum encoding overhead of an entry: four field tags, one byte for the kind, and three
+    /// varints.
     const MAX_HEADER_BYTES: u64 = 4 + 1 + 3 * 10;
 
-    /// Where this entry stands.
+    /// The entry's term and index.
     #[must_use]
     pub const fn position(&self) -> Position {
         Position { term: self.term, index: self.index }
@@ -55,14 +54,14 @@ impl Entry {
         !matches!(self.kind, EntryKind::Normal)
     }
 
-    /// The payload's length in bytes: what counts against the in-flight and uncommitted limits.
+    /// The payload's length in bytes, which counts against the in-flight and uncommitted limits.
     #[must_use]
     pub fn payload_bytes(&self) -> u64 {
         self.data.len() as u64
     }
 
-    /// The size of the entry's encoding in bytes: what counts against the size limits of a
-    /// message and of a Ready. Kept equal to the encoder's result by a test in `wire`.
+    /// The encoded size of the entry in bytes, which counts against the size limits of a message
+    /// and of a Ready. A test in `wire` checks it against the encoder.
     #[must_use]
     pub fn encoded_bytes(&self) -> u64 {
         let kind = if matches!(self.kind, EntryKind::Normal) { 0 } else { 2 };
@@ -71,40 +70,40 @@ impl Entry {
         } else {
             field_bytes(self.payload_bytes()).wrapping_add(self.payload_bytes())
         };
-        // Nothing in memory is so long that this would wrap.
+        // No payload in memory is long enough to overflow this sum.
         data.wrapping_add(kind)
             .wrapping_add(number_bytes(self.term.0))
             .wrapping_add(number_bytes(self.index.0))
     }
 }
 
-/// The encoded length of a numeric field with its tag; an absent field means zero.
+/// The encoded length of an integer field with its tag. A zero is not encoded.
 const fn number_bytes(n: u64) -> u64 {
     if n == 0 { 0 } else { field_bytes(n) }
 }
 
-/// A tag of one byte and a varint.
+/// The encoded length of a one-byte tag and a varint.
 pub(crate) const fn field_bytes(n: u64) -> u64 {
     varint_bytes(n).wrapping_add(1)
 }
 
-/// The length of a protobuf varint: a byte for every seven bits, one for zero. A division by seven
-/// that is exact for up to 64 bits, without dividing.
+/// The length of a protobuf varint: one byte per seven bits, and one byte for zero. The
+/// multiplication replaces a division by seven and is exact for up to 64 bits.
 const fn varint_bytes(n: u64) -> u64 {
     let highest = 63u32.wrapping_sub((n | 1).leading_zeros());
     highest.wrapping_mul(9).wrapping_add(73).wrapping_shr(6) as u64
 }
 
-/// A list of entries in shared, immutable memory. Cloning it or cutting a part out of it counts a
-/// reference and copies no entry.
+/// A list of entries in shared, immutable memory. Cloning or slicing the list increments a
+/// reference count and copies no entry.
 ///
-/// The entries of a list that the core hands out are consecutive. A list that came from a peer
-/// can hold anything until `step` has checked it.
+/// The entries of a list that the core returns are consecutive. A list from a peer is unvalidated
+/// until `step` has checked it.
 #[derive(Clone, Default)]
 pub struct Entries(Shared<Entry>);
 
 impl Entries {
-    /// No entries.
+    /// Creates an empty list.
     #[must_use]
     pub const fn new() -> Self {
         Self(Shared::new())
@@ -117,13 +116,14 @@ impl Entries {
         Self::share(&block, 0)
     }
 
-    /// What a block has from this place on.
+    /// Returns the block's entries from offset `from` on, without copying them.
     #[inline]
     pub(crate) fn share(block: &Writer<Entry>, from: u32) -> Self {
         Self(block.share(from))
     }
 
-    /// Joins a list that begins where this one ends, in the same block; whether it does.
+    /// Extends this list with `next` if `next` directly follows it in the same block. Returns
+    /// whether it did.
     #[inline]
     pub(crate) fn join(&mut self, next: &Self) -> bool {
         self.0.join(&next.0)
@@ -134,13 +134,13 @@ impl Entries {
         &self.0
     }
 
-    /// How many entries there are.
+    /// The number of entries.
     #[must_use]
     pub const fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// Whether there are none.
+    /// Whether the list is empty.
     #[must_use]
     pub const fn is_empty(&self) -> bool {
         self.0.is_empty()
@@ -158,7 +158,7 @@ impl Entries {
         self.0.last()
     }
 
-    /// The entry at this place of the list (not of the log).
+    /// The entry at this offset in the list (not a log index).
     #[must_use]
     pub fn get(&self, at: usize) -> Option<&Entry> {
         self.0.get(at)
@@ -174,15 +174,15 @@ impl Entries {
         Some(&*self.0).filter(|slice| !slice.is_empty()).into_iter()
     }
 
-    /// The part `[from, to)` of the list, cut to what there is.
+    /// Returns the range `[from, to)` of the list, clamped to the list's length.
     #[inline]
     #[must_use]
     pub fn part(&self, from: usize, to: usize) -> Self {
         Self(self.0.part(from, to))
     }
 
-    /// Appends the entries of another list. The amortised cost is that of the other list's entries,
-    /// also while clones and parts of this list exist.
+    /// Appends the entries of another list. The amortised cost is linear in the length of `other`,
+    /// even while clones or parts of this list exist.
     pub fn append(&mut self, other: Self) {
         if self.is_empty() {
             *self = other;
@@ -198,27 +198,27 @@ impl Entries {
         }
     }
 
-    /// Keeps the longest prefix whose encoding is at most `max_bytes`, but at least one entry, so
-    /// that an entry above the limit can still travel.
+    /// Keeps the longest prefix whose encoded size is at most `max_bytes`, but at least one entry,
+    /// so that an oversized entry can still be sent.
     #[inline(always)]
     pub fn limit_encoded_bytes(&mut self, max_bytes: u64) {
         if max_bytes == u64::MAX || self.len() <= 1 {
             return;
         }
-        // Usually their payloads tell that they are far from the limit.
+        // Fast path: the payload sizes plus the maximum header size are usually within the limit.
         let headers = Entry::MAX_HEADER_BYTES.saturating_mul(self.len() as u64);
         if self.payload_bytes().saturating_add(headers) > max_bytes {
             self.truncate(fitting(&*self, max_bytes).count());
         }
     }
 
-    /// The sum of the entries' encodings in bytes.
+    /// The total encoded size of the entries in bytes.
     #[must_use]
     pub fn encoded_bytes(&self) -> u64 {
         self.iter().fold(0, |sum, entry| sum.saturating_add(entry.encoded_bytes()))
     }
 
-    /// The sum of the entries' payloads in bytes.
+    /// The total payload size of the entries in bytes.
     #[must_use]
     pub fn payload_bytes(&self) -> u64 {
         self.iter().fold(0, |sum, entry| sum.saturating_add(entry.payload_bytes()))
@@ -232,7 +232,7 @@ impl Entries {
         }
     }
 
-    /// Moves the entries to memory of their own if most of it belongs to entries before them.
+    /// Copies the entries to a new block if most of their block is taken by earlier entries.
     #[inline]
     pub(crate) fn shrink(&mut self) {
         if self.0.start() > self.len() {
@@ -249,8 +249,8 @@ impl Entries {
     }
 }
 
-/// The first of these entries, as many as have an encoding of at most `max_bytes` together, but at
-/// least one.
+/// Returns the longest prefix of the entries whose encoded size is at most `max_bytes`, but at
+/// least one entry.
 pub(crate) fn fitting<'a>(
     entries: impl IntoIterator<Item = &'a Entry>,
     max_bytes: u64,
@@ -326,12 +326,12 @@ mod tests {
     }
 
     #[test]
-    fn a_header_takes_no_more_than_its_limit() {
+    fn encoded_header_fits_max_header_bytes() {
         let data = vec![0; 1 << 21];
         let kind = EntryKind::ConfChangeV2;
         let entry = Entry { term: Term(u64::MAX), index: Index(u64::MAX), kind, data: data.into() };
         let header = entry.encoded_bytes() - entry.payload_bytes();
-        // The length of the longest payload takes ten bytes, and here four.
+        // The varint for the payload length takes four bytes here, and at most ten.
         assert_eq!(header + 6, Entry::MAX_HEADER_BYTES);
     }
 
@@ -340,7 +340,7 @@ mod tests {
     }
 
     #[test]
-    fn a_part_copies_no_entry() {
+    fn slicing_entries_does_not_copy() {
         let list = two_blocks();
         assert_eq!(indexes(&list.part(1, 6)), [2, 3, 4, 5, 6]);
         assert_eq!(indexes(&list.part(3, 100)), [4, 5, 6, 7, 8]);
@@ -356,7 +356,7 @@ mod tests {
     }
 
     #[test]
-    fn the_length_is_known_in_a_const_fn() {
+    fn entries_len_is_usable_in_a_const_fn() {
         const fn size(list: &Entries) -> (usize, bool) {
             (list.len(), list.is_empty())
         }
@@ -364,7 +364,7 @@ mod tests {
     }
 
     #[test]
-    fn equality_looks_at_entries_not_at_blocks() {
+    fn equality_compares_entries_not_blocks() {
         assert_eq!(two_blocks(), Entries::from(entries(1..9)));
         assert_eq!(format!("{:?}", two_blocks()), format!("{:?}", entries(1..9)));
     }

@@ -1,4 +1,4 @@
-//! Errors, sorted by whose fault they are, because that decides what the caller does next:
+//! Errors, grouped by which side caused them, because that decides what the caller does next:
 //!
 //! | error | whose fault | what to do |
 //! |---|---|---|
@@ -8,8 +8,8 @@
 //! | [`Error::Storage`] | the storage's | fix it and call again |
 //! | [`Error::Faulted`] | the storage's or ours | discard the node, restart it from what is stored |
 //!
-//! Except for the last, a call that failed left the node as it was. What was expected and what
-//! was found are fields, so that a program can act on them.
+//! A failed call leaves the node unchanged, unless the error is `Faulted`. Expected and actual
+//! values are fields, so that a program can act on them.
 
 use std::error::Error as StdError;
 use std::mem;
@@ -19,38 +19,38 @@ use crate::ids::{Index, NodeId, Position, Term};
 use crate::membership::{ChangeError, ConfStateError};
 use crate::message::MessageKind;
 
-/// Why a call did not do what was asked.
+/// The error type of the node's calls.
 #[derive(Clone, PartialEq, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// A message was not taken.
+    /// A message from a peer was rejected.
     #[error("message refused: {0}")]
     Refused(Refusal),
-    /// A proposal was not taken.
+    /// A proposal or a read was dropped.
     #[error("dropped: {0}")]
     Dropped(DropReason),
-    /// The call itself was wrong.
+    /// The caller used the API incorrectly.
     #[error("misuse: {0}")]
     Misuse(Misuse),
     /// The storage failed; nothing was changed.
     #[error("storage: {0}")]
     Storage(#[from] StorageError),
-    /// The node has stopped.
+    /// The node has stopped after an unrecoverable error.
     #[error("the node is faulted: {0}")]
     Faulted(Fault),
 }
 
-/// What is wrong with a message from a peer.
+/// The reason why a message from a peer was rejected.
 #[derive(Clone, PartialEq, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Refusal {
-    /// The bytes are no message.
+    /// The bytes cannot be decoded as a message.
     #[error("{0}")]
     Malformed(DecodeError),
-    /// This kind never travels between members.
+    /// This message kind is local to a node and must not come from the network.
     #[error("{} never travels between members", .0.wire_name())]
     LocalKind(MessageKind),
-    /// A response from a node that is no member.
+    /// A response from a node that is not a member.
     #[error("a response from {0}, which is no member")]
     NotAMember(NodeId),
     /// A message that claims to come from the receiver itself.
@@ -59,19 +59,19 @@ pub enum Refusal {
     /// A message addressed to another node.
     #[error("it is addressed to {to}")]
     Misaddressed {
-        /// To whom.
+        /// The id that the message is addressed to.
         to: NodeId,
     },
-    /// Only proposals and read requests travel without a term, and the rejection of a pre-vote by
-    /// a node that never saw one.
+    /// The message has no term. Only proposals, read requests, and a pre-vote rejection from a node
+    /// that is still in term 0 may lack one.
     #[error("{} without a term", .0.wire_name())]
     MissingTerm(MessageKind),
     /// A proposal or read request that carries a term.
     #[error("{} with term {term}, but its kind has none", .kind.wire_name())]
     UnexpectedTerm {
-        /// Which of the two.
+        /// The kind of the message.
         kind: MessageKind,
-        /// The term it carries.
+        /// The term of the message.
         term: Term,
     },
     /// A proposal without entries.
@@ -80,23 +80,23 @@ pub enum Refusal {
     /// A proposed membership change that cannot be decoded, or that no node could apply.
     #[error("membership change: {0}")]
     BadConfChange(BadConfChange),
-    /// The entries are not consecutive, or do not start right after the previous one.
+    /// The entries are not consecutive, or do not directly follow the append's previous index.
     #[error("entry {got} where {expected} should be")]
     EntryGap {
-        /// The index that should have come.
+        /// The expected index.
         expected: Index,
-        /// The index that came.
+        /// The actual index.
         got: Index,
     },
-    /// The terms of the entries fall.
+    /// An entry has a lower term than the entry before it.
     #[error("entry {at} follows an entry of term {previous}")]
     TermRegression {
         /// The entry.
         at: Position,
-        /// The term before it.
+        /// The term of the preceding entry.
         previous: Term,
     },
-    /// An entry is newer than the message that carries it.
+    /// An entry has a higher term than the message that carries it.
     #[error("entry {at} in a message of term {message}")]
     TermAboveMessage {
         /// The entry.
@@ -104,16 +104,17 @@ pub enum Refusal {
         /// The message's term.
         message: Term,
     },
-    /// An entry contradicts one that is committed here.
+    /// An entry conflicts with a committed entry of this node.
     #[error("entry {at} contradicts the log, which is committed up to {commit}")]
     ConflictWithCommitted {
-        /// Where.
+        /// The index of the conflict.
         at: Index,
         /// This node's commit index.
         commit: Index,
     },
-    /// A heartbeat commits beyond this node's log. The honest cause is that this member lost its
-    /// disk: it must come back under a new id. The leader's contact was counted all the same.
+    /// A heartbeat's commit index is beyond this node's last index. Unless the message is forged,
+    /// this member has lost its disk and must rejoin under a new id. The heartbeat still resets the
+    /// election timer.
     #[error(
         "heartbeat with commit {commit} beyond the last index {last}: \
          has this member lost its disk? It must then rejoin under a new id"
@@ -124,16 +125,16 @@ pub enum Refusal {
         /// This node's last index.
         last: Index,
     },
-    /// An index so near the 64-bit limit that no log can have reached it.
+    /// An index is 2^63 or higher, which no real log reaches.
     #[error("index {0} is beyond any log")]
     IndexLimit(Index),
-    /// A term so near the 64-bit limit that no group can have reached it.
+    /// A term is 2^63 or higher, which no real group reaches.
     #[error("term {0} is beyond any group")]
     TermLimit(Term),
-    /// A snapshot without content.
+    /// A snapshot message whose snapshot is empty.
     #[error("a snapshot without content")]
     EmptySnapshot,
-    /// A snapshot of a later term than the message that carries it.
+    /// A snapshot has a higher term than the message that carries it.
     #[error("a snapshot at {at} in a message of term {message}")]
     SnapshotAboveMessage {
         /// The snapshot's position.
@@ -141,33 +142,33 @@ pub enum Refusal {
         /// The message's term.
         message: Term,
     },
-    /// A snapshot whose membership is impossible. It has none if the leader made it while it was
-    /// joining.
+    /// A snapshot has an invalid membership. The membership is empty if the leader created the
+    /// snapshot while it was still joining the group.
     #[error("a snapshot with {0}: make a new snapshot on the leader, with its membership")]
     BadMembership(ConfStateError),
-    /// A member acknowledges what this leader never had.
+    /// A member acknowledged an index beyond the leader's last index.
     #[error("acknowledges {index}, but the last index is {last}")]
     AcknowledgedBeyondLog {
-        /// What it acknowledges.
+        /// The acknowledged index.
         index: Index,
         /// The leader's last index.
         last: Index,
     },
-    /// The context of a heartbeat response is not one that this leader sent.
+    /// A heartbeat response has a context that this leader did not send.
     #[error("heartbeat response with a context that was never sent")]
     BadReadPosition,
     /// A read request that does not carry exactly one context, or names no sender.
     #[error("read request without exactly one context")]
     BadReadRequest,
-    /// Too many reads wait for confirmation already (see `Config::max_pending_reads`).
+    /// The limit of unconfirmed reads is reached (see `Config::max_pending_reads`).
     #[error("{limit} reads wait for confirmation already")]
     TooManyReads {
         /// The limit.
         limit: usize,
     },
-    /// This node was bootstrapped, and the leader's group was not, or with another list. The node
-    /// refuses the appends and heartbeats of all leaders from now on, and does not campaign. It is
-    /// counted as [`RefusalKind::ConflictWithCommitted`].
+    /// This node was bootstrapped, but the leader's group was not, or was bootstrapped with
+    /// different members. From now on the node refuses appends and heartbeats from all leaders and
+    /// does not campaign. Metrics count this as [`RefusalKind::ConflictWithCommitted`].
     #[error(
         "this node's bootstrap does not match the leader's log: delete this node's storage. Start \
          all founders in the same way with the same list, and do not bootstrap a member that joins"
@@ -175,30 +176,31 @@ pub enum Refusal {
     MixedFounding,
 }
 
-/// Makes [`RefusalKind`] from the names of all refusals and their numbers.
+/// Defines [`RefusalKind`] from the variant names of [`Refusal`] and their numbers.
 macro_rules! refusal_kinds {
     ($($kind:ident = $number:literal,)*) => {
-        /// The reasons of [`Refusal`] without their fields: what refused messages are counted by.
+        /// The variants of [`Refusal`] without their fields. Metrics count refused messages by this
+        /// kind.
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
         #[repr(i32)]
         #[allow(missing_docs, reason = "each is the variant of `Refusal` with the same name")]
         pub enum RefusalKind { $($kind = $number,)* }
 
         impl RefusalKind {
-            /// How many there are.
+            /// The number of refusal kinds.
             pub const COUNT: usize = [$($number),*].len();
 
-            /// All of them, in the order of their numbers.
+            /// All refusal kinds, in numeric order.
             pub const ALL: [Self; Self::COUNT] = [$(Self::$kind),*];
         }
 
         impl Refusal {
-            /// The reason without its fields.
+            /// Returns the kind of this refusal.
             #[must_use]
             pub const fn kind(&self) -> RefusalKind {
                 match self {
                     $(Self::$kind { .. } => RefusalKind::$kind,)*
-                    // Programs match on all kinds, so there can be no new one.
+                    // Programs match exhaustively on `RefusalKind`, so it cannot get a new variant.
                     Self::MixedFounding => RefusalKind::ConflictWithCommitted,
                 }
             }
@@ -232,76 +234,76 @@ refusal_kinds! {
     TooManyReads = 22,
 }
 
-/// What is wrong with the bytes of a message.
+/// The reason why a message could not be decoded.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum DecodeError {
-    /// Not an encoded message: truncated, or no protobuf.
+    /// The bytes are truncated or are not valid protobuf.
     #[error("undecodable bytes: {0}")]
     Invalid(String),
-    /// A kind of message that does not exist.
+    /// The message kind is unknown.
     #[error("unknown message kind {0}")]
     UnknownMessageKind(i32),
-    /// A kind of entry that does not exist.
+    /// The entry kind is unknown.
     #[error("unknown entry kind {0}")]
     UnknownEntryKind(i32),
-    /// A kind of membership change that does not exist.
+    /// The kind of a membership change is unknown.
     #[error("unknown membership change kind {0}")]
     UnknownChangeKind(i32),
-    /// A way to carry out a membership change that does not exist.
+    /// The transition of a membership change is unknown.
     #[error("unknown membership transition {0}")]
     UnknownTransition(i32),
-    /// No sender or no receiver, or one that no member can be.
+    /// The sender or receiver id is zero or reserved.
     #[error("no member can have the address {0}")]
     BadAddress(u64),
-    /// A field is missing without which this kind means nothing.
+    /// A field that this message kind requires is missing.
     #[error("the field {0} is missing")]
     MissingField(&'static str),
 }
 
-/// What is wrong with a membership change.
+/// The reason why a membership change is invalid.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum BadConfChange {
-    /// It cannot be decoded.
+    /// The change cannot be decoded.
     #[error("{0}")]
     Undecodable(DecodeError),
-    /// It cannot be applied to the present configuration.
+    /// The change cannot be applied to the current configuration.
     #[error("{0}")]
     Inapplicable(ChangeError),
 }
 
-/// Why a proposal or a read was not taken. Nothing was appended or sent.
+/// The reason why a proposal or a read was dropped. Nothing was appended or sent.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum DropReason {
     /// This node knows no leader.
     #[error("no leader is known")]
     NoLeader,
-    /// The leader is handing over.
+    /// A leadership transfer is in progress.
     #[error("leadership is being transferred to {to}")]
     Transferring {
-        /// To whom.
+        /// The target of the transfer.
         to: NodeId,
     },
     /// Too many bytes are proposed and not yet applied (`Config::max_uncommitted_bytes`).
     #[error("{waiting} bytes wait to be applied, the limit is {limit}")]
     TooMuchUncommitted {
-        /// How many bytes wait.
+        /// The payload bytes that are proposed and not yet applied.
         waiting: u64,
         /// The limit.
         limit: u64,
     },
-    /// This node leads but was removed from the configuration.
+    /// This node is the leader but was removed from the configuration.
     #[error("this node is no longer a member")]
     NotAMember,
-    /// This node does not lead and `Config::forward_proposals` is off.
+    /// This node is not the leader, and `Config::forward_proposals` is off.
     #[error("forwarding is disabled; the leader is {leader}")]
     ForwardingDisabled {
-        /// Who leads.
+        /// The current leader.
         leader: NodeId,
     },
-    /// Too many reads wait for confirmation already (`Config::max_pending_reads`).
+    /// The limit of unconfirmed reads is reached (`Config::max_pending_reads`).
     #[error("{limit} reads wait for confirmation already")]
     TooManyReads {
         /// The limit.
@@ -313,33 +315,33 @@ pub enum DropReason {
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ReplaceReason {
-    /// A change may be in the log that is not applied yet.
+    /// The log may contain an earlier membership change that is not applied yet.
     #[error("a change may be pending at index {at}, applied is {applied}")]
     Pending {
-        /// Where it may be.
+        /// The highest index at which that change may be.
         at: Index,
-        /// What is applied.
+        /// The applied index.
         applied: Index,
     },
     /// The configuration is joint and must be left first.
     #[error("the joint configuration must be left first")]
     AlreadyJoint,
-    /// The configuration is not joint, so that it cannot be left.
+    /// The change leaves a joint configuration, but the configuration is not joint.
     #[error("the configuration is not joint")]
     NotJoint,
 }
 
-/// What the caller did wrong.
+/// An incorrect use of the API by the caller.
 #[derive(Clone, PartialEq, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Misuse {
-    /// The configuration is not usable.
+    /// The configuration is invalid.
     #[error("configuration: {0}")]
     Config(ConfigError),
     /// `ready` was called again before `advance`.
     #[error("the last Ready was not advanced yet")]
     ReadyOutstanding,
-    /// `advance` was called with a Ready that is not the one outstanding.
+    /// `advance` was called with a Ready other than the outstanding one.
     #[error("this is not the Ready that is outstanding")]
     StaleReady,
     /// `advance` was called before the Ready's entries were in the storage.
@@ -358,43 +360,43 @@ pub enum Misuse {
         /// The storage's first index.
         first: Index,
     },
-    /// `ready`/`advance` and storage threads do not mix: with asynchronous storage writes the
-    /// responses take the place of `advance`.
+    /// The call does not match this node's `async_storage_writes` setting. With asynchronous
+    /// storage writes, storage responses replace `advance`.
     #[error("this call does not belong to the way this node persists")]
     AsyncStorageWrites,
-    /// A storage response that this node did not attach to a write, or that came already.
+    /// A storage response does not belong to a write of this node, or was already delivered.
     #[error("this storage response is not one that the node waits for")]
     UnknownStorageResponse,
-    /// `bootstrap` on a storage that is not empty.
+    /// `bootstrap` was called with a storage that is not empty.
     #[error("the storage is not empty")]
     AlreadyBootstrapped,
-    /// `recover_lost_quorum` on a node that was used already.
+    /// `recover_lost_quorum` was not the first call on the node.
     #[error("this must be the first call on a new node")]
     NotNew,
-    /// `recover_lost_quorum` on a storage that names no members.
+    /// `recover_lost_quorum` was called with a storage that has no membership.
     #[error("the storage names no members of a group")]
     NoGroup,
-    /// `bootstrap` without members.
+    /// `bootstrap` was called with an empty member list.
     #[error("a group needs at least one member")]
     NoPeers,
-    /// `bootstrap` with a member named twice.
+    /// `bootstrap` was called with a duplicate member id.
     #[error("member {0} named twice")]
     DuplicatePeer(u64),
-    /// The node id is not one of a voter that this leader could hand over to.
+    /// The target of a leadership transfer is not a voter.
     #[error("{0} is no voter")]
     UnknownPeer(u64),
     /// A membership change that cannot be applied.
     #[error("membership change: {0}")]
     BadConfChange(BadConfChange),
-    /// A proposal or a read that the wire could not carry.
+    /// A proposal or a read context is too large for a message.
     #[error("{bytes} bytes do not fit into a message")]
     TooLarge {
-        /// Its length in bytes.
+        /// The size in bytes.
         bytes: usize,
     },
 }
 
-/// What is wrong with a configuration, or with the stored state it comes with.
+/// The reason why a configuration, or the stored state that a node starts from, is invalid.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ConfigError {
@@ -414,10 +416,10 @@ pub enum ConfigError {
         /// The heartbeat interval in ticks.
         heartbeat: u32,
     },
-    /// No message could ever be in flight.
+    /// `max_inflight_messages` is zero.
     #[error("max_inflight_messages must be above zero")]
     ZeroInflight,
-    /// A message of the greatest size would not fit into the in-flight limit.
+    /// `max_inflight_bytes` is below `max_message_bytes`.
     #[error("max_inflight_bytes ({inflight}) must be at least max_message_bytes ({message})")]
     InflightBelowMessage {
         /// `max_inflight_bytes`.
@@ -425,13 +427,14 @@ pub enum ConfigError {
         /// `max_message_bytes`.
         message: u64,
     },
-    /// No read could ever wait.
+    /// `max_pending_reads` is zero.
     #[error("max_pending_reads must be above zero")]
     ZeroPendingReads,
-    /// Lease-based reads are only safe while a leader steps down without its quorum.
+    /// Lease-based reads are enabled without `check_quorum`. They are safe only if a leader steps
+    /// down when it loses its quorum.
     #[error("lease-based reads need check_quorum")]
     LeaseWithoutCheckQuorum,
-    /// The stored membership is impossible.
+    /// The stored membership is invalid.
     #[error("stored membership: {0}")]
     StoredMembership(ConfStateError),
     /// The stored commit index is outside the stored log.
@@ -439,9 +442,9 @@ pub enum ConfigError {
     StoredCommit {
         /// The commit index.
         commit: Index,
-        /// The least it can be.
+        /// The lowest valid value.
         first: Index,
-        /// The most it can be.
+        /// The highest valid value.
         last: Index,
     },
     /// The applied index of the configuration is outside the stored log.
@@ -449,12 +452,13 @@ pub enum ConfigError {
     Applied {
         /// The applied index.
         applied: Index,
-        /// The least it can be.
+        /// The lowest valid value.
         first: Index,
-        /// The most it can be.
+        /// The highest valid value.
         commit: Index,
     },
-    /// `membership_index` is outside the stored log: changes after it may be compacted.
+    /// `membership_index` is outside the stored log, so the membership changes after it may be
+    /// compacted.
     #[error(
         "membership_index {index} is outside {first}..={last}: if the stored membership is the one \
          after the applied entry, pass the applied index"
@@ -462,13 +466,13 @@ pub enum ConfigError {
     MembershipIndex {
         /// The index.
         index: Index,
-        /// The least it can be.
+        /// The lowest valid value.
         first: Index,
-        /// The most it can be.
+        /// The highest valid value.
         last: Index,
     },
-    /// The stored membership lacks a change up to the applied index, and it is not known whether it
-    /// is older or the application rejected the change.
+    /// The stored membership lacks a change at or below the applied index. The node cannot tell
+    /// whether the membership is outdated or the application rejected the change.
     #[error(
         "the stored membership lacks a change up to the applied index {applied}, because it is \
          outdated or the application vetoed the change: store the membership after that entry, and \
@@ -478,75 +482,76 @@ pub enum ConfigError {
         /// The applied index.
         applied: Index,
     },
-    /// The stored log is not one: its bounds cross or lie beyond all that a log reaches (2^63), or
-    /// its terms fall, or exceed the stored term.
+    /// The stored log is invalid: its first and last index are inconsistent or reach 2^63, or its
+    /// terms decrease or exceed the stored term.
     #[error("the stored log is inconsistent at index {at}")]
     StoredLog {
-        /// Where it is wrong.
+        /// The index of the inconsistency.
         at: Index,
     },
 }
 
-/// What a storage answers when it cannot give what was asked.
+/// The error type of [`Storage`](crate::Storage).
 #[derive(Clone, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum StorageError {
-    /// The entries asked for are gone: a snapshot has taken their place.
+    /// The requested entries were compacted.
     #[error("the entries were compacted")]
     Compacted,
-    /// The entries asked for are not there yet.
+    /// The requested entries are beyond the end of the log.
     #[error("the entries are not available")]
     Unavailable,
-    /// A snapshot is being made: ask again later.
+    /// The snapshot is still being created. Try again later.
     #[error("the snapshot is temporarily unavailable")]
     SnapshotTemporarilyUnavailable,
-    /// The entries asked for are being read from a disk: ask again later.
+    /// The requested entries are still being read from disk. Try again later.
     #[error("the entries are temporarily unavailable")]
     TemporarilyUnavailable,
-    /// The snapshot offered is older than what is stored.
+    /// The given snapshot is not newer than the stored one.
     #[error("the snapshot is not newer than the stored one")]
     SnapshotOutOfDate,
     /// Entries would leave a gap in the log.
     #[error("entry {got} where {expected} should be")]
     Gap {
-        /// The index that should have come.
+        /// The expected index.
         expected: Index,
-        /// The index that came.
+        /// The actual index.
         got: Index,
     },
     /// The storage itself failed.
     #[error("{0}")]
     Failed(#[source] Arc<dyn StdError + Send + Sync>),
-    /// The storage answered with something that contradicts what it said before.
+    /// The storage returned a result that contradicts an earlier one.
     #[error("its answers contradict each other at index {at}")]
     Inconsistent {
-        /// Where it contradicts itself.
+        /// The index of the inconsistency.
         at: Index,
     },
 }
 
 impl StorageError {
-    /// Wraps an error of the storage's own.
+    /// Wraps an implementation-specific storage error.
     pub fn failed(error: impl Into<Box<dyn StdError + Send + Sync>>) -> Self {
         Self::Failed(Arc::from(error.into()))
     }
 }
 
-/// Two errors of the same kind are equal when they read the same.
+/// Two errors are equal if they have the same variant and the same message.
 impl PartialEq for StorageError {
     fn eq(&self, other: &Self) -> bool {
         mem::discriminant(self) == mem::discriminant(other) && self.to_string() == other.to_string()
     }
 }
 
-/// Why a node has stopped for good. Its stored state is intact: restart a node from it.
+/// The reason why a node has stopped permanently. The stored state is intact: create a new node
+/// from it.
 #[derive(Clone, PartialEq, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Fault {
-    /// The storage lied, or failed in the middle of a step that could not be undone.
+    /// The storage returned inconsistent data, or failed during a step that could not be undone.
     #[error("storage: {0}")]
     Storage(StorageError),
-    /// A property that the core itself must keep does not hold.
+    /// An internal invariant of the core is violated.
     #[error("broken invariant: {0}")]
     Invariant(&'static str),
     /// A panic was caught at a language boundary.
@@ -555,7 +560,7 @@ pub enum Fault {
 }
 
 impl Fault {
-    /// What every call on a node with this fault returns.
+    /// The error that every call on the faulted node returns.
     #[cold]
     pub(crate) fn to_error(&self) -> Error {
         Error::Faulted(self.clone())

@@ -1,5 +1,5 @@
-//! What a node reports of itself while it runs: typed, so that an application can act on it, and
-//! with a text, so that it can be logged. Nothing here decides anything.
+//! Events that a node reports to its observer. An application can match on an event, or log its
+//! `Display` form. Events never affect the protocol.
 
 use std::fmt;
 
@@ -9,17 +9,17 @@ use crate::membership::Membership;
 use crate::message::MessageKind;
 use crate::state::ConfState;
 
-/// How much an event matters.
+/// The severity of an event.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[repr(i32)]
 pub enum Level {
-    /// Part of normal work.
+    /// Routine activity.
     Debug = 0,
-    /// A change that an operator wants to find in the log afterwards.
+    /// A state change that is worth logging.
     Info = 1,
-    /// Something that should not recur.
+    /// A problem that needs attention if it recurs.
     Warn = 2,
-    /// Something that needs somebody to look at it.
+    /// A problem that needs an operator's attention.
     Error = 3,
 }
 
@@ -27,165 +27,170 @@ pub enum Level {
 #[derive(Clone, PartialEq, Debug)]
 #[non_exhaustive]
 pub enum Event {
-    /// The node follows.
+    /// The node became a follower.
     BecameFollower {
-        /// In this term.
+        /// The node's term.
         term: Term,
-        /// This leader, if it is known.
+        /// The leader, if known.
         leader: Option<NodeId>,
     },
-    /// The node asks whether it could win an election.
+    /// The node started a pre-vote.
     BecamePreCandidate {
-        /// Its term, which does not change.
+        /// The node's term, which a pre-vote does not change.
         term: Term,
     },
-    /// The node campaigns.
+    /// The node became a candidate.
     BecameCandidate {
-        /// In this term.
+        /// The term of the election.
         term: Term,
     },
-    /// The node leads.
+    /// The node became the leader.
     BecameLeader {
-        /// In this term.
+        /// The leader's term.
         term: Term,
     },
-    /// A vote or pre-vote was given or refused.
+    /// The node granted or rejected a vote or pre-vote.
     Voted {
-        /// To whom.
+        /// The candidate that requested the vote.
         candidate: NodeId,
-        /// In which term.
+        /// The term of the response.
         term: Term,
-        /// Whether the candidate got it.
+        /// Whether the vote was granted.
         granted: bool,
-        /// Whether it was only asked.
+        /// Whether the request was a pre-vote.
         pre_vote: bool,
     },
-    /// The node did not campaign although its time had come.
+    /// The node was due to campaign but could not.
     CannotCampaign {
-        /// Why.
+        /// The reason.
         why: &'static str,
     },
     /// A leader lost its quorum and stepped down.
     QuorumLost {
-        /// In this term.
+        /// The leader's term.
         term: Term,
     },
-    /// A leader's storage thread has written nothing for an election timeout, although it has work:
-    /// the leader hands over, or steps down.
+    /// A leader's append thread has pending writes but has completed none for an election timeout.
+    /// The leader transfers leadership or steps down.
     StorageHangs {
-        /// In this term.
+        /// The leader's term.
         term: Term,
     },
     /// A message from a peer was refused.
     MessageRefused {
-        /// From whom.
+        /// The sender.
         from: NodeId,
-        /// What it was.
+        /// The kind of the message.
         kind: MessageKind,
-        /// Why.
+        /// The reason.
         refusal: Refusal,
     },
     /// A proposal was dropped.
     ProposalDropped(DropReason),
     /// A membership change was replaced by an empty entry.
     ConfChangeReplaced(ReplaceReason),
-    /// The membership is now this.
+    /// The membership has changed.
     MembershipChanged {
-        /// As text.
+        /// The new membership, as text.
         membership: String,
     },
-    /// A committed membership change cannot be applied and was skipped, as on every node.
+    /// A committed membership change is invalid and was skipped. Every node skips it.
     ConfChangeSkipped(BadConfChange),
     /// The log was replaced by a snapshot.
     SnapshotRestored(Position),
-    /// A snapshot was ignored because its membership does not name this node. The leader needs a
-    /// newer one: make one after the change that adds this node.
+    /// A snapshot was ignored because its membership does not include this node. Create a new
+    /// snapshot on the leader, after the change that adds this node.
     SnapshotWithoutThisNode(Position),
-    /// A snapshot was sent to a member that is behind the log.
+    /// A snapshot was sent to a member that needs entries that are compacted.
     SnapshotSent {
-        /// To whom.
+        /// The receiver.
         to: NodeId,
-        /// What it contains.
+        /// The position of the last entry that the snapshot covers.
         at: Position,
     },
-    /// A member needs a snapshot, and the storage has none that names the member and is newer than
-    /// the member's log. Make a new one: the member waits until then.
+    /// A member needs a snapshot, but the storage has none that includes the member and is newer
+    /// than the member's log. Create a new snapshot: the member cannot catch up until then.
     SnapshotMissing {
-        /// Who.
+        /// The member that needs the snapshot.
         to: NodeId,
     },
-    /// Reading for a message failed; the message is skipped and tried again later.
+    /// A storage read for an outgoing message failed. The message is skipped and retried later.
     SendSkipped {
-        /// To whom it would have gone.
+        /// The intended receiver.
         to: NodeId,
-        /// What failed.
+        /// The storage's error.
         error: StorageError,
     },
-    /// Leadership is being handed over.
+    /// A leadership transfer has started.
     TransferStarted {
-        /// To whom.
+        /// The target of the transfer.
         to: NodeId,
     },
-    /// Handing over leadership was given up.
+    /// A leadership transfer was aborted.
     TransferAborted {
-        /// To whom it would have gone.
+        /// The target of the transfer.
         to: NodeId,
     },
-    /// The commit index of a heartbeat is beyond the log: has this member lost its disk?
+    /// A heartbeat's commit index is beyond this node's log. This member has probably lost its
+    /// disk.
     CommitBeyondLog {
         /// The heartbeat's commit index.
         commit: Index,
-        /// The last index here.
+        /// This node's last index.
         last: Index,
     },
-    /// At its start the node took applied membership changes from the log, because the stored
-    /// membership is older. That is wrong if the application vetoed one of them.
+    /// At startup the stored membership was older than the applied index, so the node replayed
+    /// membership changes from the log. The result is wrong if the application vetoed one of them.
     #[non_exhaustive]
     MembershipFromLog {
-        /// The entries of these changes.
+        /// The indexes of the replayed changes.
         indexes: Vec<Index>,
-        /// The result, as text.
+        /// The resulting membership, as text.
         membership: String,
     },
-    /// The index of the stored membership is not known, and the log does not prove it. The node
-    /// started with it, because a change was inapplicable or a later committed one undid it.
+    /// The index of the stored membership is unknown and cannot be derived from the log with
+    /// certainty, because a change was invalid or a later committed change undid it. The node
+    /// started with the stored membership.
     #[non_exhaustive]
     MembershipAssumed {
-        /// The entry after which it is taken to be the membership.
+        /// The index that the node assumes for the stored membership.
         index: Index,
     },
-    /// A snapshot was made without a membership, and took changes from the log. That is wrong if
-    /// the application vetoed one of them.
+    /// A snapshot was created without an explicit membership, so the storage replayed membership
+    /// changes from the log. The result is wrong if the application vetoed one of them.
     #[non_exhaustive]
     SnapshotMembershipFromLog {
         /// The index of the snapshot.
         index: Index,
-        /// Its membership, as text.
+        /// The snapshot's membership, as text.
         membership: String,
     },
-    /// A snapshot that was given no membership took the stored one, which may contain a later
-    /// change. A member that restores it would apply that change twice.
+    /// A snapshot was created without an explicit membership and got the stored one, which may
+    /// contain a change after the snapshot's index. A member that restores the snapshot would apply
+    /// that change twice.
     #[non_exhaustive]
     SnapshotMembershipTooNew {
         /// The index of the snapshot.
         index: Index,
-        /// The entry of the later change.
+        /// The index of the later change.
         change: Index,
     },
-    /// This node has joined a group whose log does not name the founders, so it does not know the
-    /// members. It votes and replicates, but does not campaign. The text names the cures.
+    /// This node has joined a group whose log does not list the founders (the initial members), so
+    /// it does not know the membership. It votes and replicates, but does not campaign. The event's
+    /// message lists the remedies.
     MembershipUnknown,
-    /// This leader sends a member the whole log, which does not name the founders. The member knows
-    /// the membership only if it was started with their list.
+    /// This leader is sending a member the log from index 1, and the log does not list the
+    /// founders. The member knows the membership only if it was started with the list of founders.
     #[non_exhaustive]
     LogLacksFounders {
         /// The member.
         to: NodeId,
     },
-    /// After a change, this node has other members than the leader that wrote the change.
+    /// After a membership change, this node's membership differs from that of the leader that
+    /// appended the change.
     #[non_exhaustive]
     MembershipDiffers {
-        /// The entry of the change.
+        /// The index of the change.
         index: Index,
         /// This node's membership, as text.
         own: String,
@@ -195,8 +200,8 @@ pub enum Event {
 }
 
 impl Event {
-    /// For bindings: the warning, if the membership that a storage `made` for a snapshot is not the
-    /// one that it had `stored`, or if that one may contain a change after the snapshot.
+    /// For bindings: returns a warning if the snapshot's membership (`made`) differs from the
+    /// `stored` one, or if the stored one may contain a change after the snapshot's index.
     #[doc(hidden)]
     #[must_use]
     pub fn of_snapshot_members(
@@ -213,7 +218,7 @@ impl Event {
         is_changed.then(|| Self::SnapshotMembershipFromLog { index, membership: made.to_string() })
     }
 
-    /// How much it matters.
+    /// The severity of the event.
     #[must_use]
     pub const fn level(&self) -> Level {
         match self {
@@ -318,17 +323,17 @@ impl fmt::Display for Event {
     }
 }
 
-/// Keeps a log free of repeated lines. Public for the bindings, which turn events into lines.
+/// Suppresses repeated log lines. Public for the bindings, which log events.
 #[doc(hidden)]
 #[derive(Default, Debug)]
 pub struct RepeatFilter {
-    /// The members for which a snapshot was missing since the last event of another kind.
+    /// The members for which `SnapshotMissing` was reported since the last event of another kind.
     waiting: Vec<NodeId>,
 }
 
 impl RepeatFilter {
-    /// Whether the event says nothing new. A leader repeats [`Event::SnapshotMissing`] with each
-    /// heartbeat, so that a program can act on any of them.
+    /// Whether the event repeats an earlier one. A leader emits [`Event::SnapshotMissing`] with
+    /// each heartbeat, so that a program that misses one can act on the next.
     pub fn is_repeat(&mut self, event: &Event) -> bool {
         match event {
             Event::SnapshotMissing { to } if self.waiting.contains(to) => return true,

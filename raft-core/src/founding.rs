@@ -1,17 +1,20 @@
-//! How the group was founded, and what follows from that for a node.
+//! How a joining node learns the group's founders (its initial members).
 //!
-//! A bootstrap writes the founders into the log. Founders that take their members from the storage
-//! leave no trace there, so a member that joins cannot tell who they are. Two rules close that gap:
+//! A bootstrap writes the founders into the log. If the founders instead take their membership from
+//! the storage, the log does not list them, and a joining member cannot tell who they are. Two
+//! rules close that gap:
 //!
-//! * A leader adds the membership before a change to the change's entry
+//! * A leader stores the previous membership in the entry of each membership change
 //!   (`wire::prior_membership`), unless it knows that the log begins with a bootstrap.
 //! * A node that has no membership yet (`membership::Joiner`) votes and replicates, but does not
 //!   campaign.
 //!
-//! A change in encoded form keeps its bytes. Then the joiner can tell from its leader that the log
-//! lacks a founder: either the leader is one, or it names one in a heartbeat.
+//! A change that is proposed as an encoded entry is not modified. In that case the joining node
+//! learns from its leader that the log lacks a founder: either the leader is such a founder, or it
+//! sends a founder's id in a heartbeat.
 //!
-//! A group must not mix bootstrapped founders with others: both use term 1, for different entries.
+//! A group must not mix bootstrapped founders with founders that were not bootstrapped: both use
+//! term 1, for different entries.
 
 use std::collections::BTreeSet;
 
@@ -29,46 +32,47 @@ use crate::role::Raft;
 use crate::state::HardState;
 use crate::wire::prior_membership;
 
-/// The term of a bootstrap's entries. A bootstrapped group has no leader in it.
+/// The term of the bootstrap entries. A bootstrapped group never has a leader in this term.
 pub(crate) const BOOTSTRAP_TERM: Term = Term(1);
 
-/// The context of a heartbeat that names a founder begins with this, and ends with the id. Members
-/// of other implementations echo it like any context.
+/// The prefix of a heartbeat context that carries a founder's id. Other Raft implementations echo
+/// it like any other context.
 const FOUNDER_CONTEXT: &[u8] = b"founder:";
 
-/// The founder that a heartbeat with this context names.
+/// Parses the founder's id from a heartbeat context, if it has one.
 pub(crate) fn founder_in(context: &[u8]) -> Option<NodeId> {
     NodeId::new(u64::from_le_bytes(context.strip_prefix(FOUNDER_CONTEXT)?.try_into().ok()?))
 }
 
-/// What a node knows about the founding of its group.
+/// The node's knowledge of how its group was initialised.
 #[derive(Debug, Default)]
 pub(crate) struct Founding {
-    /// Present until the membership is established.
+    /// The state of a joining node; `None` once the membership is known.
     joiner: Option<Box<Joiner>>,
-    /// Whether the node got its whole membership from a bootstrap and the later entries. Then a
-    /// member that joins can do the same.
+    /// Whether the node derived its whole membership from bootstrap entries and later changes. If
+    /// so, a joining member can do the same.
     is_in_log: bool,
-    /// Whether the node has applied an entry with a prior membership since its start.
+    /// Whether the node has, since it started, applied a change whose entry carries the previous
+    /// membership.
     has_seen_prior: bool,
     bootstrap: Bootstrap,
 }
 
-/// What the node has of a bootstrap, to compare it with the log of its first leader.
+/// The node's own bootstrap state, which is checked against the log of its first leader.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 enum Bootstrap {
     #[default]
     None,
-    /// At the start the log had entries of a bootstrap and no others. It may lack the last ones.
+    /// At startup the log had only bootstrap entries. The last ones may be missing.
     Stored,
-    /// The node was bootstrapped since its start.
+    /// `bootstrap` was called on this node since it started.
     Complete,
-    /// A leader has shown that its group was founded differently.
+    /// A leader's log shows that the group was initialised differently.
     Contradicted,
 }
 
 impl Founding {
-    /// The state of a node that starts with this stored state.
+    /// Derives the founding state from the storage at startup.
     pub(crate) fn at_start<S: Storage>(
         own: NodeId,
         stored: &Membership,
@@ -76,7 +80,7 @@ impl Founding {
         log: &mut Log<S>,
     ) -> Self {
         let is_compacted = log.base() > Index::ZERO;
-        // Only a log without later terms needs the check for mixed foundings.
+        // Only a log that ends in the bootstrap term must be checked for a bootstrap mismatch.
         let is_first_term = log.last().term == BOOTSTRAP_TERM;
         let is_bootstrapped = (is_first_term || stored.is_empty()) && is_bootstrap(log);
         let joiner = stored.is_empty().then(|| {
@@ -90,22 +94,22 @@ impl Founding {
         Self { joiner, bootstrap, ..Self::default() }
     }
 
-    /// The node is bootstrapped now.
+    /// Records that the node was bootstrapped.
     pub(crate) fn on_bootstrap(&mut self) {
         *self = Self { is_in_log: true, bootstrap: Bootstrap::Complete, ..Self::default() };
     }
 
-    /// A snapshot has replaced the log and the membership.
+    /// Records that a snapshot has replaced the log and the membership.
     pub(crate) fn on_snapshot(&mut self) {
         *self = Self { is_in_log: self.is_in_log, ..Self::default() };
     }
 
-    /// Present until the membership is established.
+    /// The state of a joining node; `None` once the membership is known.
     pub(crate) fn joiner(&self) -> Option<&Joiner> {
         self.joiner.as_deref()
     }
 
-    /// Whether changes need no prior membership in their entries.
+    /// Whether the log lists the founders, so that changes need not carry the previous membership.
     pub(crate) const fn is_in_log(&self) -> bool {
         self.is_in_log
     }
@@ -115,7 +119,7 @@ impl Founding {
         self.bootstrap == Bootstrap::Contradicted
     }
 
-    /// The leader of this term has sent a heartbeat with this context.
+    /// Records the founder's id if the leader's heartbeat context carries one.
     #[inline]
     pub(crate) fn on_heartbeat(&mut self, context: &[u8], term: Term) {
         if let Some(joiner) = &mut self.joiner
@@ -125,14 +129,14 @@ impl Founding {
         }
     }
 
-    /// A candidate asks for the node's vote.
+    /// Records that a candidate has requested this node's vote.
     pub(crate) fn on_candidate(&mut self, candidate: NodeId) {
         if let Some(joiner) = &mut self.joiner {
             joiner.on_candidate(candidate);
         }
     }
 
-    /// The node sees this entry with a change, before it is applied.
+    /// Inspects a membership change entry before it is applied.
     pub(crate) fn on_change_entry(&mut self, entry: &Entry) {
         let Some(joiner) = &mut self.joiner else { return };
         if begins_bootstrap(entry) {
@@ -142,8 +146,8 @@ impl Founding {
         }
     }
 
-    /// The membership after a change, and the reason if the change is skipped. `entry` is the
-    /// change's entry, if the program has passed it.
+    /// Returns the membership after a change, and the error if the change is skipped. `entry` is
+    /// the change's log entry, if the program passed it.
     pub(crate) fn apply(
         &mut self,
         own: NodeId,
@@ -152,14 +156,15 @@ impl Founding {
         entry: Option<&Entry>,
     ) -> (Membership, Option<ChangeError>) {
         let Some(joiner) = &mut self.joiner else {
-            // For the time before it joined, a member takes the leader's word: the list that it was
-            // started with may be that of a later time.
+            // For changes from before this node joined, trust the previous membership in the entry:
+            // the member list that the node was started with may be from a later time.
             let prior = entry.and_then(prior_membership::read);
             self.has_seen_prior |= prior.is_some();
             let prior = prior.filter(|prior| !prior.contains(own));
             return prior.as_ref().unwrap_or(now).apply_or_skip(change);
         };
-        // The node's own copy comes first: a program that encodes an entry again loses the field.
+        // Prefer the node's own copy of the entry: a program that re-encodes an entry loses the
+        // previous membership.
         let handed_out = joiner.take_entry(change, entry.map(|entry| entry.index));
         let prior = match handed_out.as_ref().or(entry) {
             Some(entry) if begins_bootstrap(entry) => Some(Membership::default()),
@@ -171,22 +176,23 @@ impl Founding {
             self.joiner = None;
             return applied;
         }
-        // A node that does not know the members cannot tell whether the others skip the change.
+        // A node that does not know the membership cannot tell whether its peers skip the change.
         let is_logged = handed_out.is_some();
         let skipped = joiner.apply(change).err().filter(|_| joiner.has_members() || !is_logged);
         (joiner.membership(), skipped)
     }
 }
 
-/// Whether entry 1 can be read, and begins a bootstrap.
+/// Whether entry 1 is readable and is the first entry of a bootstrap.
 fn is_bootstrap<S: Storage>(log: &mut Log<S>) -> bool {
     log.base() == Index::ZERO
         && log.term(Index(1)) == Some(BOOTSTRAP_TERM)
         && log.slice(Index(1), Index(2), 0).is_ok_and(|first| first.iter().any(begins_bootstrap))
 }
 
-/// Lets a node that starts look for its vote in the whole log, so that the first change that it
-/// applies has the right result. If the log cannot be read, the node looks while it applies.
+/// At startup, checks whether the log ever adds the node that this node voted for; if not, the log
+/// lacks founders. This must be known before the first change is applied. If the log cannot be
+/// read, the check happens while entries are applied.
 fn read_evidence<S: Storage>(joiner: &mut Joiner, hard_state: &HardState, log: &mut Log<S>) {
     if let Some(candidate) = hard_state.vote {
         joiner.on_leader(candidate, hard_state.term);
@@ -197,20 +203,22 @@ fn read_evidence<S: Storage>(joiner: &mut Joiner, hard_state: &HardState, log: &
 }
 
 impl<S: Storage> Core<S> {
-    /// This leader is about to send its log from entry 1 on. If the log adds the leader but not all
-    /// founders, the member would take it for complete. So the leader names a founder first.
+    /// Called before the leader sends a member its log from entry 1 on. If the log adds the leader
+    /// but not all founders, the member would assume that the log lists every member. So the leader
+    /// first sends a missing founder's id in a heartbeat.
     #[cold]
     pub(crate) fn name_missing_founder(&mut self, to: NodeId) {
         let Some(founder) = self.founder_missing_in_log(to) else { return };
         let context = [FOUNDER_CONTEXT, &founder.get().to_le_bytes()].concat().into();
         self.send(to, Body::Heartbeat(Heartbeat { commit: Index::ZERO, context }));
-        // That message can be lost, and earlier releases ignore it.
+        // Also warn, because the heartbeat can be lost and earlier releases ignore its context.
         self.emit(|| Event::LogLacksFounders { to });
     }
 
-    /// A member that the log does not name, if the log adds this node and the joiner.
+    /// Returns a member that no log entry adds, provided that the log adds both this node and the
+    /// joiner.
     fn founder_missing_in_log(&mut self, joiner: NodeId) -> Option<NodeId> {
-        // These cases need no search of the whole log.
+        // In these cases the log need not be scanned.
         let Founding { is_in_log, has_seen_prior, .. } = self.founding;
         if is_in_log
             || has_seen_prior
@@ -229,7 +237,8 @@ impl<S: Storage> Core<S> {
         self.membership.members().find(|id| !added.contains(id))
     }
 
-    /// Reports it if this node is a member and does not know the others. Returns whether it is so.
+    /// Emits `MembershipUnknown` and returns true if this node is a member but does not know the
+    /// other members.
     pub(crate) fn report_unknown_membership(&mut self) -> bool {
         let is_stuck = self.founding.joiner().is_some_and(Joiner::is_stuck);
         if is_stuck {
@@ -238,8 +247,8 @@ impl<S: Storage> Core<S> {
         is_stuck
     }
 
-    /// Refuses the message of a leader whose log contradicts this node's bootstrap. Raft would take
-    /// the leader's first entries and this node's for the same, by their index and term.
+    /// Refuses a message from a leader whose log contradicts this node's bootstrap. Otherwise Raft
+    /// would treat the first entries of both logs as equal, because their indexes and terms match.
     #[inline]
     pub(crate) fn check_founding(&mut self, append: Option<&Append>) -> Result<(), Refusal> {
         if self.founding.bootstrap == Bootstrap::None || self.log.last().term != BOOTSTRAP_TERM {
@@ -247,13 +256,13 @@ impl<S: Storage> Core<S> {
         }
         let mut entries = append.into_iter().flat_map(|append| &append.entries);
         if self.term() == BOOTSTRAP_TERM || entries.any(|it| self.contradicts_bootstrap(it)) {
-            // The node remembers it, because not every message of that group shows it.
+            // Remember the mismatch, because not every message from that leader reveals it.
             self.founding.bootstrap = Bootstrap::Contradicted;
         }
         if self.founding.is_mixed() { Err(Refusal::MixedFounding) } else { Ok(()) }
     }
 
-    /// Whether no group with this node's bootstrap can have this entry.
+    /// Whether this entry is impossible in a group that was bootstrapped like this node.
     #[cold]
     fn contradicts_bootstrap(&self, entry: &Entry) -> bool {
         if entry.term != BOOTSTRAP_TERM {
@@ -267,7 +276,7 @@ impl<S: Storage> Core<S> {
 }
 
 impl<S: Storage> Raft<S> {
-    /// These committed entries are handed out while the membership is not established.
+    /// Inspects committed entries that go to the application while the membership is still unknown.
     #[cold]
     pub(crate) fn on_handed_out_to_joiner(&mut self, committed: &Entries) {
         let founding = &mut self.core.founding;
@@ -280,8 +289,8 @@ impl<S: Storage> Raft<S> {
         self.reconsider_membership();
     }
 
-    /// Takes the present leader as evidence about a membership that is not established, and gives
-    /// up or resumes the membership that the node assumes.
+    /// While the membership is unknown, checks the membership derived from the log against the
+    /// current leader, and then drops or reinstates that membership.
     #[cold]
     pub(crate) fn reconsider_membership(&mut self) {
         let core = &mut self.core;
@@ -292,8 +301,8 @@ impl<S: Storage> Raft<S> {
         }
         let is_changed = joiner.has_members() == core.membership.is_empty();
         let membership = is_changed.then(|| joiner.membership());
-        // The vote is the only place in which every storage can keep this evidence over a restart.
-        // The term has a leader, so the vote decides nothing any more.
+        // Store this evidence in the vote, the only field that every storage keeps over a restart.
+        // That is safe because the term already has a leader.
         if let Some(vote) = leader.and_then(|leader| joiner.vote_to_store(leader))
             && core.vote().is_none()
         {

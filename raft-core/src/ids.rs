@@ -1,17 +1,17 @@
-//! The three numbers of Raft as types, so that a term can never stand where an index belongs.
+//! Distinct types for node ids, terms and indexes, so that the compiler catches a mix-up.
 //!
-//! All arithmetic on them is here and saturates. Numbers near the 64-bit limit are refused on
-//! entry, so no honest log reaches saturation, and a forged one cannot wrap.
+//! All arithmetic on these types is in this module and saturates. Values near the 64-bit limit are
+//! rejected on input, so a real log never saturates and a forged value cannot wrap.
 
 use std::fmt;
 use std::num::NonZeroU64;
 
-/// The highest index or term that is accepted from a peer or from the storage. No honest one comes
-/// near it, and what a node adds to it stays far below the 64-bit limit.
+/// The highest index or term that is accepted from a peer or from the storage. Real values are far
+/// lower, and the margin keeps later increments from overflowing.
 pub(crate) const LIMIT: u64 = u64::MAX >> 1;
 
-/// The id of a member: any 64-bit number except zero (which means "nobody" on the wire) and the
-/// two highest, which name a node's own storage threads.
+/// The id of a member: any 64-bit number except zero, which means "none" on the wire, and the two
+/// highest, which address a node's storage threads.
 ///
 /// Ids are never reused: a node that lost its disk comes back under a new id.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -19,9 +19,9 @@ pub(crate) const LIMIT: u64 = u64::MAX >> 1;
 pub struct NodeId(NonZeroU64);
 
 impl NodeId {
-    /// The wire's address of a node's append thread (see [`crate::StorageAppend`]).
+    /// The reserved id that addresses a node's append thread (see [`crate::StorageAppend`]).
     pub const APPEND_THREAD: u64 = u64::MAX;
-    /// The wire's address of a node's apply thread (see [`crate::StorageApply`]).
+    /// The reserved id that addresses a node's apply thread (see [`crate::StorageApply`]).
     pub const APPLY_THREAD: u64 = u64::MAX - 1;
 
     /// The id with this number, or `None` if the number is zero or reserved.
@@ -36,20 +36,20 @@ impl NodeId {
         }
     }
 
-    /// The number itself.
+    /// The id as an integer.
     #[must_use]
     pub const fn get(self) -> u64 {
         self.0.get()
     }
 
-    /// The wire's form of "a node or nobody": nobody is zero.
+    /// Converts an optional id to its wire form, in which `None` is zero.
     #[must_use]
     pub fn or_zero(id: Option<Self>) -> u64 {
         id.map_or(0, Self::get)
     }
 }
 
-/// Displays in hexadecimal, as the text forms of this protocol family do.
+/// Displays in hexadecimal, as etcd's raft does.
 impl fmt::Display for NodeId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:x}", self.0)
@@ -84,34 +84,34 @@ impl fmt::Display for Term {
     }
 }
 
-/// The position of an entry in the log. The first entry has index 1; zero is before the log.
+/// The index of a log entry. The first entry has index 1.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Debug)]
 #[repr(transparent)]
 pub struct Index(pub u64);
 
 impl Index {
-    /// The position before the first entry.
+    /// The index before the first entry.
     pub const ZERO: Self = Self(0);
 
-    /// The position after this one.
+    /// The next index.
     #[must_use]
     pub const fn next(self) -> Self {
         Self(self.0.saturating_add(1))
     }
 
-    /// The position before this one; zero stays zero.
+    /// The previous index, saturating at zero.
     #[must_use]
     pub const fn prev(self) -> Self {
         Self(self.0.saturating_sub(1))
     }
 
-    /// The position `count` entries further on.
+    /// This index plus `count`, saturating.
     #[must_use]
     pub const fn plus(self, count: u64) -> Self {
         Self(self.0.saturating_add(count))
     }
 
-    /// How many entries lie between `earlier` and this position: zero when `earlier` is later.
+    /// This index minus `earlier`, saturating at zero.
     #[must_use]
     pub const fn since(self, earlier: Self) -> u64 {
         self.0.saturating_sub(earlier.0)
@@ -124,14 +124,14 @@ impl fmt::Display for Index {
     }
 }
 
-/// Where an entry stands: its term and index together name one entry of one history forever
-/// (the Log Matching Property, paper section 5.3).
+/// The term and index of an entry. Together they identify the entry uniquely (the Log Matching
+/// Property, paper section 5.3).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Debug)]
 pub struct Position {
-    /// The term in which a leader created the entry. Ordered first: a later term is a newer log,
-    /// whatever its length (paper, section 5.4.1).
+    /// The term in which a leader created the entry. Compared before the index: a log with a later
+    /// term is more up to date, whatever its length (paper, section 5.4.1).
     pub term: Term,
-    /// The entry's place in the log.
+    /// The entry's index in the log.
     pub index: Index,
 }
 
@@ -146,7 +146,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn zero_and_reserved_ids_do_not_exist() {
+    fn zero_and_reserved_ids_are_rejected() {
         assert_eq!(NodeId::new(0), None);
         assert_eq!(NodeId::new(NodeId::APPEND_THREAD), None);
         assert_eq!(NodeId::new(NodeId::APPLY_THREAD), None);

@@ -1,12 +1,12 @@
-//! What must hold for a whole node between any two calls. Debug builds check it on leaving every
-//! public call, so that the simulator and the tests stop where a property breaks, not later.
+//! The invariants of a whole node. Debug builds check them at the end of every public call, so that
+//! the simulator and the tests stop at the call that breaks one.
 
 use crate::ids::NodeId;
 use crate::log::Storage;
 use crate::role::{Raft, Role};
 
 impl<S: Storage> Raft<S> {
-    /// The first property that does not hold, if one does not.
+    /// Returns an error that describes the first violated invariant.
     pub(crate) fn check(&self) -> Result<(), &'static str> {
         let core = &self.core;
         core.log.check()?;

@@ -1,8 +1,8 @@
 //! The consensus core of a replicated system: Raft as a deterministic state machine, without I/O,
 //! clock or threads, wire-compatible with etcd's raft.
 //!
-//! The application brings its storage and its network. It makes a [`Node`], tells it what
-//! happens, and does what it says:
+//! The application provides the storage and the network. It creates a [`Node`], feeds it ticks and
+//! messages, and handles each [`Ready`]:
 //!
 //! ```
 //! use raftcore::{ConfState, Config, MemoryStorage, Node};
@@ -37,15 +37,16 @@
 //! # Ok::<(), raftcore::Error>(())
 //! ```
 //!
-//! **The one contract**: whatever a Ready says is done before it is advanced, in the order it
-//! says; what waits for the disk is not sent before the disk has it. Everything else, wrong or
-//! hostile, is answered with an [`Error`] that says whose fault it was.
+//! **The contract**: do all the work of a Ready, in the documented order, before you advance it,
+//! and never send `messages_after_sync` before the writes are durable. Any other misuse, and any
+//! invalid input, returns an [`Error`] that tells which side caused it.
 //!
 //! # The modules
 //!
-//! A message comes in through `wire` and `step`; the role decides, in `election`, `replication`,
-//! `snapshot`, `proposal`, `reconfiguration`, `read_index` or `transfer`; it leaves through
-//! [`Ready`]. [`quorum`], [`membership`] and [`progress`] are pure arithmetic that knows no node.
+//! A message enters through `wire` and `step`. It is handled in `election`, `replication`,
+//! `snapshot`, `proposal`, `reconfiguration`, `read_index` or `transfer`, and the output leaves
+//! through [`Ready`]. [`quorum`], [`membership`] and [`progress`] are pure computations that do not
+//! depend on the node.
 #![forbid(unsafe_code)]
 #![cfg_attr(
     not(test),

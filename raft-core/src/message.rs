@@ -1,7 +1,7 @@
-//! Messages between members: one struct per kind, one enum over them, one envelope.
+//! Messages between members: [`Message`] is the envelope, and [`Body`] has a variant for each kind.
 //!
-//! Each kind carries only the fields it means; the flat form in which all kinds share one struct
-//! exists at the edge alone (`wire`). Names like `MsgApp` are those of the wire.
+//! Each kind has only the fields that it uses. etcd's flat message struct exists only in `wire`.
+//! Names like `MsgApp` are etcd's.
 
 use std::fmt;
 use std::sync::Arc;
@@ -16,107 +16,110 @@ use crate::state::Snapshot;
 pub struct Message {
     /// The receiver.
     pub to: NodeId,
-    /// The sender; of a [`Body::TransferLeader`] the member that is to become leader, of a
-    /// forwarded [`Body::Propose`] or [`Body::ReadIndex`] the member that asked first.
+    /// The sender. In a [`Body::TransferLeader`] this is the target of the transfer, and in a
+    /// forwarded [`Body::Propose`] or [`Body::ReadIndex`] the original sender.
     pub from: NodeId,
-    /// The sender's term; of a pre-vote the term that the election would have. Zero in proposals
-    /// and read requests, which belong to no term.
+    /// The sender's term. In a pre-vote this is the term that the election would use. Zero in
+    /// proposals and read requests, which have no term.
     pub term: Term,
-    /// What it says.
+    /// The message's kind and content.
     pub body: Body,
 }
 
-/// What a message says.
-// The tag takes a whole word. Messages are copied from queue to queue in words, and a processor
-// stalls when it reads a word of which it has just written a part.
+/// The kind and content of a message.
+// The discriminant takes a whole word. Messages are copied between queues word by word, and a
+// partial write followed by a whole-word read would stall store forwarding in the CPU.
 #[derive(Clone, PartialEq, Debug)]
 #[repr(u64)]
 pub enum Body {
-    /// Entries to append, passed on to the leader (`MsgProp`).
+    /// A proposal that is forwarded to the leader (`MsgProp`).
     Propose(Entries),
     /// Entries from the leader (`MsgApp`) (paper, figure 2, AppendEntries).
     Append(Append),
-    /// The answer to an append or a snapshot (`MsgAppResp`).
+    /// The response to an append or a snapshot (`MsgAppResp`).
     AppendResponse(AppendResponse),
     /// A request for a vote (`MsgVote`) (paper, figure 2, RequestVote).
     Vote(VoteRequest),
-    /// The answer to it (`MsgVoteResp`).
+    /// The response to a vote request (`MsgVoteResp`).
     VoteResponse(VoteResponse),
-    /// The question whether a vote would be given (`MsgPreVote`) (thesis, section 9.6).
+    /// A pre-vote request, which asks whether the receiver would grant a vote (`MsgPreVote`)
+    /// (thesis, section 9.6).
     PreVote(VoteRequest),
-    /// The answer to it (`MsgPreVoteResp`).
+    /// The response to a pre-vote request (`MsgPreVoteResp`).
     PreVoteResponse(VoteResponse),
-    /// A snapshot for a member that is behind the leader's log (`MsgSnap`) (paper, figure 13).
+    /// A snapshot for a member that needs compacted entries (`MsgSnap`) (paper, figure 13).
     Snapshot(Arc<Snapshot>),
-    /// The leader is alive (`MsgHeartbeat`).
+    /// A heartbeat from the leader (`MsgHeartbeat`).
     Heartbeat(Heartbeat),
-    /// The answer to it (`MsgHeartbeatResp`).
+    /// The response to a heartbeat (`MsgHeartbeatResp`).
     HeartbeatResponse {
         /// The context of the heartbeat, unchanged.
         context: Context,
     },
-    /// The sender is to become leader (`MsgTransferLeader`) (thesis, section 3.10).
+    /// A request to transfer leadership to the sender (`MsgTransferLeader`) (thesis, section 3.10).
     TransferLeader,
-    /// The receiver is to campaign at once (`MsgTimeoutNow`).
+    /// Tells the receiver to start an election immediately (`MsgTimeoutNow`).
     TimeoutNow,
-    /// A request for a read index, passed on to the leader (`MsgReadIndex`).
+    /// A read index request that is forwarded to the leader (`MsgReadIndex`).
     ReadIndex {
-        /// Chosen by the application to recognise the answer.
+        /// Chosen by the application to match the response to the request.
         context: Context,
     },
-    /// The leader's answer (`MsgReadIndexResp`).
+    /// The leader's response to a read index request (`MsgReadIndexResp`).
     ReadIndexResponse {
-        /// The index up to which the reader must have applied.
+        /// The index that must be applied before the read is served.
         index: Index,
         /// The context of the request.
         context: Context,
     },
 }
 
-/// Entries that follow a position of the leader's log.
+/// An append request: entries that follow a given position in the leader's log.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Append {
-    /// The position right before the first entry: the receiver must have it.
+    /// The term and index of the entry before `entries`. The receiver's log must contain that
+    /// entry.
     pub prev: Position,
-    /// Consecutive entries from `prev.index + 1`; none to probe or to pass on the commit index.
+    /// Consecutive entries from `prev.index + 1` on. Empty in a probe or a commit index update.
     pub entries: Entries,
     /// The leader's commit index.
     pub commit: Index,
 }
 
-/// What a member did with an append or a snapshot.
+/// A member's response to an append or a snapshot.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct AppendResponse {
-    /// Accepted: the log matches the leader's up to here. Rejected: the `prev.index` that did not
-    /// match.
+    /// If accepted, the index up to which the log matches the leader's. If rejected, the
+    /// `prev.index` that did not match.
     pub index: Index,
     /// Present when the append was rejected.
     pub rejection: Option<Rejection>,
 }
 
-/// Where a rejected append could match instead.
+/// A hint that tells the leader where to retry after a rejected append.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Rejection {
-    /// The highest index at which the logs could match, as the follower sees it.
+    /// The highest index at which the logs could match, according to the follower.
     pub hint: Index,
     /// The follower's term at that index; zero if it has none.
     pub hint_term: Term,
 }
 
-/// How up to date a candidate is (paper, section 5.4.1).
+/// A vote or pre-vote request. It shows how up to date the candidate's log is (paper, section
+/// 5.4.1).
 #[derive(Clone, Copy, PartialEq, Default, Debug)]
 pub struct VoteRequest {
     /// The candidate's last entry.
     pub last: Position,
-    /// The leader itself handed over: the receiver's lease does not stand in the way.
+    /// Whether the election is part of a leadership transfer, which overrides the receiver's lease.
     pub transfer: bool,
-    /// What the candidate knows to be committed. The wire has no place for it when `transfer` is
-    /// set.
+    /// The candidate's last committed entry. Not sent when `transfer` is set, because both use the
+    /// message's context field.
     pub committed: CommitPoint,
 }
 
 impl VoteRequest {
-    /// The context that marks a request of a candidate to which the leader handed over.
+    /// The context that marks a vote request as part of a leadership transfer.
     const TRANSFER: &[u8] = b"CampaignTransfer";
 
     /// The context of the message.
@@ -125,41 +128,41 @@ impl VoteRequest {
         if self.transfer { Self::TRANSFER } else { self.committed.as_bytes() }
     }
 
-    /// A request with what the context of its message says.
+    /// Builds a request from its last position and the context field of its message.
     pub(crate) fn from_context(last: Position, context: &[u8]) -> Self {
         let committed = CommitPoint::from_bytes(context);
         Self { last, transfer: context == Self::TRANSFER, committed }
     }
 }
 
-/// A vote given or refused.
+/// The response to a vote or pre-vote request.
 #[derive(Clone, Copy, PartialEq, Default, Debug)]
 pub struct VoteResponse {
-    /// Whether the candidate did not get it.
+    /// Whether the vote was rejected.
     pub rejected: bool,
-    /// What the voter knows to be committed.
+    /// The voter's last committed entry.
     pub committed: CommitPoint,
 }
 
-/// The last entry that the sender of a vote message knows to be committed, or nothing.
+/// The position of the last committed entry of a vote message's sender. May be empty.
 ///
-/// After a membership change the members that know that it is committed may lack the votes, while
-/// the others do not count them. A member that has the same entry learns from this that it is
-/// committed, and the group can elect a leader.
+/// After a membership change, members may disagree on whether the change is committed, and so count
+/// votes with different configurations, none of which reaches a quorum. A receiver that has this
+/// entry marks it as committed, and the group can elect a leader again.
 ///
-/// It travels in the context of the message, which nodes of etcd's raft ignore there. It is 16
-/// bytes: the index with its highest bit set, then the term, both little-endian. The bit tells it
-/// from "CampaignTransfer", which is as long.
+/// The position is sent in the message's context field, which etcd's raft ignores in vote messages.
+/// It has 16 bytes: the index with its highest bit set, then the term, both little-endian. The bit
+/// distinguishes it from "CampaignTransfer", which also has 16 bytes.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
 pub struct CommitPoint {
-    /// Zeros are nothing.
+    /// All zeros if the commit point is empty.
     bytes: [u8; 16],
 }
 
 impl CommitPoint {
     const MARK: u64 = 1 << 63;
 
-    /// Says that this entry is committed. Index zero says nothing.
+    /// Creates a commit point for this entry. Index zero gives an empty commit point.
     #[must_use]
     pub const fn new(at: Position) -> Self {
         if at.index.0 == 0 || at.index.0 > LIMIT {
@@ -169,7 +172,7 @@ impl CommitPoint {
         Self { bytes: (((at.term.0 as u128) << 64) | index).to_le_bytes() }
     }
 
-    /// The entry that is committed, if the sender said so.
+    /// The position of the committed entry, or `None` if the commit point is empty.
     #[must_use]
     pub const fn position(self) -> Option<Position> {
         let both = u128::from_le_bytes(self.bytes);
@@ -180,13 +183,13 @@ impl CommitPoint {
         Some(Position { term: Term(term), index: Index(index & !Self::MARK) })
     }
 
-    /// The context of the message: empty if nothing is said.
+    /// The bytes for the message's context field; none if the commit point is empty.
     #[must_use]
     pub fn as_bytes(&self) -> &[u8] {
         if self.position().is_some() { &self.bytes } else { &[] }
     }
 
-    /// Reads the context of a message. Any other context says nothing.
+    /// Parses a message's context field. Any other content gives an empty commit point.
     #[must_use]
     pub fn from_bytes(context: &[u8]) -> Self {
         match context.try_into() {
@@ -208,24 +211,24 @@ impl fmt::Debug for CommitPoint {
 /// A heartbeat.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Heartbeat {
-    /// How far the receiver may commit: the leader's commit index, at most what is known to match.
+    /// The index up to which the receiver may commit: the leader's commit index, capped at the
+    /// receiver's match index.
     pub commit: Index,
     /// Echoed by the receiver. The leader puts the position of its read queue here.
     pub context: Context,
 }
 
-/// Makes [`MessageKind`] from the kinds, their numbers and their names on the wire.
+/// Defines [`MessageKind`] from the kinds, their wire numbers and their wire names.
 macro_rules! message_kinds {
     ($($kind:ident = $number:literal $name:literal,)*) => {
-        /// The kinds of message by their number on the wire, storage threads' and local ones
-        /// included.
+        /// All message kinds with their wire numbers, including local and storage thread messages.
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
         #[repr(i32)]
         #[allow(missing_docs, reason = "the names are those of the wire; `Body` explains them")]
         pub enum MessageKind { $($kind = $number,)* }
 
         impl MessageKind {
-            /// How many kinds there are: one more than the highest number.
+            /// The number of message kinds, which is the highest wire number plus one.
             pub const COUNT: usize = [$($number),*].len();
 
             /// The name of this kind on the wire, for example `MsgApp`.
@@ -271,7 +274,7 @@ message_kinds! {
 }
 
 impl MessageKind {
-    /// Whether such a message only ever travels inside one node, never between members.
+    /// Whether this kind is local to one node and is never sent between members.
     #[must_use]
     pub const fn is_local(self) -> bool {
         matches!(
@@ -291,7 +294,7 @@ impl MessageKind {
 }
 
 impl Body {
-    /// Which kind of message this is.
+    /// The kind of this message.
     #[must_use]
     pub const fn kind(&self) -> MessageKind {
         match self {
@@ -312,7 +315,8 @@ impl Body {
         }
     }
 
-    /// Whether only a member of the receiver's configuration can have a reason to send this.
+    /// Whether this is a response, which is accepted only from a member of the receiver's
+    /// configuration.
     #[must_use]
     pub const fn is_response(&self) -> bool {
         matches!(
@@ -325,7 +329,7 @@ impl Body {
         )
     }
 
-    /// Whether only a leader sends this: whoever does so in the current term leads it.
+    /// Whether only a leader sends this kind. Its sender is then the leader of the message's term.
     #[must_use]
     pub const fn is_from_leader(&self) -> bool {
         matches!(self, Self::Append(_) | Self::Heartbeat(_) | Self::Snapshot(_))

@@ -1,51 +1,51 @@
-//! Counters. They only grow, from zero when the node is made.
+//! A node's counters. They start at zero when the node is created and never decrease.
 
 use std::ops::Deref;
 
 use crate::error::RefusalKind;
 use crate::message::MessageKind;
 
-/// What a node has done so far. What few nodes ever do is counted in [`RareMetrics`], whose fields
-/// are reached through this: `metrics.proposals_dropped`.
+/// A node's counters. Rare events are counted in [`RareMetrics`], whose fields are available
+/// through `Deref`, for example `metrics.proposals_dropped`.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 #[non_exhaustive]
 pub struct Metrics {
-    /// Elections this node started; pre-votes alone do not count.
+    /// Elections that this node started, not counting pre-votes.
     pub campaigns: u64,
-    /// Elections it won.
+    /// Elections that this node won.
     pub leaderships: u64,
-    /// Entries it appended as a leader because they were proposed.
+    /// Proposed entries that this node appended as leader.
     pub proposals: u64,
-    /// Entries it learned to be committed.
+    /// Entries that this node has marked as committed.
     pub committed: u64,
     sent: [u32; COMMON],
     received: [u32; COMMON],
-    /// Made when the first of them is counted: most members of most groups never have it.
+    /// Allocated at the first rare event, which most nodes never have.
     rare: Option<Box<RareMetrics>>,
 }
 
-/// What happens in few nodes.
+/// Counters for events that most nodes never have.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct RareMetrics {
-    /// Proposals it dropped.
+    /// Proposals that this node dropped.
     pub proposals_dropped: u64,
-    /// Membership changes it replaced by an empty entry.
+    /// Membership changes that this node replaced with an empty entry.
     pub conf_changes_replaced: u64,
-    /// Reads it confirmed as a leader.
+    /// Reads that this node confirmed as leader.
     pub reads_confirmed: u64,
-    /// Snapshots it sent.
+    /// Snapshots that this node sent.
     pub snapshots_sent: u64,
-    /// Snapshots it restored its log from.
+    /// Snapshots that this node received and restored.
     pub snapshots_restored: u64,
-    /// Messages it did not send because the storage failed when it read for them.
+    /// Messages that were not sent because a storage read failed.
     pub sends_skipped: u64,
     sent: [u32; MessageKind::COUNT],
     received: [u32; MessageKind::COUNT],
     refused: [u64; RefusalKind::COUNT],
 }
 
-/// Nothing of it happened.
+/// The all-zero counters of a node without rare events.
 static NONE: RareMetrics = RareMetrics::NONE;
 
 impl RareMetrics {
@@ -70,11 +70,11 @@ impl Deref for Metrics {
     }
 }
 
-/// How many kinds of message every group has.
+/// The number of message kinds that occur in every group.
 const COMMON: usize = 8;
 
-/// Their places.
-const fn place_of_common(kind: MessageKind) -> Option<usize> {
+/// The counter slot of a common message kind, or `None` for a rare kind.
+const fn common_slot(kind: MessageKind) -> Option<usize> {
     Some(match kind {
         MessageKind::Append => 0,
         MessageKind::AppendResponse => 1,
@@ -89,7 +89,7 @@ const fn place_of_common(kind: MessageKind) -> Option<usize> {
 }
 
 fn count_of(kind: MessageKind, common: &[u32], rare: &[u32]) -> u32 {
-    let count = match place_of_common(kind) {
+    let count = match common_slot(kind) {
         Some(place) => common.get(place),
         None => rare.get(kind as usize),
     };
@@ -122,14 +122,14 @@ impl Metrics {
     }
 
     pub(crate) fn count_sent(&mut self, kind: MessageKind) {
-        match place_of_common(kind) {
+        match common_slot(kind) {
             Some(place) => count(&mut self.sent, place),
             None => count(&mut self.rare().sent, kind as usize),
         }
     }
 
     pub(crate) fn count_received(&mut self, kind: MessageKind) {
-        match place_of_common(kind) {
+        match common_slot(kind) {
             Some(place) => count(&mut self.received, place),
             None => count(&mut self.rare().received, kind as usize),
         }
@@ -139,7 +139,7 @@ impl Metrics {
         self.count_rare(|rare| rare.refused.get_mut(kind as usize));
     }
 
-    /// Counts one of what is rare.
+    /// Increments a rare counter, and allocates the rare counters on first use.
     pub(crate) fn count_rare(&mut self, which: impl FnOnce(&mut RareMetrics) -> Option<&mut u64>) {
         if let Some(count) = which(self.rare()) {
             *count = count.saturating_add(1);
@@ -161,7 +161,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_kind_has_a_counter_of_its_own() {
+    fn each_message_kind_has_a_separate_counter() {
         let mut metrics = Metrics::default();
         let kinds = || (0..).map_while(MessageKind::from_number);
         for kind in kinds() {

@@ -31,80 +31,81 @@ use crate::state::{HardState, Peer, SoftState};
 use crate::status::{BasicStatus, Status};
 use crate::wire::{self, prior_membership};
 
-/// The longest payload that can be proposed: the wire counts lengths in 31 bits in some languages.
+/// The maximum size of a proposed payload. Some protobuf libraries limit lengths to 31 bits.
 const MAX_PAYLOAD_BYTES: usize = (i32::MAX as usize) - (1 << 16);
 
 /// One member of a Raft group.
 ///
-/// A node decides; it does no I/O, reads no clock and starts no thread. The application drives it
-/// by these calls, from one thread at a time:
+/// A node does no I/O, reads no clock and starts no thread. The application drives it from one
+/// thread at a time:
 ///
-/// 1. make it: [`new`](Self::new), and [`bootstrap`](Self::bootstrap) for a new group;
-/// 2. tell it what happens: [`tick`](Self::tick) at a steady pace, [`step`](Self::step) for every
-///    message from a peer, [`propose`](Self::propose) and the other requests of the application;
-/// 3. whenever [`has_ready`](Self::has_ready): take the [`ready`](Self::ready), do what it says in
-///    the order it says, and [`advance`](Self::advance);
-/// 4. look: [`status`](Self::status), [`metrics`](Self::metrics), and an
-///    [observer](Self::set_observer) for what happens inside.
+/// 1. create it with [`new`](Self::new), and call [`bootstrap`](Self::bootstrap) for a new group;
+/// 2. feed it input: [`tick`](Self::tick) at a steady rate, [`step`](Self::step) for every message
+///    from a peer, [`propose`](Self::propose) and the application's other requests;
+/// 3. whenever [`has_ready`](Self::has_ready) is true, take the [`ready`](Self::ready), handle it
+///    in the documented order, and call [`advance`](Self::advance);
+/// 4. monitor it with [`status`](Self::status), [`metrics`](Self::metrics), and an
+///    [observer](Self::set_observer) for events.
 ///
-/// No call panics. A call that returns an error left the node as it was, except that a message of
-/// a higher term still ends the present one, that a heartbeat beyond the log still counts as word
-/// from the leader, and that the node remembers a [`Refusal::MixedFounding`]. [`Error::Faulted`]
-/// alone is final.
+/// No call panics. A call that returns an error leaves the node unchanged, with three exceptions: a
+/// message with a higher term still raises the node's term, a heartbeat whose commit index is
+/// beyond the log still resets the election timer, and the node remembers a
+/// [`Refusal::MixedFounding`]. Only [`Error::Faulted`] stops the node.
 pub struct Node<S: Storage> {
     raft: Raft<S>,
     fault: Option<Box<Fault>>,
     ready_state: ReadyState,
-    /// What the last Ready said, or one before it.
+    /// The last soft state that a Ready reported.
     last_soft_state: SoftState,
     #[cfg(debug_assertions)]
     last_hard_state: HardState,
     ready_count: u64,
     outstanding: Outstanding,
-    /// With asynchronous storage writes: how many responses were attached to a write, and which are
-    /// still to come.
+    /// With asynchronous storage writes: the number of responses attached to writes so far. The
+    /// next field holds those that are still outstanding.
     response_count: u64,
     awaited_responses: VecDeque<u64>,
-    /// The buffers of the Ready that was advanced last.
+    /// The last advanced Ready, whose buffers are reused.
     spare: Option<Ready>,
 }
 
 /// Whether a Ready can be taken.
 #[derive(Clone, Copy, PartialEq)]
 enum ReadyState {
-    /// The last one was advanced.
+    /// No Ready is outstanding.
     Free,
-    /// One was handed out and not advanced yet.
+    /// A Ready was returned and is not advanced yet.
     Outstanding,
-    /// Its `advance` failed, and it is to be handed out again.
+    /// `advance` failed, so `ready` returns the same Ready again.
     Returned,
     /// The node has stopped.
     Faulted,
 }
 
-/// What becomes true when the outstanding Ready is advanced.
+/// The state changes to make when the outstanding Ready is advanced.
 #[derive(Debug, Default)]
 struct Outstanding {
-    /// The term in which it was made.
+    /// The term in which the Ready was created.
     term: Term,
-    /// What must be in the storage by then: the log's last entry, index zero if all of the log was
-    /// durable, and the snapshot.
+    /// The last entry that must be in the storage before `advance`; index zero if the whole log was
+    /// already durable. The next field is the same for the snapshot.
     written: Position,
     snapshot: Option<Position>,
-    /// How much of a leader's `uncommitted_bytes` its committed entries are.
+    /// The share of the leader's `uncommitted_bytes` that the Ready's committed entries account
+    /// for.
     uncommitted_bytes: u64,
     /// This node's messages to itself.
     own_messages: Vec<Message>,
-    /// The Ready itself, when an `advance` failed and it is to be handed out again.
+    /// The Ready itself, after a failed `advance`, until `ready` returns it again.
     returned: Option<Ready>,
 }
 
 impl<S: Storage> Node<S> {
-    /// Makes a node from its configuration and what is stored: a first start and a restart are
-    /// the same.
+    /// Creates a node from its configuration and its storage, both for a first start and for a
+    /// restart.
     ///
     /// # Errors
-    /// [`Misuse::Config`] when the configuration is impossible or contradicts what is stored,
+    /// [`Misuse::Config`] when the configuration is invalid or contradicts the stored state,
     /// [`Error::Storage`] when the storage cannot be read.
     pub fn new(config: &Config, mut storage: S) -> Result<Self, Error> {
         let settings = config.settings()?;
@@ -125,10 +126,12 @@ impl<S: Storage> Node<S> {
         if let Some(warning) = start.warning {
             core.keep_for_observer(warning);
         }
-        // Changes up to there are handed out again, if they are not applied yet, and not repeated.
+        // Unapplied changes up to this index are returned for applying again, but must not take
+        // effect twice.
         core.restored = start.index;
         if !hard_state.is_empty() {
-            // It may have answered a leader right before it stopped.
+            // The node may have responded to a heartbeat just before it stopped, so it must honour
+            // that lease.
             core.since_leader = 0;
         }
         let raft = Raft { core, role: Role::Follower };
@@ -149,10 +152,10 @@ impl<S: Storage> Node<S> {
         Ok(node)
     }
 
-    /// Founds a new group on an empty storage: the log begins with an entry for each member that
-    /// adds it, committed at once. Every member of the group is to be bootstrapped with the same
-    /// list; who joins later is not bootstrapped at all. If the other founders take their members
-    /// from the storage instead, this node refuses their leader: [`Refusal::MixedFounding`].
+    /// Creates a new group on an empty storage. The log begins with one committed membership change
+    /// for each member. Bootstrap every initial member with the same list, and do not bootstrap a
+    /// member that joins later. If the other initial members take their membership from the storage
+    /// instead, this node refuses their leader with [`Refusal::MixedFounding`].
     ///
     /// # Errors
     /// [`Misuse::AlreadyBootstrapped`], [`Misuse::NoPeers`], or [`Misuse::DuplicatePeer`].
@@ -169,7 +172,7 @@ impl<S: Storage> Node<S> {
             return Err(Misuse::DuplicatePeer(twice.id.get()).into());
         }
         let raft = &mut self.raft;
-        // If the storage has members that the list lacks, the first entry names them too.
+        // If the storage has members that are not in `peers`, the first entry records them too.
         let stored = &raft.core.membership;
         let mut prior = stored.members().any(|id| !ids.contains(&id)).then(|| stored.clone());
         raft.core.founding.on_bootstrap();
@@ -192,11 +195,11 @@ impl<S: Storage> Node<S> {
         Ok(())
     }
 
-    /// One tick of the application's clock. All time-outs are counted in ticks.
+    /// Advances the node's logical clock by one tick. All timeouts are counted in ticks.
     ///
     /// # Errors
-    /// [`Error::Storage`] when the node was to campaign and could not read whether a membership
-    /// change is pending: the tick did not happen.
+    /// [`Error::Storage`] when the node was due to campaign and could not read the log to check for
+    /// a pending membership change. The tick then has no effect.
     pub fn tick(&mut self) -> Result<(), Error> {
         self.check_fault()?;
         self.raft.core.report_storage_warning();
@@ -204,15 +207,15 @@ impl<S: Storage> Node<S> {
             Role::Leader(_) => self.raft.tick_leader(),
             _ => self.raft.tick_election()?,
         };
-        // Nearly all ticks of an idle group only count.
+        // Nearly all ticks of an idle group only advance the timers.
         if something_happened {
             self.debug_check();
         }
         Ok(())
     }
 
-    /// A tick that passes time without acting on it, for a group that the application knows to be
-    /// at rest. When it wakes, time-outs are due as if it had ticked all along.
+    /// Advances the timers without acting on timeouts, for a group that the application knows to be
+    /// idle. When normal ticks resume, timeouts are due as if the node had ticked all along.
     pub fn tick_quiesced(&mut self) {
         let core = &mut self.raft.core;
         core.election_elapsed = core.election_elapsed.saturating_add(1);
@@ -220,24 +223,26 @@ impl<S: Storage> Node<S> {
         if core.settings.keeps_leases()
             && let Role::Leader(leader) = &mut self.raft.role
         {
-            // What members promised runs out by their own clocks.
+            // The lease must keep ageing, because the followers' promises expire by their own
+            // clocks.
             leader.reads.tick();
         }
     }
 
-    /// Takes a message from a peer.
+    /// Handles a message from a peer.
     ///
     /// # Errors
-    /// [`Error::Refused`] when the message cannot be right, [`Error::Dropped`] when it is a
-    /// proposal that is not taken. Both are counted; neither needs more than a line in a log.
+    /// [`Error::Refused`] when the message is invalid, [`Error::Dropped`] when it is a proposal
+    /// that is dropped. Both are counted in the metrics, and the caller only needs to log them.
     pub fn step(&mut self, message: Message) -> Result<(), Error> {
         self.call(|raft| raft.step(message))
     }
 
-    /// Takes a message from a peer as it came over the wire.
+    /// Decodes and handles a message from a peer.
     ///
     /// # Errors
-    /// As [`step`](Self::step); [`Refusal::Malformed`] when the bytes are no message.
+    /// The errors of [`step`](Self::step), and [`Refusal::Malformed`] when the bytes cannot be
+    /// decoded.
     pub fn step_encoded(&mut self, bytes: impl Into<Bytes>) -> Result<(), Error> {
         self.check_fault()?;
         match wire::decode(bytes) {
@@ -249,17 +254,17 @@ impl<S: Storage> Node<S> {
         }
     }
 
-    /// Campaigns now. Does nothing on a leader, or on a node that may not campaign: the observer
-    /// hears why.
+    /// Starts a campaign now. Does nothing on a leader. A node that may not campaign reports the
+    /// reason to its observer.
     ///
     /// # Errors
-    /// [`Error::Storage`] when it could not be read whether a membership change is pending.
+    /// [`Error::Storage`] when the log could not be read to check for a pending membership change.
     pub fn campaign(&mut self) -> Result<(), Error> {
         self.call(Raft::campaign)
     }
 
-    /// Makes a leader step down and campaign, as if it had handed over to itself. For the host,
-    /// whose leader tasks start once in a term. Does nothing on others.
+    /// Makes a leader step down and campaign, like a leadership transfer to itself. For the host,
+    /// which starts leader tasks once per term. Does nothing on a node that is not the leader.
     #[doc(hidden)]
     pub fn renew_term(&mut self) -> Result<(), Error> {
         self.call(|raft| {
@@ -271,10 +276,10 @@ impl<S: Storage> Node<S> {
         })
     }
 
-    /// Proposes a payload. It is committed once it comes back in [`Ready`]'s `committed`.
+    /// Proposes a payload. It is committed when it appears in a [`Ready`]'s `committed`.
     ///
     /// # Errors
-    /// [`Error::Dropped`] says why it was not taken; [`Misuse::TooLarge`].
+    /// [`Error::Dropped`] with the reason for the drop, or [`Misuse::TooLarge`].
     pub fn propose(&mut self, data: impl Into<Bytes>) -> Result<Proposed, Error> {
         let data = data.into();
         check_size(&data)?;
@@ -282,10 +287,11 @@ impl<S: Storage> Node<S> {
         self.propose_checked(std::iter::once(data), bytes)
     }
 
-    /// Proposes payloads that become consecutive entries, all of them or none.
+    /// Proposes payloads as consecutive entries. Either all are accepted or none.
     ///
     /// # Errors
-    /// As [`propose`](Self::propose); [`Refusal::NoEntries`] when there is none.
+    /// The errors of [`propose`](Self::propose), and [`Refusal::NoEntries`] when `payloads` is
+    /// empty.
     pub fn propose_many(&mut self, payloads: Vec<Bytes>) -> Result<Proposed, Error> {
         if payloads.is_empty() {
             return Err(Refusal::NoEntries.into());
@@ -298,9 +304,9 @@ impl<S: Storage> Node<S> {
         self.propose_checked(payloads.into_iter(), bytes)
     }
 
-    /// As [`propose_many`](Self::propose_many), with at least one payload, each made when its entry
-    /// is, and `bytes` in all. For the C library, which has checked that none is above
-    /// [`MAX_PAYLOAD_BYTES`].
+    /// Like [`propose_many`](Self::propose_many), but creates each payload lazily. There must be at
+    /// least one payload, and `bytes` is their total size. For the C library, which has checked
+    /// each against [`MAX_PAYLOAD_BYTES`].
     #[doc(hidden)]
     pub fn propose_checked(
         &mut self,
@@ -310,13 +316,13 @@ impl<S: Storage> Node<S> {
         self.call(|raft| raft.propose(payloads, bytes))
     }
 
-    /// Proposes a membership change. It takes effect when the application applies it. The leader
-    /// may add the present membership to the entry, as an extra field for members that join.
+    /// Proposes a membership change, which takes effect when the application applies it. The leader
+    /// may add the current membership to the entry, as an extra field for joining members.
     ///
     /// # Errors
-    /// [`Error::Dropped`] says why it was not taken; [`Misuse::BadConfChange`] when no node could
-    /// apply it. A change that cannot follow the present configuration is no error: see
-    /// [`ConfChangeOutcome::Replaced`].
+    /// [`Error::Dropped`] with the reason for the drop, or [`Misuse::BadConfChange`] when no node
+    /// could apply the change. A change that is not allowed in the current configuration is not an
+    /// error: see [`ConfChangeOutcome::Replaced`].
     pub fn propose_conf_change(
         &mut self,
         change: &AnyConfChange,
@@ -328,8 +334,8 @@ impl<S: Storage> Node<S> {
         self.call(|raft| raft.propose_conf_change((kind, data)))
     }
 
-    /// As [`propose_conf_change`](Self::propose_conf_change), with the bytes that the entry is to
-    /// have. For the C library, which has checked that `kind` is that of a membership change.
+    /// Like [`propose_conf_change`](Self::propose_conf_change), but takes the encoded entry data.
+    /// For the C library, which has checked that `kind` is a membership change kind.
     #[doc(hidden)]
     pub fn propose_encoded_conf_change(
         &mut self,
@@ -339,33 +345,32 @@ impl<S: Storage> Node<S> {
         self.call(|raft| raft.propose_conf_change((kind, data)))
     }
 
-    /// Applies a committed membership change. The application calls this for each one in
-    /// [`Ready`]'s `committed`, at any time before it advances, or
-    /// it vetoes the change by not calling, on every node alike. Twice is harmless.
+    /// Applies a committed membership change. Call this for each change in a [`Ready`]'s
+    /// `committed`, at any time before `advance`. To veto a change, omit the call on every node.
+    /// Applying a change twice is harmless.
     ///
-    /// A change that was overtaken by a snapshot is passed over: the snapshot's membership
-    /// contains it. With asynchronous storage writes only
-    /// [`apply_conf_change_entry`](Self::apply_conf_change_entry) can always tell, because it
-    /// knows the entry's index.
+    /// A change is ignored if a later snapshot already contains it. With asynchronous storage
+    /// writes, only [`apply_conf_change_entry`](Self::apply_conf_change_entry) always detects that,
+    /// because it knows the entry's index.
     ///
     /// # Errors
-    /// Only [`Error::Faulted`]. What cannot be applied is skipped, and the result says so.
+    /// Only [`Error::Faulted`]. An invalid change is skipped, and the result reports that.
     pub fn apply_conf_change(&mut self, change: &ConfChangeV2) -> Result<AppliedConfChange, Error> {
         self.call(|raft| Ok(raft.apply_conf_change(change, None)))
     }
 
-    /// Applies the membership change in a committed entry. An entry without one changes nothing.
+    /// Applies the membership change in a committed entry. Does nothing for a normal entry.
     ///
     /// # Errors
-    /// As [`apply_conf_change`](Self::apply_conf_change).
+    /// The errors of [`apply_conf_change`](Self::apply_conf_change).
     pub fn apply_conf_change_entry(&mut self, entry: &Entry) -> Result<AppliedConfChange, Error> {
         self.call(|raft| Ok(raft.apply_conf_change_entry(entry)))
     }
 
-    /// Asks for an index at which a read is linearizable. The answer comes as a
-    /// [`ReadState`](crate::ReadState) with the same context, or not at all if leadership changes:
-    /// ask again then, with another context. No context is used twice, not even after a restart:
-    /// an old answer may be on its way yet.
+    /// Requests a read index for a linearizable read. The result arrives as a
+    /// [`ReadState`](crate::ReadState) with the same context. If leadership changes it may never
+    /// arrive: retry with a new context. Never reuse a context, even after a restart, because an
+    /// old response may still be in flight.
     ///
     /// # Errors
     /// [`DropReason::NoLeader`], [`DropReason::TooManyReads`], [`Misuse::TooLarge`].
@@ -378,10 +383,10 @@ impl<S: Storage> Node<S> {
         self.call(|raft| raft.on_read_index(raft.core.id(), context))
     }
 
-    /// Hands leadership over to a voter, or asks the leader to.
+    /// Transfers leadership to a voter. A follower forwards the request to the leader.
     ///
     /// # Errors
-    /// [`DropReason::NoLeader`]; on a leader [`Misuse::UnknownPeer`] when `to` is no voter.
+    /// [`DropReason::NoLeader`]; on a leader, [`Misuse::UnknownPeer`] when `to` is not a voter.
     ///
     /// [`DropReason::NoLeader`]: crate::DropReason::NoLeader
     pub fn transfer_leader(&mut self, to: NodeId) -> Result<(), Error> {
@@ -393,9 +398,9 @@ impl<S: Storage> Node<S> {
         })
     }
 
-    /// Makes a follower forget its leader, so that it votes before its lease ends: for an
-    /// application that knows the leader to be dead. Does nothing on others, nor where reads rely
-    /// on the lease.
+    /// Makes a follower forget its leader, so that it grants votes before the election timeout has
+    /// passed. For an application that knows that the leader is dead. Does nothing on a node that
+    /// is not a follower, or with lease-based reads.
     ///
     /// # Errors
     /// Only [`Error::Faulted`].
@@ -417,8 +422,8 @@ impl<S: Storage> Node<S> {
         self.call_leader(|leader, _| leader.on_unreachable(member))
     }
 
-    /// Reports what became of a snapshot that a Ready wanted sent. The application must do so, in
-    /// either case: the leader sends that member nothing else until then.
+    /// Reports whether a snapshot from a Ready was delivered. The application must report both
+    /// success and failure: until then the leader sends that member no entries.
     ///
     /// # Errors
     /// Only [`Error::Faulted`].
@@ -426,8 +431,8 @@ impl<S: Storage> Node<S> {
         self.call_leader(|leader, _| leader.on_snapshot_status(member, status))
     }
 
-    /// Reports that a snapshot is still being sent to this member, so that the leader does not
-    /// repeat it: `Config::snapshot_timeout_ticks` begins anew.
+    /// Reports that a snapshot transfer to this member is still in progress. This restarts
+    /// `Config::snapshot_timeout_ticks`, so that the leader does not resend the snapshot.
     ///
     /// # Errors
     /// Only [`Error::Faulted`].
@@ -439,9 +444,10 @@ impl<S: Storage> Node<S> {
         })
     }
 
-    /// Sends members what they lack, after a storage that answered "not yet"
-    /// ([`TemporarilyUnavailable`](crate::StorageError::TemporarilyUnavailable)) has read it.
-    /// Without this call they get it after their next heartbeat.
+    /// Retries the appends for which the storage returned
+    /// [`TemporarilyUnavailable`](crate::StorageError::TemporarilyUnavailable). Call it when the
+    /// entries have been loaded. Without this call, the appends are retried after the next
+    /// heartbeat.
     ///
     /// # Errors
     /// Only [`Error::Faulted`].
@@ -449,9 +455,9 @@ impl<S: Storage> Node<S> {
         self.call_leader(|leader, core| leader.broadcast_append(core, false))
     }
 
-    /// Whether there is something to do. Cheap: to be asked after every call. False while a Ready
-    /// is outstanding, except where storage threads take its place. True can turn out to be
-    /// nothing after all, when a member cannot be sent what it lacks: [`ready`](Self::ready) knows.
+    /// Whether a Ready is available. Cheap enough to check after every call. False while a Ready is
+    /// outstanding, except with asynchronous storage writes. [`ready`](Self::ready) can still
+    /// return `None` after this returned true, if a pending append cannot be built.
     #[must_use]
     pub fn has_ready(&self) -> bool {
         if self.ready_state == ReadyState::Free {
@@ -461,17 +467,17 @@ impl<S: Storage> Node<S> {
         }
     }
 
-    /// What to do now, if there is something.
+    /// Returns the next Ready, or `None` if there is no work.
     ///
     /// # Errors
-    /// [`Misuse::ReadyOutstanding`] when the last one was not advanced; [`Error::Storage`] when
-    /// committed entries could not be read.
+    /// [`Misuse::ReadyOutstanding`] when the previous Ready was not advanced; [`Error::Storage`]
+    /// when committed entries could not be read.
     #[inline(never)] // Inlined, it leaves too few registers to the caller's loop.
     pub fn ready(&mut self) -> Result<Option<Ready>, Error> {
         if self.ready_state != ReadyState::Free {
             return self.hand_out_again();
         }
-        // It is empty: only what there is needs to be put in.
+        // The spare Ready is empty, so only the non-empty parts must be set.
         let mut ready = self.spare.take().unwrap_or_else(Ready::fresh);
         let filled = self.fill(&mut ready);
         self.debug_check();
@@ -482,7 +488,8 @@ impl<S: Storage> Node<S> {
         filled.map(|_| None)
     }
 
-    /// What there is to be taken while a Ready is outstanding: that one, if it was given back.
+    /// Handles `ready` while a Ready is outstanding: returns that Ready again if its `advance`
+    /// failed.
     #[cold]
     fn hand_out_again(&mut self) -> Result<Option<Ready>, Error> {
         self.check_fault()?;
@@ -491,12 +498,13 @@ impl<S: Storage> Node<S> {
         returned.map(Some).ok_or_else(|| Misuse::ReadyOutstanding.into())
     }
 
-    /// Everything that this Ready asked for is done: persisted, sent, applied.
+    /// Tells the node that all work of this Ready is done: persisted, sent and applied.
     ///
     /// # Errors
     /// [`Misuse::StaleReady`], [`Misuse::NotPersisted`], [`Misuse::SnapshotNotPersisted`], or
-    /// [`Error::Storage`] when that could not be read; the Ready is then handed out again by
-    /// [`ready`](Self::ready). [`Misuse::AsyncStorageWrites`] where storage threads persist.
+    /// [`Error::Storage`] when the storage could not be checked; [`ready`](Self::ready) then
+    /// returns the outstanding Ready again. [`Misuse::AsyncStorageWrites`] with asynchronous
+    /// storage writes.
     pub fn advance(&mut self, ready: Ready) -> Result<(), Error> {
         self.check_fault()?;
         if self.is_async() {
@@ -512,8 +520,8 @@ impl<S: Storage> Node<S> {
         }
         self.ready_state = ReadyState::Free;
         if self.finish_outstanding().is_err() {
-            // It cannot fail. If it does, half of an advance has happened, and only a restart can
-            // fix that.
+            // This should never fail. If it does, the advance is half done and only a restart can
+            // recover.
             self.fault_with(Fault::Invariant("a node refused its own message"));
             return self.check_fault();
         }
@@ -522,12 +530,12 @@ impl<S: Storage> Node<S> {
         Ok(())
     }
 
-    /// Lends the node a Ready to use its buffers for the next one. A node keeps the Ready that was
-    /// advanced last; a program with thousands of nodes can keep one for all of them: lend it
-    /// before [`ready`](Self::ready), take it back after [`advance`](Self::advance). That saves
-    /// memory and time, as it is always at hand. It is to be empty: new, or as it was given back.
-    /// With asynchronous storage writes, where nothing is advanced, it may be the last one that was
-    /// handed out: whatever is still in it is dropped.
+    /// Lends the node a Ready whose buffers it uses for the next one. By default each node keeps
+    /// its last advanced Ready. A program with thousands of nodes can share one instead, which
+    /// saves memory and cache misses: lend it before [`ready`](Self::ready), and take it back after
+    /// [`advance`](Self::advance). The Ready must be empty: new, or as `give_back` returned it.
+    /// With asynchronous storage writes, which have no `advance`, it may be the last Ready that was
+    /// returned; its remaining contents are dropped.
     ///
     /// ```
     /// # use raftcore::{ConfState, Config, MemoryStorage, Node, Ready};
@@ -553,14 +561,14 @@ impl<S: Storage> Node<S> {
         if self.is_async() {
             buffers.clear();
         }
-        // One that a node handed out and nobody advanced still says something.
+        // A Ready that was returned by a node and never advanced still has contents.
         if buffers.number == 0 {
             self.spare = Some(buffers);
         }
     }
 
-    /// Gives back the Ready that was lent, or that the node has kept, unless one is outstanding.
-    /// The node then keeps no buffers at all.
+    /// Returns the lent Ready or the node's own spare one, unless a Ready is outstanding. The node
+    /// then keeps no buffers.
     pub fn give_back(&mut self) -> Option<Ready> {
         let buffers = self.spare.take()?;
         self.raft.core.messages.shrink_to_fit();
@@ -569,8 +577,8 @@ impl<S: Storage> Node<S> {
         Some(buffers)
     }
 
-    /// Notes that what the outstanding Ready asked for is done. This node's messages to itself come
-    /// first.
+    /// Records that the outstanding Ready's work is done, after handling this node's messages to
+    /// itself.
     fn finish_outstanding(&mut self) -> Result<(), Error> {
         if !self.outstanding.own_messages.is_empty() {
             let own_messages = std::mem::take(&mut self.outstanding.own_messages);
@@ -584,7 +592,8 @@ impl<S: Storage> Node<S> {
         if let Some(snapshot) = outstanding.snapshot.take() {
             self.raft.on_snapshot_written(snapshot.index);
         }
-        // There is one Ready at a time: this is all that was handed out.
+        // Only one Ready is outstanding at a time, so every entry returned for applying is now
+        // applied.
         let applied = self.raft.core.log.applying();
         if applied > self.raft.core.log.applied() {
             self.raft.on_applied(applied, u64::MAX, outstanding.uncommitted_bytes);
@@ -598,13 +607,13 @@ impl<S: Storage> Node<S> {
         self.raft.core.id()
     }
 
-    /// The state of this node, and on a leader of everyone it tracks.
+    /// The state of this node. On a leader it includes the progress of every member.
     #[must_use]
     pub fn status(&self) -> Status {
         self.raft.status()
     }
 
-    /// The part of [`status`](Self::status) that costs no allocation: all but the members.
+    /// Like [`status`](Self::status) without the members, so it does not allocate.
     #[must_use]
     pub fn basic_status(&self) -> BasicStatus {
         self.raft.basic_status()
@@ -622,13 +631,13 @@ impl<S: Storage> Node<S> {
         self.raft.core.hard_state()
     }
 
-    /// What this node has counted so far.
+    /// This node's counters.
     #[must_use]
     pub const fn metrics(&self) -> &Metrics {
         &self.raft.core.metrics
     }
 
-    /// Why this node has stopped, if it has.
+    /// The fault that stopped this node, if any.
     #[must_use]
     pub const fn fault(&self) -> Option<&Fault> {
         match &self.fault {
@@ -637,7 +646,7 @@ impl<S: Storage> Node<S> {
         }
     }
 
-    /// Stops this node for good: for a language boundary that caught a panic inside it.
+    /// Stops this node permanently. For bindings that caught a panic in a call on the node.
     pub fn fault_with(&mut self, fault: Fault) {
         self.fault.get_or_insert_with(|| Box::new(fault));
         self.ready_state = ReadyState::Faulted;
@@ -649,19 +658,20 @@ impl<S: Storage> Node<S> {
         &self.raft.core.log.storage
     }
 
-    /// The storage, to append to it what a Ready says and to compact it.
+    /// Mutable access to the storage, for persisting a Ready and for compaction.
     #[must_use]
     pub const fn storage_mut(&mut self) -> &mut S {
         &mut self.raft.core.log.storage
     }
 
-    /// Lets somebody listen to what happens inside. Called from within the calls on this node. The
-    /// first observer hears at once what the node assumed about its membership when it started.
+    /// Sets the callback that receives the node's events, from within the calls on this node. The
+    /// first observer immediately receives any warning about the membership that the node assumed
+    /// at startup.
     pub fn set_observer(&mut self, observer: Option<Observer>) {
         self.raft.core.set_observer(observer);
     }
 
-    /// The ticks without a leader after which this node would campaign.
+    /// The number of ticks without a leader after which this node campaigns.
     #[doc(hidden)]
     #[must_use]
     pub const fn randomized_election_timeout(&self) -> u32 {
@@ -682,7 +692,7 @@ impl<S: Storage> Node<S> {
         self.raft.core.log.term(index)
     }
 
-    /// Fixes that number until the role or term changes: for scenarios.
+    /// Overrides the randomized election timeout until the role or term changes. For scenarios.
     #[doc(hidden)]
     pub const fn set_randomized_election_timeout(&mut self, ticks: u32) {
         self.raft.core.randomized_timeout = ticks;
@@ -692,7 +702,7 @@ impl<S: Storage> Node<S> {
         self.raft.core.settings.async_storage_writes
     }
 
-    /// After a fault, every call that would change something fails.
+    /// Returns an error if the node is faulted. Every call that changes state checks this first.
     fn check_fault(&self) -> Result<(), Error> {
         match &self.fault {
             Some(fault) => Err(fault.to_error()),
@@ -714,7 +724,7 @@ impl<S: Storage> Node<S> {
         result
     }
 
-    /// A call that does nothing unless this node leads.
+    /// Runs `act` if this node is the leader, and does nothing otherwise.
     fn call_leader(&mut self, act: impl FnOnce(&mut Leader, &mut Core<S>)) -> Result<(), Error> {
         self.call(|raft| {
             if let Role::Leader(leader) = &mut raft.role {

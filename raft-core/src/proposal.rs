@@ -1,5 +1,5 @@
-//! Proposals: what a leader admits to its log, what it refuses and why, and what a follower
-//! passes on. Applying a membership change is not here but in `reconfiguration`.
+//! Proposals: a leader appends or drops them, and a follower forwards them. Membership changes are
+//! applied in `reconfiguration`.
 
 use bytes::Bytes;
 
@@ -14,49 +14,51 @@ use crate::message::{Body, MessageKind};
 use crate::role::{Leader, Raft, Role};
 use crate::wire::{self, prior_membership};
 
-/// What became of a proposal that was taken.
+/// The outcome of an accepted proposal.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Proposed {
-    /// It is in this leader's log, not yet committed. It will be applied unless another leader
-    /// overwrites it; the entry that is applied at its index has its term then, and only then.
+    /// The proposal is in this leader's log, but not committed yet. It will be applied unless
+    /// another leader overwrites it. The entry that is applied at its index is this proposal if and
+    /// only if it has this term.
     Appended {
         /// The leader's term.
         term: Term,
-        /// Where the first payload stands.
+        /// The index of the first payload.
         first: Index,
-        /// Where the last payload stands.
+        /// The index of the last payload.
         last: Index,
     },
-    /// It was passed on to the leader. Nothing is known about what becomes of it.
+    /// The proposal was forwarded to the leader. Its outcome is unknown.
     Forwarded {
         /// The leader as far as this node knows.
         leader: NodeId,
     },
 }
 
-/// What became of a membership change that was proposed.
+/// The outcome of a proposed membership change.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ConfChangeOutcome {
-    /// It is in this leader's log, not yet committed.
+    /// The change is in this leader's log, but not committed yet.
     Appended(Position),
-    /// It cannot follow the present configuration: the log took an empty entry in its place.
+    /// The change is not allowed in the current configuration, so the leader appended an empty
+    /// entry instead.
     Replaced {
-        /// Where the empty entry stands.
+        /// The position of the empty entry.
         position: Position,
-        /// Why.
+        /// The reason for the replacement.
         reason: ReplaceReason,
     },
-    /// It was passed on to the leader.
+    /// The change was forwarded to the leader.
     Forwarded {
         /// The leader as far as this node knows.
         leader: NodeId,
     },
 }
 
-/// The payload of an entry that is proposed.
+/// The kind and data of a proposed entry.
 type Payload = (EntryKind, Bytes);
 
-/// Whether a proposal holds something that can be appended at all.
+/// Checks that a proposal has entries and that its membership changes can be decoded.
 fn check_decodable(entries: &Entries) -> Result<(), Refusal> {
     if entries.is_empty() {
         return Err(Refusal::NoEntries);
@@ -69,14 +71,15 @@ fn check_decodable(entries: &Entries) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// The entry without the request for the prior membership. A bootstrapped group needs none.
+/// Removes the request for the previous membership from an entry. A bootstrapped group does not
+/// need that field.
 fn without_request(entry: &Entry) -> Entry {
     let change = prior_membership::without_request(&entry.data).filter(|_| entry.is_conf_change());
     Entry { data: change.unwrap_or_else(|| entry.data.clone()), ..*entry }
 }
 
-/// Adds the present membership to an encoded change that becomes the entry at `index`, if its
-/// proposer has requested that. A change that the program has encoded itself keeps its bytes.
+/// Adds the current membership to the encoded change for the entry at `index`, if the proposer
+/// requested that. A change that the program encoded itself is not modified.
 fn with_prior_membership<S: Storage>(
     core: &Core<S>,
     change: Bytes,
@@ -92,7 +95,7 @@ fn with_prior_membership<S: Storage>(
 }
 
 impl<S: Storage> Raft<S> {
-    /// The application proposes payloads, which have so many bytes together.
+    /// Proposes the application's payloads, whose total size is `bytes`.
     pub(crate) fn propose(
         &mut self,
         payloads: impl ExactSizeIterator<Item = Bytes>,
@@ -115,7 +118,7 @@ impl<S: Storage> Raft<S> {
         result.map_err(|reason| self.core.count_failed(own, MessageKind::Propose, reason.into()))
     }
 
-    /// The application proposes a membership change, encoded as in an entry.
+    /// Proposes a membership change that is already encoded as entry data.
     pub(crate) fn propose_conf_change(
         &mut self,
         (kind, data): Payload,
@@ -123,13 +126,13 @@ impl<S: Storage> Raft<S> {
         let own = self.core.id();
         let proposed = self.on_proposal(own, Entry { kind, data, ..Entry::default() }.into());
         proposed.map_err(|error| match error {
-            // Here it is the caller's change, not a peer's.
+            // The change comes from the caller, not from a peer, so the error is a misuse.
             Error::Refused(Refusal::BadConfChange(error)) => Misuse::BadConfChange(error).into(),
             error => self.core.count_failed(own, MessageKind::Propose, error),
         })
     }
 
-    /// Takes entries of any kind that the application or another member proposes.
+    /// Handles proposed entries of any kind, from the application or from another member.
     pub(crate) fn on_proposal(
         &mut self,
         from: NodeId,
@@ -150,8 +153,8 @@ impl<S: Storage> Raft<S> {
 }
 
 impl Leader {
-    /// Appends entries of any kind and sends them on, or changes nothing. Returns what became of
-    /// the last one.
+    /// Appends and replicates entries of any kind; on error nothing changes. Returns the outcome
+    /// for the last entry.
     pub(crate) fn on_proposal<S: Storage>(
         &mut self,
         core: &mut Core<S>,
@@ -186,8 +189,8 @@ impl Leader {
         Ok(ConfChangeOutcome::Replaced { position, reason })
     }
 
-    /// Why a membership change cannot follow the present configuration, if it cannot: there is one
-    /// change at a time, and a joint configuration is left before the next (paper, section 6;
+    /// Returns the reason if a membership change is not allowed now. Only one change may be
+    /// pending, and a joint configuration must be left before the next change (paper, section 6;
     /// thesis, section 4.1).
     fn reason_to_replace<S: Storage>(
         &self,
@@ -207,8 +210,8 @@ impl Leader {
         } else if !is_joint && leaves {
             Ok(Some(ReplaceReason::NotJoint))
         } else {
-            // No change is on its way, so it will be applied to the present configuration. What
-            // fails then would fail on every node: better here.
+            // No change is pending, so this one will be applied to the current configuration. If it
+            // is invalid, reject it now instead of having every node skip it.
             match core.membership.apply(change) {
                 Ok(_) => Ok(None),
                 Err(error) => Err(Refusal::BadConfChange(BadConfChange::Inapplicable(error))),
@@ -216,8 +219,8 @@ impl Leader {
         }
     }
 
-    /// Appends payloads, which have so many bytes together, and sends them on. Returns the first
-    /// and the last index.
+    /// Appends and replicates payloads whose total size is `bytes`. Returns the first and the last
+    /// index.
     fn append<S: Storage>(
         &mut self,
         core: &mut Core<S>,
@@ -230,8 +233,8 @@ impl Leader {
         if let Some(to) = self.transferee {
             return Err(DropReason::Transferring { to });
         }
-        // Anything may wait if nothing else does. What has no payload always may: a new leader's
-        // empty entry, and the order to leave a joint configuration.
+        // A proposal of any size is allowed if nothing is uncommitted. Empty entries are always
+        // allowed: a new leader's first entry, and the change that leaves a joint configuration.
         let (waiting, limit) = (self.uncommitted_bytes, core.settings.max_uncommitted_bytes);
         let sum = waiting.saturating_add(bytes);
         if sum > limit && waiting > 0 && bytes > 0 {
@@ -246,8 +249,8 @@ impl Leader {
         Ok((first, last))
     }
 
-    /// Counts what earlier leaders left uncommitted, or the limit would not hold over several
-    /// elections. Usually all of it is in memory. No more is read than the limit allows.
+    /// Adds the uncommitted entries of earlier leaders to `uncommitted_bytes`, so that the limit
+    /// holds across elections. They are usually in memory, and reading stops at the limit.
     pub(crate) fn count_inherited<S: Storage>(&mut self, core: &mut Core<S>) {
         let limit = core.settings.max_uncommitted_bytes;
         if limit != u64::MAX {
@@ -256,13 +259,13 @@ impl Leader {
         }
     }
 
-    /// How much of `uncommitted_bytes` these entries are.
+    /// The share of `uncommitted_bytes` that these entries account for.
     pub(crate) fn uncommitted_bytes_of(&self, committed: &Entries) -> u64 {
         let counted = committed.iter().filter(|entry| entry.index > self.uncounted);
         counted.map(Entry::payload_bytes).sum()
     }
 
-    /// Entries with so many payload bytes are applied: there is room for others.
+    /// Subtracts the payload bytes of applied entries from `uncommitted_bytes`.
     pub(crate) fn reduce_uncommitted(&mut self, bytes: u64) {
         self.uncommitted_bytes = self.uncommitted_bytes.saturating_sub(bytes);
     }

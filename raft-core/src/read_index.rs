@@ -1,15 +1,14 @@
 //! Linearizable reads without writing to the log (thesis, section 6.4).
 //!
-//! A read is safe at the commit index of the moment it was asked, once the leader knows that it
-//! still led after that moment. It waits in a queue; every heartbeat carries the position of the
-//! queue's end, so that one round asks for all that came before it. A member that echoes it
-//! confirms all reads up to there. A member's echo of an older position confirms only what was
-//! asked before that heartbeat was sent, so that a retried request or a late response can confirm
-//! nothing too early.
+//! A read is safe at the commit index of the time of its request, once the leader knows that it was
+//! still the leader after that time. Reads wait in a queue, and every heartbeat carries the queue
+//! position of the last read. A member that echoes a position confirms all reads up to it. An echo
+//! never confirms a read that arrived after the heartbeat was sent, so a retried request or a late
+//! response cannot confirm a read too early.
 //!
-//! With leases the heartbeats also carry the leader's own tick count. What a quorum has echoed
-//! tells how long ago it last promised to vote for nobody else; while that is recent enough, reads
-//! need not wait.
+//! With leases, heartbeats also carry the leader's tick count. The tick count that a quorum has
+//! echoed shows when that quorum last promised not to vote. While that is recent enough, reads are
+//! served without waiting.
 
 use std::collections::VecDeque;
 
@@ -25,27 +24,27 @@ use crate::progress::Progress;
 use crate::role::{Leader, Raft, Role};
 use crate::state::ReadState;
 
-/// A read that waits.
+/// A read that waits for confirmation.
 #[derive(Debug)]
 struct WaitingRead {
-    /// Who asked.
+    /// The node that requested the read.
     from: NodeId,
     context: Context,
-    /// The commit index when it was asked.
+    /// The commit index at the time of the request.
     index: Index,
 }
 
-/// What a member has echoed: nothing, or the highest of each.
+/// The highest queue position and tick count that a member has echoed; zero if none.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub(crate) struct ReadEcho {
-    /// The position of the queue, at most its end.
+    /// The echoed queue position. Never beyond the end of the queue.
     position: u64,
-    /// The tick count, where leases are kept, or else zero.
+    /// The echoed tick count; zero without leases.
     tick: u64,
 }
 
 impl ReadEcho {
-    /// A leader confirms all reads and keeps its own promises.
+    /// The leader's own echo, which confirms every read and every lease.
     const OWN: Self = Self { position: u64::MAX, tick: u64::MAX };
 
     pub(crate) fn raise_to(&mut self, echo: Self) {
@@ -54,30 +53,30 @@ impl ReadEcho {
     }
 }
 
-/// The reads that wait for a leader's confirmation, and the leases that spare them the wait.
+/// A leader's unconfirmed reads, and the state of its read lease.
 #[derive(Debug)]
 pub(crate) struct ReadQueue {
-    /// In the order in which they came; the first has position `confirmed + 1`.
+    /// In arrival order. The first read has position `confirmed + 1`.
     waiting: VecDeque<WaitingRead>,
-    /// How many reads were confirmed in this leadership.
+    /// The number of reads that were confirmed from this queue.
     confirmed: u64,
-    /// Reads that came before this leader committed anything in its term.
+    /// Reads that arrived before this leader committed an entry in its term.
     postponed: VecDeque<(NodeId, Context)>,
-    /// This leadership's ticks, where leases are kept, or else zero. They start so high that a
-    /// member that has echoed nothing, which counts as zero, is out of any lease.
+    /// The leader's tick count; zero without leases. It starts high enough that a member with no
+    /// echo, which counts as zero, never supports a lease.
     clock: u64,
-    /// The tick count that a quorum has echoed, where leases are kept. This leader's own
-    /// promise always counts.
+    /// The highest tick count that a quorum, including the leader, has echoed. Used only with
+    /// leases.
     promised: u64,
-    /// Set when somebody else may win an election in spite of all promises.
+    /// Set when another node may win an election despite the lease.
     lease_is_over: bool,
     /// Whether this leader has committed an entry of its own term. Until then its commit index may
-    /// be behind what an earlier leader answered for (thesis, section 6.4, step 1).
+    /// be behind that of an earlier leader (thesis, section 6.4, step 1).
     has_committed: bool,
 }
 
 impl ReadQueue {
-    /// The queue of a leadership that begins.
+    /// Creates the empty queue of a new leader.
     pub(crate) fn new(settings: &Settings) -> Self {
         let start = u64::from(settings.election_timeout_ticks).saturating_mul(2);
         let clock = if settings.keeps_leases() { start } else { 0 };
@@ -102,18 +101,18 @@ impl ReadQueue {
         self.clock != 0
     }
 
-    /// No leases in what is left of this leadership.
+    /// Disables lease reads for the rest of this term.
     pub(crate) fn give_up_lease(&mut self) {
         self.lease_is_over = true;
     }
 
-    /// How many reads wait.
+    /// The number of unconfirmed reads.
     pub(crate) fn len(&self) -> usize {
         self.waiting.len().saturating_add(self.postponed.len())
     }
 
-    /// What heartbeats carry: the position of the last read, or nothing if none waits; with
-    /// leases always the position and the ticks.
+    /// The context for heartbeats. Without leases it is the position of the last read, or empty if
+    /// no read waits. With leases it is always the position and the tick count.
     pub(crate) fn heartbeat_context(&self) -> Context {
         let position = self.end();
         if self.keeps_leases() {
@@ -126,27 +125,27 @@ impl ReadQueue {
         position.to_le_bytes().into()
     }
 
-    /// What an answer's context echoes; `None` if this leader cannot have sent it.
+    /// Parses the context of a heartbeat response. Returns `None` if this leader cannot have sent
+    /// it.
     pub(crate) fn echo_in(&self, context: &Context) -> Option<ReadEcho> {
         let (len, [position, tick]) = context.numbers()?;
         if len == 0 {
             return Some(ReadEcho::default());
         }
-        // A position alone is sent while a read waits.
+        // Without leases the context is only a position, and is sent only while a read waits.
         let is_whole = if self.keeps_leases() { len == 16 } else { len == 8 && position > 0 };
         (is_whole && position <= self.end() && tick <= self.clock)
             .then_some(ReadEcho { position, tick })
     }
 
-    /// The position of the last read that ever came.
+    /// The queue position of the most recent read.
     fn end(&self) -> u64 {
         self.confirmed.saturating_add(self.waiting.len() as u64)
     }
 
-    /// Whether a quorum's promises outlast this moment. They count from when the heartbeat was
-    /// *sent*, and run for an election timeout of each member's own ticks. Two ticks are lost to
-    /// not knowing where between two ticks things happened, here and there; a tenth of the
-    /// timeout allows for clocks that differ.
+    /// Whether the lease is still valid. A member's promise counts from when the heartbeat was
+    /// *sent*, and lasts an election timeout of that member's own ticks. The margin is one tick on
+    /// each side, because events happen between ticks, plus a tenth of the timeout for clock drift.
     fn has_lease(&self, settings: &Settings) -> bool {
         let timeout = u64::from(settings.election_timeout_ticks);
         let margin = timeout.div_ceil(10).saturating_add(2);
@@ -156,7 +155,7 @@ impl ReadQueue {
 }
 
 impl<S: Storage> Raft<S> {
-    /// The application, or another member that takes this one for the leader, wants to read.
+    /// Handles a read index request from the application or from another member.
     pub(crate) fn on_read_index(&mut self, from: NodeId, context: Context) -> Result<(), Error> {
         match &mut self.role {
             Role::Leader(leader) => leader.on_read_index(&mut self.core, from, context),
@@ -169,13 +168,13 @@ impl<S: Storage> Raft<S> {
 }
 
 impl<S: Storage> Core<S> {
-    /// The leader answered a read of this node.
+    /// Queues the read index for one of this node's reads for the next Ready.
     pub(crate) fn on_read_response(&mut self, index: Index, context: Context) {
         self.read_states.push(ReadState { index, context });
         self.pending.add(Pending::READS);
     }
 
-    /// Gives the answer to whoever asked.
+    /// Delivers a read index to the node that requested it.
     fn answer_read(&mut self, from: NodeId, index: Index, context: Context) {
         self.metrics.count_rare(|rare| Some(&mut rare.reads_confirmed));
         if from == self.id() {
@@ -187,7 +186,8 @@ impl<S: Storage> Core<S> {
 }
 
 impl Leader {
-    /// Takes a read: answers it, queues it, or postpones it.
+    /// Handles a read request on the leader: serves it, queues it for confirmation, or postpones it
+    /// until the first commit.
     pub(crate) fn on_read_index<S: Storage>(
         &mut self,
         core: &mut Core<S>,
@@ -225,7 +225,8 @@ impl Leader {
         self.send_heartbeats(core);
     }
 
-    /// Counts what is promised, after an echo or where others vote now.
+    /// Recomputes the tick count that a quorum has echoed, after a heartbeat response or a
+    /// membership change.
     pub(crate) fn count_promises<S: Storage>(&mut self, core: &Core<S>) {
         if self.reads.keeps_leases() {
             let tick = |id, progress: &Progress| Index(echo_of(core, id, progress).tick);
@@ -233,16 +234,16 @@ impl Leader {
         }
     }
 
-    /// A member echoed a heartbeat of this term.
+    /// Updates the lease and confirms reads after a member echoed a heartbeat of this term.
     pub(crate) fn on_read_echoed<S: Storage>(&mut self, core: &mut Core<S>, echo: ReadEcho) {
         self.count_promises(core);
-        // Most echoes come when others have confirmed all that they could.
+        // Most echoes confirm nothing new, because a quorum has already responded.
         if echo.position > self.reads.confirmed {
             self.confirm_reads(core);
         }
     }
 
-    /// Answers the reads whose position a quorum has echoed.
+    /// Serves the reads whose position a quorum has echoed.
     pub(crate) fn confirm_reads<S: Storage>(&mut self, core: &mut Core<S>) {
         let position = |id, progress: &Progress| Index(echo_of(core, id, progress).position);
         let echoed = self.quorum_index(core, position).0;
@@ -254,7 +255,7 @@ impl Leader {
         }
     }
 
-    /// The leader has committed in its term: what was postponed can be served.
+    /// Serves the postponed reads once the leader has committed an entry in its term.
     pub(crate) fn serve_postponed_reads<S: Storage>(&mut self, core: &mut Core<S>) {
         self.reads.has_committed = true;
         while let Some((from, context)) = self.reads.postponed.pop_front() {
@@ -267,7 +268,8 @@ fn echo_of<S: Storage>(core: &Core<S>, id: NodeId, progress: &Progress) -> ReadE
     if id == core.id() { ReadEcho::OWN } else { progress.echo }
 }
 
-/// Whether this node needs nobody's word. A leader that was removed or demoted is never alone.
+/// Whether this node is the only voter, and so needs no confirmation. False for a leader that was
+/// removed or demoted.
 fn is_alone<S: Storage>(core: &Core<S>) -> bool {
     core.membership.is_singleton() && core.membership.is_voter(core.id())
 }

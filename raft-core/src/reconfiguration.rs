@@ -1,4 +1,4 @@
-//! Applying membership changes to a running node, and leaving joint configurations by itself
+//! Applies membership changes to a running node, and leaves joint configurations automatically
 //! (paper, section 6). A change takes effect when it is applied, not when it is appended.
 
 use bytes::Bytes;
@@ -13,29 +13,30 @@ use crate::role::{Raft, Role};
 use crate::state::ConfState;
 use crate::wire::{self, prior_membership};
 
-/// What applying a membership change did.
+/// The result of applying a membership change.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AppliedConfChange {
-    /// The membership from now on: to be kept with the next snapshot. It is empty while a member
-    /// that joins does not know the founders.
+    /// The new membership, to be stored with the next snapshot. It is empty while a joining member
+    /// does not know the founders.
     pub conf_state: ConfState,
-    /// Whether a snapshot that contains this change was taken meanwhile. The membership above is
-    /// the snapshot's then: keep it with nothing older, and make no snapshot of your own before
-    /// that one is restored.
+    /// Whether the node has meanwhile received a snapshot that contains this change. `conf_state`
+    /// is then the snapshot's membership: do not store it with older state, and do not create a
+    /// snapshot of your own until the received one is restored.
     pub overtaken: bool,
-    /// Present when no node can apply this change: it was skipped, here as on every other node.
+    /// The error if the change is invalid. Every node skips such a change.
     pub skipped: Option<BadConfChange>,
 }
 
 impl<S: Storage> Raft<S> {
-    /// Applies a committed change, or skips it if it cannot be applied. `entry` is the change's
-    /// entry, if the program has passed it.
+    /// Applies a committed change, or skips it if it is invalid. `entry` is the change's log entry,
+    /// if the program passed it.
     pub(crate) fn apply_conf_change(
         &mut self,
         change: &ConfChangeV2,
         entry: Option<&Entry>,
     ) -> AppliedConfChange {
-        // Nothing after a pending snapshot was handed out yet, so this change is part of it.
+        // No entry after a pending snapshot has been returned for applying, so the snapshot
+        // contains this change.
         if self.core.log.unstable_snapshot().is_some() {
             return self.overtaken_conf_change();
         }
@@ -51,7 +52,7 @@ impl<S: Storage> Raft<S> {
             self.compare_with_leader(entry, change, &membership);
         }
         if skipped.is_none() {
-            self.forget_remade(change, &membership);
+            self.drop_progress_of_removed(change, &membership);
         }
         if is_changed || (skipped.is_none() && !membership.is_empty()) {
             self.switch_to(membership);
@@ -63,9 +64,11 @@ impl<S: Storage> Raft<S> {
         }
     }
 
-    /// Reports it if the leader that wrote this entry has another membership after it.
+    /// Emits `MembershipDiffers` if the entry shows that its leader got a different membership from
+    /// this change.
     fn compare_with_leader(&mut self, entry: &Entry, change: &ConfChangeV2, own: &Membership) {
-        // The stored membership may be later than an entry that was stored before the start.
+        // Skip entries from before the node started, because the stored membership may be newer
+        // than they are.
         let prior = prior_membership::read(entry).filter(|_| self.core.log.is_recent(entry.index));
         let leaders = prior.map(|prior| prior.apply_or_skip(change).0);
         if let Some(leaders) = leaders.filter(|leaders| leaders != own) {
@@ -74,7 +77,7 @@ impl<S: Storage> Raft<S> {
         }
     }
 
-    /// Applies the change in a committed entry. An entry without one changes nothing.
+    /// Applies the membership change in a committed entry. Does nothing for a normal entry.
     pub(crate) fn apply_conf_change_entry(&mut self, entry: &Entry) -> AppliedConfChange {
         if entry.index <= self.core.restored {
             return self.overtaken_conf_change();
@@ -86,9 +89,9 @@ impl<S: Storage> Raft<S> {
         }
     }
 
-    /// A member that a change removes and adds again is new: what the leader knew of it is about
-    /// another life. Who stays in the outgoing half was never gone.
-    fn forget_remade(&mut self, change: &ConfChangeV2, next: &Membership) {
+    /// A member that one change removes and adds again counts as new, so the leader's progress for
+    /// it is stale and is dropped. A member that stays an outgoing voter keeps its progress.
+    fn drop_progress_of_removed(&mut self, change: &ConfChangeV2, next: &Membership) {
         let Role::Leader(leader) = &mut self.role else { return };
         for step in change.changes.iter().filter(|step| step.kind == ConfChangeKind::Remove) {
             if let Some(id) = NodeId::new(step.node)
@@ -116,8 +119,8 @@ impl<S: Storage> Raft<S> {
         }
     }
 
-    /// Goes on with this membership. A leader may lose its place by it, or may find that more is
-    /// committed now; who is new is sent what there is without waiting for a heartbeat.
+    /// Switches to this membership. A leader may have to step down, or may be able to commit more
+    /// entries. New members get an append without waiting for a heartbeat.
     pub(crate) fn switch_to(&mut self, membership: Membership) {
         let core = &mut self.core;
         core.emit(|| Event::MembershipChanged { membership: membership.to_string() });
@@ -127,8 +130,8 @@ impl<S: Storage> Raft<S> {
         leader.count_promises(core);
         let own = core.id();
         if !core.membership.contains(own) || core.membership.is_learner(own) {
-            // Removed or demoted (thesis, section 4.2.2). If it does not step down, its heartbeats
-            // keep the others from electing a leader.
+            // The leader was removed or demoted (thesis, section 4.2.2). If it does not step down,
+            // its heartbeats prevent the election of a new leader.
             if core.settings.step_down_on_removal {
                 let term = core.term();
                 self.become_follower(term, None);
@@ -138,12 +141,13 @@ impl<S: Storage> Raft<S> {
         let has_committed = leader.maybe_commit(core);
         leader.broadcast_append(core, has_committed);
         if core.membership.is_singleton() {
-            // Nobody is left who could confirm what waits.
+            // No other voter is left to confirm the waiting reads.
             leader.confirm_reads(core);
         }
     }
 
-    /// Everything up to `index` is applied. `bytes` is the size under which it was handed out.
+    /// Marks the log as applied up to `index`. `bytes` is the size that those entries counted
+    /// against the limit.
     #[inline(always)]
     pub(crate) fn applied_to(&mut self, index: Index, bytes: u64) {
         self.core.log.applied_to(index, bytes);
@@ -152,16 +156,16 @@ impl<S: Storage> Raft<S> {
         }
     }
 
-    /// A leader proposes to leave a joint configuration that is to be left by itself, once the
-    /// change that entered it is applied.
+    /// Makes a leader propose to leave an auto-leave joint configuration, once the change that
+    /// entered it is applied.
     pub(crate) fn leave_joint_if_due(&mut self) {
         let Role::Leader(leader) = &mut self.role else { return };
         let core = &mut self.core;
         if core.membership.auto_leave() && core.log.applied() >= leader.pending_conf_index {
             let leave =
                 Entry { kind: EntryKind::ConfChangeV2, data: Bytes::new(), ..Entry::default() };
-            // It cannot be taken during a transfer: then the end of the transfer tries again, here
-            // or at the next leader.
+            // The proposal is dropped during a leadership transfer. It is retried when the transfer
+            // is aborted, or by the next leader.
             let _ = leader.on_proposal(core, &Entries::from(vec![leave]));
         }
     }

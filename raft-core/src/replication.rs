@@ -1,5 +1,5 @@
-//! Replication: a leader's appends and heartbeats, what members do with them, what the leader
-//! learns from their answers, and the commit rule (paper, sections 5.3 and 5.4.2).
+//! Log replication: appends and heartbeats, their responses, and the commit rule (paper, sections
+//! 5.3 and 5.4.2).
 
 use crate::context::Context;
 use crate::core::Core;
@@ -17,9 +17,9 @@ use crate::role::{Leader, Raft, Role};
 use crate::step::check_limit;
 
 impl<S: Storage> Raft<S> {
-    /// A tick of a leader: heartbeats, and once in an election timeout a look at the quorum, at
-    /// what takes too long, and at the storage. Returns whether more happened than that time
-    /// passed.
+    /// Handles a tick on the leader. Sends heartbeats and, once per election timeout, checks the
+    /// quorum, overdue snapshots and transfers, and the storage. Returns whether the tick did more
+    /// than advance the timers.
     pub(crate) fn tick_leader(&mut self) -> bool {
         let Role::Leader(leader) = &mut self.role else { return false };
         leader.heartbeat_elapsed = leader.heartbeat_elapsed.saturating_add(1);
@@ -37,7 +37,7 @@ impl<S: Storage> Raft<S> {
             if let Role::Leader(leader) = &mut self.role {
                 let transfer_failed = leader.abort_transfer(&mut self.core);
                 if transfer_failed {
-                    // While handing over it could not.
+                    // Leaving the joint configuration was blocked during the transfer.
                     self.leave_joint_if_due();
                 }
                 self.check_storage(transfer_failed);
@@ -52,8 +52,8 @@ impl<S: Storage> Raft<S> {
         election_is_due
     }
 
-    /// Takes a leader's entries, if the position before them is here (paper, figure 2,
-    /// AppendEntries, receiver steps 2 to 5).
+    /// Handles an append. Accepts the entries if the log contains the previous position (paper,
+    /// figure 2, AppendEntries, receiver steps 2 to 5).
     pub(crate) fn on_append(&mut self, from: NodeId, append: Append) -> Result<(), Refusal> {
         self.core.check_founding(Some(&append))?;
         check_append(&self.core, &append)?;
@@ -62,16 +62,16 @@ impl<S: Storage> Raft<S> {
         let Append { prev, entries, commit } = append;
         let committed = core.log.committed();
         if prev.index < committed {
-            // Everything up to the commit index agrees with the leader already.
+            // The log is already known to match the leader's up to the commit index.
             core.accept_append(from, committed);
         } else if core.log.matches(prev) {
             let last_new = prev.index.plus(entries.len() as u64);
             core.log.merge(entries);
             // Beyond the last new entry this log may still differ from the leader's.
             core.commit_to(commit.min(last_new));
-            // An append that only tells how much is committed of what was acknowledged before needs
-            // no answer. If the leader missed the acknowledgement, it asks again, and then the
-            // commit index is not new.
+            // An append that only raises the commit index over already acknowledged entries needs
+            // no response. If the leader missed the earlier acknowledgement, it retries with the
+            // same commit index and then gets a response.
             let tells_only_commit =
                 last_new <= core.acknowledged && committed < commit && commit <= last_new;
             if !(core.settings.coalesce_appends && tells_only_commit) {
@@ -79,7 +79,8 @@ impl<S: Storage> Raft<S> {
                 core.accept_append(from, last_new);
             }
         } else {
-            // Where the logs may meet: the leader can skip whole terms by it (section 5.3, end).
+            // Hint at where the logs may match, so that the leader can skip whole terms (end of
+            // section 5.3).
             let upper = prev.index.min(core.log.last_index());
             let (hint, hint_term) = core.log.last_at_most(upper, prev.term);
             let rejection = Some(Rejection { hint, hint_term });
@@ -88,9 +89,9 @@ impl<S: Storage> Raft<S> {
         Ok(())
     }
 
-    /// Learns the commit index. A leader never sends one beyond what this log is known to have. If
-    /// it seems to, this log has lost entries: the heartbeat is refused, but it still counts as a
-    /// sign that the leader is alive.
+    /// Handles a heartbeat and adopts its commit index. A leader never sends a commit index beyond
+    /// the match index, so one beyond this log means that entries were lost. Such a heartbeat is
+    /// refused, but still resets the election timer.
     pub(crate) fn on_heartbeat(
         &mut self,
         from: NodeId,
@@ -113,7 +114,8 @@ impl<S: Storage> Raft<S> {
         Ok(())
     }
 
-    /// Builds the messages that were left for the next Ready (see `Config::coalesce_appends`).
+    /// Builds the appends and heartbeats that were deferred until the next Ready (see
+    /// `Config::coalesce_appends`).
     pub(crate) fn send_pending(&mut self) {
         let Role::Leader(leader) = &mut self.role else { return };
         let core = &mut self.core;
@@ -124,7 +126,7 @@ impl<S: Storage> Raft<S> {
             for (to, progress) in &mut leader.members {
                 let mut is_pending = progress.take_pending_append();
                 while is_pending && !progress.is_paused() {
-                    // What is too large for one message takes several.
+                    // Entries that exceed the message size limit are sent in several appends.
                     is_pending = core.build_append(*to, progress)
                         && progress.next_index() <= core.log.last_index();
                 }
@@ -133,7 +135,7 @@ impl<S: Storage> Raft<S> {
     }
 }
 
-/// Whether a leader of this term can have sent these entries.
+/// Checks that a leader of the current term can have sent this append.
 fn check_append<S: Storage>(core: &Core<S>, append: &Append) -> Result<(), Refusal> {
     let prev = append.prev;
     check_limit(prev.index)?;
@@ -150,14 +152,14 @@ fn check_append<S: Storage>(core: &Core<S>, append: &Append) -> Result<(), Refus
         previous = at;
     }
     check_limit(previous.index)?;
-    // The last term is the highest.
+    // Terms do not decrease, so checking the last entry is enough.
     if previous.term > core.term() {
         return Err(Refusal::TermAboveMessage { at: previous, message: core.term() });
     }
     let commit = core.log.committed();
     if prev.index < commit {
-        // A leader's log has everything that is committed (Leader Completeness, section 5.4). What
-        // is compacted here cannot be compared any more.
+        // A leader's log has all committed entries (Leader Completeness, section 5.4). Entries that
+        // this node has compacted cannot be compared.
         let conflicts = |at: &Position| core.log.term(at.index).is_some_and(|term| term != at.term);
         let claimed = std::iter::once(prev).chain(append.entries.iter().map(Entry::position));
         if let Some(at) = claimed.take_while(|at| at.index <= commit).find(conflicts) {
@@ -168,7 +170,8 @@ fn check_append<S: Storage>(core: &Core<S>, append: &Append) -> Result<(), Refus
 }
 
 impl Leader {
-    /// Sends an append to every other member, to one that lacks nothing only `if_empty`.
+    /// Sends an append to every other member. A member that is up to date gets one only if
+    /// `if_empty` is set.
     pub(crate) fn broadcast_append<S: Storage>(&mut self, core: &mut Core<S>, if_empty: bool) {
         let own = core.id();
         for (to, progress) in self.members.iter_mut().filter(|(id, _)| *id != own) {
@@ -185,20 +188,21 @@ impl Leader {
         }
     }
 
-    /// Sends heartbeats now. The position of the read queue goes with them.
+    /// Sends heartbeats now, with the position of the read queue as their context.
     fn broadcast_heartbeat<S: Storage>(&mut self, core: &mut Core<S>) {
         let context = self.reads.heartbeat_context();
         let (own, committed) = (core.id(), core.log.committed());
         for (to, progress) in self.members.iter_mut().filter(|(id, _)| *id != own) {
-            // Never a commit index beyond what is known to match: the member could have
-            // something else there.
+            // Cap the commit index at the match index: beyond it the member may have different
+            // entries.
             let commit = progress.match_index().min(committed);
             core.send(*to, Body::Heartbeat(Heartbeat { commit, context: context.clone() }));
             progress.on_sent_commit(commit);
         }
     }
 
-    /// Learns how far a member's log matches, or where it could match instead.
+    /// Handles an append response: raises the member's match index, or probes again after a
+    /// rejection.
     pub(crate) fn on_append_response<S: Storage>(
         &mut self,
         core: &mut Core<S>,
@@ -212,7 +216,8 @@ impl Leader {
         }
         let Some(progress) = self.progress_mut(from) else { return Ok(()) };
         if rejection.is_some() || matches!(progress.state(), State::Snapshot { .. }) {
-            // What follows depends on how far the log reaches back. Only this read can fail.
+            // The code below needs the current first index. This read is the only step that can
+            // fail.
             core.log.refresh_first()?;
         }
         progress.mark_active();
@@ -221,8 +226,8 @@ impl Leader {
             return Ok(());
         }
         progress.on_accepted(index);
-        // An answer that tells nothing new can still end a probe, for example after the member was
-        // reported unreachable.
+        // A response that does not raise the match index can still end a probe, for example after
+        // the member was reported unreachable.
         let ends_probe =
             matches!(progress.state(), State::Probe) && progress.match_index() == index;
         if !progress.on_acknowledged(index) && !ends_probe {
@@ -231,7 +236,8 @@ impl Leader {
         match progress.state() {
             State::Replicate(_) => progress.free_inflights_up_to(index),
             State::Probe => progress.become_replicate(),
-            // Whatever snapshot it applied: the log reaches it again.
+            // The member's next entry is in the log again, so replication can resume, whichever
+            // snapshot it applied.
             State::Snapshot { .. } if core.log.term(progress.match_index()).is_some() => {
                 progress.become_probe();
                 progress.become_replicate();
@@ -254,8 +260,8 @@ impl Leader {
         Ok(())
     }
 
-    /// This leader's own log is durable up to `index`, all of it appended or taken over by this
-    /// term: that counts like any other member's acknowledgement.
+    /// Records that the leader's own log is durable up to `index`. This counts like an
+    /// acknowledgement from any other member.
     pub(crate) fn on_own_written<S: Storage>(&mut self, core: &mut Core<S>, index: Index) {
         if let Some(progress) = self.progress_mut(core.id())
             && progress.on_acknowledged(index)
@@ -265,8 +271,9 @@ impl Leader {
         }
     }
 
-    /// Probes where the logs may meet. With the member's term at its hint whole terms can be
-    /// skipped: where this log's term is higher, the logs cannot match (paper, section 5.3, end).
+    /// Handles a rejected append by probing at an earlier index. The hint's term lets the leader
+    /// skip whole terms: the logs cannot match where the leader's term is higher (paper, end of
+    /// section 5.3).
     fn on_append_rejected<S: Storage>(
         &mut self,
         core: &mut Core<S>,
@@ -278,7 +285,7 @@ impl Leader {
         let probe = if hint_term.0 > 0 { core.log.last_at_most(hint, hint_term).0 } else { hint };
         let Some(progress) = self.progress_mut(from) else { return };
         if progress.has_lost_log(rejected) {
-            // It would reject the next probe too, and the exchange would never end.
+            // The member would reject every further probe, so stop to avoid an endless loop.
             return;
         }
         if progress.on_rejected(rejected, probe) {
@@ -292,9 +299,9 @@ impl Leader {
         }
     }
 
-    /// Commits what a quorum has, if it is of this leader's own term: an earlier term's entries
-    /// are committed by what follows them (paper, section 5.4.2 and figure 8). Returns whether
-    /// the commit index moved.
+    /// Commits the highest index that a quorum has, if that entry is from the leader's own term.
+    /// Entries of earlier terms are committed only indirectly (paper, section 5.4.2 and figure 8).
+    /// Returns whether the commit index moved.
     pub(crate) fn maybe_commit<S: Storage>(&mut self, core: &mut Core<S>) -> bool {
         let index = self.quorum_index(core, |_, progress| progress.match_index());
         if index <= core.log.committed() || !core.log.matches(Position { term: core.term(), index })
@@ -306,7 +313,8 @@ impl Leader {
         true
     }
 
-    /// A member is alive; it may have missed something.
+    /// Handles a heartbeat response: marks the member active, confirms reads, and sends an append
+    /// if the member is behind.
     pub(crate) fn on_heartbeat_response<S: Storage>(
         &mut self,
         core: &mut Core<S>,
@@ -319,8 +327,8 @@ impl Leader {
         let Some(progress) = self.progress_mut(from) else { return Ok(()) };
         progress.mark_active();
         progress.echo.raise_to(echo);
-        // One probe for each heartbeat, and out of a full window an empty append: what filled it
-        // may be lost.
+        // Allow one probe per heartbeat, or one empty append if the window is full, because the
+        // appends in flight may be lost.
         progress.unpause();
         if progress.match_index() < core.log.last_index()
             || matches!(progress.state(), State::Probe)
@@ -333,7 +341,8 @@ impl Leader {
         Ok(())
     }
 
-    /// The application could not reach a member: what was in flight is probably lost.
+    /// Handles a report that a member is unreachable. The appends in flight are probably lost, so
+    /// the member is probed.
     pub(crate) fn on_unreachable(&mut self, member: NodeId) {
         if let Some(progress) = self.progress_mut(member)
             && matches!(progress.state(), State::Replicate(_))
@@ -349,11 +358,11 @@ impl<S: Storage> Core<S> {
         self.send(leader, Body::AppendResponse(AppendResponse { index, rejection: None }));
     }
 
-    /// Sends an append to a member, unless its flow is paused. If it lacks nothing, or its window
-    /// is full, the append has no entries, and is sent only `if_empty`. With `coalesce_appends` the
-    /// append is built when the next Ready is taken.
+    /// Sends an append to a member, unless replication to it is paused. If the member is up to date
+    /// or its window is full, the append would be empty and is sent only if `if_empty` is set. With
+    /// `coalesce_appends` the append is deferred until the next Ready is taken.
     ///
-    /// Returns whether it was sent now.
+    /// Returns whether an append was sent immediately.
     pub(crate) fn send_append(
         &mut self,
         to: NodeId,
@@ -373,12 +382,12 @@ impl<S: Storage> Core<S> {
         self.build_append(to, progress)
     }
 
-    /// Builds an append with the entries that the member lacks, or, where the log does not reach
-    /// back far enough, sends it a snapshot. Returns whether something was sent. A read that fails
-    /// is counted and tried again at the next occasion: other members are not to suffer from it.
+    /// Sends an append with the entries that the member lacks, or a snapshot if they are compacted.
+    /// Returns whether a message was sent. A failed storage read is counted and retried later, so
+    /// that it does not affect other members.
     fn build_append(&mut self, to: NodeId, progress: &mut Progress) -> bool {
         let max_bytes = self.settings.max_message_bytes;
-        // Into a full window goes only a probe: what filled the window may be lost.
+        // If the window is full, send only an empty probe, in case the appends in flight are lost.
         let max_bytes = (!progress.is_window_full(&self.settings.inflight)).then_some(max_bytes);
         let (prev, entries) = match self.log.read_from(progress.next_index(), max_bytes) {
             Ok(read) => read,
@@ -393,8 +402,8 @@ impl<S: Storage> Core<S> {
         true
     }
 
-    /// Counts and reports a message that is not sent because reading for it failed, unless it can
-    /// be read later. Returns that nothing was sent.
+    /// Counts and reports a message that is skipped after a storage error, unless the error is
+    /// temporary. Always returns false, for "not sent".
     #[cold]
     pub(crate) fn skip_send(&mut self, to: NodeId, error: StorageError) -> bool {
         use StorageError::{SnapshotTemporarilyUnavailable, TemporarilyUnavailable};

@@ -1,5 +1,5 @@
-//! Snapshots: sent to members that are behind the leader's log, restored by them, and what the
-//! application reports about their way (paper, section 7).
+//! Snapshots: sending one to a member that needs compacted entries, restoring it, and handling the
+//! application's delivery reports (paper, section 7).
 
 use std::sync::Arc;
 
@@ -17,22 +17,22 @@ use crate::role::{Leader, Raft};
 use crate::state::Snapshot;
 use crate::step::check_limit;
 
-/// What became of a snapshot that the application was to deliver.
+/// The outcome of sending a snapshot, as the application reports it.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 #[repr(i32)]
 pub enum SnapshotStatus {
-    /// It was delivered.
+    /// The snapshot was delivered.
     Finished = 0,
-    /// It was not; the member is probed again.
+    /// The snapshot was not delivered. The member is probed again.
     Failed = 1,
 }
 
 impl<S: Storage> Core<S> {
-    /// Sends the latest snapshot, unless the member seems to be gone, there is none right now, or
-    /// the member would ignore it once more. Returns whether it was sent.
+    /// Sends the latest snapshot, unless the member is inactive, no snapshot is available, or the
+    /// member would ignore it again. Returns whether it was sent.
     #[cold]
     pub(crate) fn send_snapshot(&mut self, to: NodeId, progress: &mut Progress) -> bool {
-        // A snapshot is large: none for a member that does not answer.
+        // Snapshots are large, so do not send one to a member that does not respond.
         if !progress.is_recent_active() {
             return false;
         }
@@ -43,12 +43,12 @@ impl<S: Storage> Core<S> {
         let is_usable = is_usable(&snapshot, to, progress);
         if !is_usable {
             self.emit(|| Event::SnapshotMissing { to });
-            // The application may replace the contents on the way, as etcd does, so the snapshot is
-            // sent until the member has ignored it. To go on would exchange snapshots and answers
-            // without end.
+            // The application may replace the snapshot's contents before sending, as etcd does, so
+            // an unusable snapshot is sent until the member has ignored it. Sending it after that
+            // would loop forever.
             if progress.has_ignored_snapshot() {
-                // Look at the snapshot again after a heartbeat, not for each proposal or retry: a
-                // storage may have to read it from the disk each time.
+                // Check the snapshot again after the next heartbeat, not for each proposal or
+                // retry, because the storage may read it from disk each time.
                 progress.pause();
             }
             if snapshot.is_empty() || progress.has_ignored_snapshot() {
@@ -68,17 +68,17 @@ impl<S: Storage> Core<S> {
     }
 }
 
-/// Whether a member gets further by this snapshot as it is stored: it is newer than the member's
-/// log, and names the member.
+/// Whether the stored snapshot helps the member: it is newer than the member's log and includes the
+/// member.
 fn is_usable(snapshot: &Snapshot, to: NodeId, progress: &Progress) -> bool {
-    // One that names nobody says nothing about who was a member.
+    // An empty membership does not show whether the member is included.
     let leaves_out = Membership::from_conf_state(&snapshot.conf_state)
         .is_ok_and(|membership| !membership.is_empty() && !membership.contains(to));
     snapshot.index() > progress.match_index() && !leaves_out
 }
 
 impl Leader {
-    /// Goes on with a member whose snapshot has arrived, or not.
+    /// Handles the application's report that a snapshot was delivered or has failed.
     pub(crate) fn on_snapshot_status(&mut self, member: NodeId, status: SnapshotStatus) {
         let Some(progress) = self.progress_mut(member) else { return };
         if status == SnapshotStatus::Failed {
@@ -91,13 +91,13 @@ impl Leader {
             SnapshotStatus::Finished => progress.become_probe(),
             SnapshotStatus::Failed => progress.abort_snapshot(),
         }
-        // Delivered: wait for the member's own answer. Failed: wait a heartbeat before trying
-        // again.
+        // After a delivery, wait for the member's response. After a failure, wait for a heartbeat
+        // before retrying.
         progress.pause();
     }
 
-    /// Called once in an election timeout. A snapshot that nobody reported for long may be lost, or
-    /// only its acknowledgement is: the member is probed, as if it had been delivered.
+    /// Times out pending snapshots; called once per election timeout. The snapshot or only its
+    /// acknowledgement may be lost, so the member is probed as if the snapshot had been delivered.
     pub(crate) fn check_snapshots(&mut self, settings: &Settings) {
         let (elapsed, timeout) = (settings.election_timeout_ticks, settings.snapshot_timeout_ticks);
         for (_, progress) in &mut self.members {
@@ -114,7 +114,8 @@ impl Leader {
 }
 
 impl<S: Storage> Raft<S> {
-    /// Takes a snapshot in the place of the log if it is newer than what is committed here.
+    /// Handles a snapshot from the leader. It replaces the log if it is newer than this node's
+    /// commit index.
     #[cold]
     pub(crate) fn on_snapshot(
         &mut self,
@@ -124,8 +125,8 @@ impl<S: Storage> Raft<S> {
         let membership = check_snapshot(self.core.term(), &snapshot)?;
         self.follow(from);
         self.restore(snapshot, membership);
-        // Restored or not, what is committed is all that is known to match: a tail beyond it may
-        // come from another leader. A restored log ends at its commit index.
+        // Acknowledge only the commit index, whether or not the snapshot was restored: later
+        // entries may come from another leader. A restored log ends at its commit index.
         let index = self.core.log.committed();
         self.core.send(from, Body::AppendResponse(AppendResponse { index, rejection: None }));
         Ok(())
@@ -136,14 +137,14 @@ impl<S: Storage> Raft<S> {
         if snapshot.index() <= core.log.committed() {
             return;
         }
-        // A snapshot of a group that this node is no member of would leave it without a log that
-        // anybody continues.
+        // Ignore a snapshot whose membership excludes this node, because no leader of that
+        // membership would replicate to it.
         if !membership.contains(core.id()) {
             core.emit(|| Event::SnapshotWithoutThisNode(snapshot.position));
             return;
         }
         if core.log.matches(snapshot.position) {
-            // The log has all of it: only the commit index is news.
+            // The log already has the snapshot's entries, so only the commit index changes.
             core.commit_to(snapshot.index());
             return;
         }
@@ -160,7 +161,7 @@ impl<S: Storage> Raft<S> {
     }
 }
 
-/// Whether a leader of this term can have sent this snapshot. Returns the membership in it.
+/// Checks that a leader of this term can have sent this snapshot, and returns its membership.
 fn check_snapshot(term: Term, snapshot: &Snapshot) -> Result<Membership, Refusal> {
     if snapshot.is_empty() {
         return Err(Refusal::EmptySnapshot);

@@ -1,42 +1,43 @@
-//! Plain values of the public API: what a node persists, shows and restores.
+//! The value types of the public API: hard and soft state, memberships, snapshots and read states.
 
 use bytes::Bytes;
 
 use crate::context::Context;
 use crate::ids::{Index, NodeId, Position, Term};
 
-/// What a node must have on disk before it sends a message that depends on it (paper, figure 2,
-/// "persistent state on all servers").
+/// The state that a node must persist before it sends a message that depends on it (paper, figure
+/// 2, "persistent state on all servers").
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]
 pub struct HardState {
     /// The latest term this node has seen.
     pub term: Term,
-    /// Whom this node voted for in that term.
+    /// The candidate that this node voted for in that term.
     pub vote: Option<NodeId>,
-    /// The highest index known to be committed. May be behind after a crash: it is learned again.
+    /// The highest index known to be committed. It may be stale after a crash, and is then
+    /// relearned from the leader.
     pub commit: Index,
 }
 
 impl HardState {
-    /// Whether nothing was ever stored.
+    /// Whether this is the initial hard state, with no term, vote or commit index.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
     }
 }
 
-/// What a node is at the moment.
+/// The current role of a node.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]
 #[repr(i32)]
 pub enum RoleKind {
-    /// Answers others (paper, section 5.1).
+    /// Responds to leaders and candidates (paper, section 5.1).
     #[default]
     Follower = 0,
     /// Asks for votes (section 5.2).
     Candidate = 1,
     /// Replicates its log (section 5.3).
     Leader = 2,
-    /// Asks whether an election could be won before it disturbs anyone (thesis, section 9.6).
+    /// Checks whether it could win an election before it raises its term (thesis, section 9.6).
     PreCandidate = 3,
 }
 
@@ -45,34 +46,33 @@ pub enum RoleKind {
 pub struct SoftState {
     /// The leader of the current term, as far as this node knows.
     pub leader: Option<NodeId>,
-    /// What this node is.
+    /// This node's role.
     pub role: RoleKind,
 }
 
-/// The members of a group in plain form, as it is stored and sent. Nothing about it is believed
-/// until a node has checked it.
+/// The members of a group as they are stored and sent. A node validates this value before using it.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct ConfState {
-    /// The voters; of a joint configuration, the incoming ones.
+    /// The voters. In a joint configuration, the incoming voters.
     pub voters: Vec<u64>,
     /// Members that receive the log and do not count in any quorum.
     pub learners: Vec<u64>,
-    /// Of a joint configuration, the outgoing voters; empty otherwise (paper, section 6).
+    /// The outgoing voters of a joint configuration; empty otherwise (paper, section 6).
     pub voters_outgoing: Vec<u64>,
     /// Outgoing voters that become learners when the joint configuration is left.
     pub learners_next: Vec<u64>,
-    /// Whether the leader leaves the joint configuration by itself once that is safe.
+    /// Whether the leader leaves the joint configuration automatically once that is safe.
     pub auto_leave: bool,
 }
 
 impl ConfState {
-    /// A configuration with these voters and nobody else.
+    /// A configuration with these voters and no learners.
     #[must_use]
     pub fn with_voters(voters: impl IntoIterator<Item = u64>) -> Self {
         Self { voters: voters.into_iter().collect(), ..Self::default() }
     }
 
-    /// Whether both name the same members, whatever their order.
+    /// Whether both states have the same members, in any order.
     #[must_use]
     pub fn is_equivalent(&self, other: &Self) -> bool {
         let sorted = |ids: &[u64]| {
@@ -88,15 +88,15 @@ impl ConfState {
     }
 }
 
-/// The state of an application after a position of the log, in place of the log up to there
-/// (paper, section 7).
+/// The application's state at a log position. It replaces the log up to that position (paper,
+/// section 7).
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Snapshot {
     /// The position of the last entry that the snapshot contains.
     pub position: Position,
     /// The membership after that entry.
     pub conf_state: ConfState,
-    /// The application's state: whatever its own code can restore.
+    /// The application's state, in a format of its choice.
     pub data: Bytes,
 }
 
@@ -113,18 +113,18 @@ impl Snapshot {
         self.position.term
     }
 
-    /// Whether the snapshot contains nothing: such a snapshot stands for "none".
+    /// Whether this is the empty snapshot, which means "no snapshot".
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.position.index == Index::ZERO
     }
 }
 
-/// The answer to a [`read_index`](crate::Node::read_index): once everything up to `index` is
-/// applied, the read may be served and is linearizable (thesis, section 6.4).
+/// The result of a [`read_index`](crate::Node::read_index) request. Once the log is applied up to
+/// `index`, the read may be served and is linearizable (thesis, section 6.4).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ReadState {
-    /// Apply up to here before you answer.
+    /// The index that must be applied before the read is served.
     pub index: Index,
     /// The context that was given with the request.
     pub context: Context,
@@ -135,6 +135,7 @@ pub struct ReadState {
 pub struct Peer {
     /// The member.
     pub id: NodeId,
-    /// Kept in the context of the entry that adds the member, for example its address.
+    /// Application data, such as the member's address. It is stored in the entry that adds the
+    /// member.
     pub context: Bytes,
 }

@@ -1,4 +1,4 @@
-//! A look at a node from outside. Nothing here changes anything.
+//! Read-only views of a node's state, for monitoring.
 
 use crate::ids::{Index, NodeId};
 use crate::log::Storage;
@@ -11,23 +11,23 @@ use crate::state::{HardState, SoftState};
 #[derive(Clone, PartialEq, Debug)]
 #[non_exhaustive]
 pub struct Status {
-    /// The node.
+    /// The node's id.
     pub id: NodeId,
-    /// Its term, vote and commit index, persisted or not.
+    /// The node's term, vote and commit index, which may not be persisted yet.
     pub hard_state: HardState,
-    /// Its role, and the leader it knows.
+    /// The node's role and its known leader.
     pub soft_state: SoftState,
-    /// The index up to which the application has acknowledged to have applied.
+    /// The highest index that the application has acknowledged as applied.
     pub applied: Index,
-    /// The first index of its log; zero if the storage cannot be read.
+    /// The first index of the log; zero if the storage cannot be read.
     pub first_index: Index,
-    /// The last index of its log.
+    /// The last index of the log.
     pub last_index: Index,
-    /// The members of the group, as far as this node has applied.
+    /// The members of the group, as of the last membership change that this node applied.
     pub membership: Membership,
-    /// On a leader that hands over: to whom.
+    /// On a leader: the target of the leadership transfer in progress, if any.
     pub transferring_to: Option<NodeId>,
-    /// On a leader: what it knows of each member, itself included, sorted by id.
+    /// On a leader: the progress of each member, including itself, sorted by id.
     pub progress: Vec<PeerStatus>,
     /// On a leader: reads that wait for confirmation.
     pub pending_reads: usize,
@@ -35,23 +35,23 @@ pub struct Status {
     pub uncommitted_bytes: u64,
 }
 
-/// What a node knows of itself: [`Status`] without the members, which costs no allocation.
+/// [`Status`] without the members, so that it needs no allocation.
 #[derive(Clone, Copy, PartialEq, Debug)]
 #[non_exhaustive]
 pub struct BasicStatus {
-    /// The node.
+    /// The node's id.
     pub id: NodeId,
-    /// Its term, vote and commit index, persisted or not.
+    /// The node's term, vote and commit index, which may not be persisted yet.
     pub hard_state: HardState,
-    /// Its role, and the leader it knows.
+    /// The node's role and its known leader.
     pub soft_state: SoftState,
-    /// The index up to which the application has acknowledged to have applied.
+    /// The highest index that the application has acknowledged as applied.
     pub applied: Index,
-    /// The first index of its log; zero if the storage cannot be read.
+    /// The first index of the log; zero if the storage cannot be read.
     pub first_index: Index,
-    /// The last index of its log.
+    /// The last index of the log.
     pub last_index: Index,
-    /// On a leader that hands over: to whom.
+    /// On a leader: the target of the leadership transfer in progress, if any.
     pub transferring_to: Option<NodeId>,
     /// On a leader: reads that wait for confirmation.
     pub pending_reads: usize,
@@ -59,7 +59,7 @@ pub struct BasicStatus {
     pub uncommitted_bytes: u64,
 }
 
-/// What a leader knows of one member.
+/// A leader's view of one member.
 #[derive(Clone, PartialEq, Debug)]
 #[non_exhaustive]
 pub struct PeerStatus {
@@ -67,19 +67,20 @@ pub struct PeerStatus {
     pub id: NodeId,
     /// Whether it is a learner.
     pub is_learner: bool,
-    /// How far its log is known to match, and how it is being served.
+    /// The member's match index and replication state.
     pub progress: Progress,
     limits: Limits,
 }
 
 impl PeerStatus {
-    /// The text form that the scenarios use.
+    /// Formats the member's progress for scenarios.
     #[must_use]
     pub fn describe(&self) -> String {
         self.progress.describe(self.is_learner, &self.limits).to_string()
     }
 
-    /// Whether its window is full, so that nothing more is sent until it answers.
+    /// Whether the member's in-flight window is full, so that no more entries are sent until it
+    /// responds.
     #[must_use]
     pub fn is_window_full(&self) -> bool {
         self.progress.is_window_full(&self.limits)

@@ -1,11 +1,11 @@
-//! A message's way in (paper, figure 2, "Rules for Servers").
+//! The handling of a received message (paper, figure 2, "Rules for Servers").
 //!
-//! 1. The envelope is checked: the addresses, and whether there must be a term.
-//! 2. The term is compared with this node's. A higher term ends whatever role this node has, and a
-//!    message of a lower term is ignored, whatever it says.
-//! 3. The handler of its kind checks what the message says, and acts on it.
+//! 1. The envelope is checked: sender, receiver, and whether the message must have a term.
+//! 2. The term is compared with this node's. A higher term makes this node a follower, and a
+//!    message with a lower term is ignored.
+//! 3. The handler for the message's kind validates the content and acts on it.
 //!
-//! A message that is refused has changed nothing, except by a higher term.
+//! A refused message changes nothing, except that a higher term is still adopted.
 
 use crate::error::{Error, Refusal};
 use crate::ids::{Index, LIMIT, NodeId, Term};
@@ -14,7 +14,7 @@ use crate::message::{AppendResponse, Body, Message};
 use crate::role::{Raft, Role};
 
 impl<S: Storage> Raft<S> {
-    /// Takes a message from a peer.
+    /// Handles a message from a peer.
     pub(crate) fn step(&mut self, message: Message) -> Result<(), Error> {
         let (from, kind) = (message.from, message.body.kind());
         self.core.metrics.count_received(kind);
@@ -23,14 +23,14 @@ impl<S: Storage> Raft<S> {
         result.map_err(|error| self.core.count_failed(from, kind, error))
     }
 
-    /// Takes a message that this node sent to itself.
+    /// Handles a message that this node sent to itself.
     #[cold]
     pub(crate) fn step_own(&mut self, message: Message) -> Result<(), Error> {
         debug_assert!(message.from == self.core.id() && message.to == self.core.id());
         self.handle(message)
     }
 
-    /// Checks what does not depend on this node's term.
+    /// Runs the checks that do not depend on this node's term.
     fn check_envelope(&self, message: &Message) -> Result<(), Refusal> {
         let Message { to, from, term, ref body } = *message;
         let own = self.core.id();
@@ -38,8 +38,8 @@ impl<S: Storage> Raft<S> {
             return Err(Refusal::Misaddressed { to });
         }
         let has_no_term = matches!(body, Body::Propose(_) | Body::ReadIndex { .. });
-        // A proposal or read that was forwarded may come back; the sender of a transfer request is
-        // the member that is to lead.
+        // Three kinds may have this node as sender: a forwarded proposal or read that comes back,
+        // and a transfer request, whose sender field is the target.
         if from == own && !has_no_term && !matches!(body, Body::TransferLeader) {
             return Err(Refusal::FromSelf(body.kind()));
         }
@@ -47,7 +47,7 @@ impl<S: Storage> Raft<S> {
             return Err(Refusal::NotAMember(from));
         }
         if term == Term::ZERO {
-            // A node that never saw a term rejects a pre-vote in the only term it has.
+            // A node that is still in term 0 rejects a pre-vote with term 0.
             let rejects = matches!(body, Body::PreVoteResponse(response) if response.rejected);
             if !has_no_term && !rejects {
                 return Err(Refusal::MissingTerm(body.kind()));
@@ -61,14 +61,14 @@ impl<S: Storage> Raft<S> {
         Ok(())
     }
 
-    /// Applies the rule for terms, and lets the role act on the message.
+    /// Applies the term rule, then dispatches the message to its handler.
     fn handle(&mut self, message: Message) -> Result<(), Error> {
         if message.term != self.core.term() && self.is_ignored_by_term(&message) {
             return Ok(());
         }
         let Message { from, term, body, .. } = message;
         match body {
-            // Nobody else leads this term.
+            // A term has only one leader, so the leader ignores these messages.
             Body::Append(_) | Body::Heartbeat(_) | Body::Snapshot(_) if self.role.is_leader() => {}
             Body::Append(append) => self.on_append(from, append)?,
             Body::Heartbeat(heartbeat) => self.on_heartbeat(from, heartbeat)?,
@@ -90,7 +90,7 @@ impl<S: Storage> Raft<S> {
             Body::Propose(entries) => {
                 self.on_proposal(from, entries)?;
             }
-            // Whoever asked asks again.
+            // Without a leader the request is dropped, and the sender has to retry.
             Body::ReadIndex { .. } | Body::TransferLeader if self.core.leader().is_none() => {}
             Body::ReadIndex { context } => self.on_read_index(from, context)?,
             Body::TransferLeader => self.on_transfer(from)?,
@@ -104,13 +104,13 @@ impl<S: Storage> Raft<S> {
         Ok(())
     }
 
-    /// The rule for a message of another term (paper, section 5.1), with what pre-vote and leases
-    /// add to it. Returns whether the message is ignored.
+    /// Applies the rule for a message with a different term (paper, section 5.1), with the
+    /// exceptions for pre-vote and leases. Returns whether the message is ignored.
     #[cold]
     fn is_ignored_by_term(&mut self, message: &Message) -> bool {
         let Message { from, term, ref body, .. } = *message;
         if term == Term::ZERO {
-            // It belongs to no term.
+            // A message without a term, such as a proposal, is valid in any term.
             return false;
         }
         if term < self.core.term() {
@@ -123,15 +123,16 @@ impl<S: Storage> Raft<S> {
             {
                 return true;
             }
-            // Neither a pre-vote request nor its grant means that the term has begun.
+            // A pre-vote request or grant carries a future term, so it does not raise this node's
+            // term.
             Body::PreVote(_) => {}
             Body::PreVoteResponse(response) if !response.rejected => {}
             body => {
                 let (elapsed, followed) = (self.core.election_elapsed, self.role.is_follower());
                 self.become_follower(term, body.is_from_leader().then_some(from));
-                // Only a leader's message or a vote that is granted restarts the timeout (paper,
-                // figure 2): otherwise a member that campaigns often and cannot win would keep
-                // the others from campaigning.
+                // Only a leader's message or a granted vote resets the election timer (paper,
+                // figure 2). Otherwise a member that campaigns often but cannot win would keep all
+                // other members from campaigning.
                 if followed && matches!(body, Body::Vote(_)) {
                     self.core.election_elapsed = elapsed;
                 }
@@ -140,8 +141,8 @@ impl<S: Storage> Raft<S> {
         false
     }
 
-    /// Answers a message of an earlier term. Its sender may lead that term, or may be the only
-    /// member that can win an election, and must learn of the present one.
+    /// Responds to a message with a stale term. The sender must learn the current term, because it
+    /// may be a deposed leader, or the only member that can win an election.
     #[cold]
     fn answer_stale(&mut self, from: NodeId, term: Term, body: &Body) {
         let core = &mut self.core;
@@ -155,7 +156,7 @@ impl<S: Storage> Raft<S> {
             }
             Body::Vote(_) if answers => core.answer_vote(from, core.term(), true, false),
             Body::PreVote(_) => core.answer_vote(from, core.term(), true, true),
-            // The vote does not count any more, but what is committed stays so.
+            // The vote is stale, but the commit index in it is still valid.
             Body::VoteResponse(response) | Body::PreVoteResponse(response) => {
                 self.learn_commit(term, response.committed);
             }
@@ -163,7 +164,7 @@ impl<S: Storage> Raft<S> {
         }
     }
 
-    /// Follows the sender of a message that only a leader of this term sends.
+    /// Accepts the sender as the leader of the current term, and resets the election timer.
     pub(crate) fn follow(&mut self, leader: NodeId) {
         if !matches!(self.role, Role::Follower) {
             self.become_follower(self.core.term(), Some(leader));
@@ -177,7 +178,7 @@ impl<S: Storage> Raft<S> {
     }
 }
 
-/// Refuses indexes so high that calculating with them could overflow.
+/// Refuses indexes so high that arithmetic on them could overflow.
 pub(crate) fn check_limit(index: Index) -> Result<(), Refusal> {
     if index.0 > LIMIT { Err(Refusal::IndexLimit(index)) } else { Ok(()) }
 }

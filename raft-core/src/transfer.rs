@@ -1,4 +1,4 @@
-//! Handing leadership over to a member whose log is complete (thesis, section 3.10).
+//! Leadership transfer to a member that has the leader's whole log (thesis, section 3.10).
 
 use crate::core::Core;
 use crate::error::DropReason;
@@ -9,14 +9,14 @@ use crate::message::Body;
 use crate::role::{Leader, Raft, Role};
 
 impl<S: Storage> Raft<S> {
-    /// The application, or `to` itself, wants `to` to lead.
+    /// Handles a request to transfer leadership to `to`, from the application or from a peer.
     pub(crate) fn on_transfer(&mut self, to: NodeId) -> Result<(), DropReason> {
         match &mut self.role {
             Role::Leader(leader) => {
                 let was_transferring = leader.transferee.is_some();
                 leader.transfer_to(&mut self.core, to);
                 if was_transferring && leader.transferee.is_none() {
-                    // While handing over it could not.
+                    // Leaving the joint configuration was blocked during the transfer.
                     self.leave_joint_if_due();
                 }
             }
@@ -27,10 +27,10 @@ impl<S: Storage> Raft<S> {
         Ok(())
     }
 
-    /// Called once in an election timeout. With asynchronous storage writes a leader's heartbeats
-    /// continue while its disk hangs, although it can neither apply nor answer anything. If no
-    /// write was finished since the last call, it hands over to the voter that has most of the log.
-    /// If that has failed, it steps down.
+    /// Detects a hung disk; called once per election timeout. With asynchronous storage writes, a
+    /// leader whose disk hangs keeps sending heartbeats but can neither apply entries nor serve
+    /// clients. If no write has completed since the last call, it transfers leadership to the voter
+    /// with the highest match index. If that transfer has failed, it steps down.
     pub(crate) fn check_storage(&mut self, transfer_failed: bool) {
         let (Role::Leader(leader), core) = (&mut self.role, &mut self.core) else { return };
         if !core.settings.async_storage_writes {
@@ -58,8 +58,8 @@ impl<S: Storage> Raft<S> {
 }
 
 impl Leader {
-    /// Begins to hand over: at once if the target has the whole log, otherwise as soon as it has.
-    /// Until then nothing is proposed; after an election timeout it is given up.
+    /// Starts a leadership transfer. The target is told to campaign as soon as it has the whole
+    /// log. Proposals are dropped during the transfer, which is aborted after an election timeout.
     #[cold]
     pub(crate) fn transfer_to<S: Storage>(&mut self, core: &mut Core<S>, to: NodeId) {
         if !core.membership.is_voter(to) || self.transferee == Some(to) {
@@ -86,19 +86,19 @@ impl Leader {
         }
     }
 
-    /// From here on the target may win an election against everybody's lease, at once or, if the
-    /// order is delayed, at any time in this term.
+    /// Sends `TimeoutNow` and ends the lease: the target can now win an election despite the lease,
+    /// at any time in this term if the message is delayed.
     #[cold]
     fn order_to_campaign<S: Storage>(&mut self, core: &mut Core<S>, to: NodeId) {
         self.reads.give_up_lease();
         core.send(to, Body::TimeoutNow);
     }
 
-    /// Gives up handing over. Returns whether there was something to give up.
+    /// Aborts the leadership transfer. Returns whether one was in progress.
     pub(crate) fn abort_transfer<S: Storage>(&mut self, core: &mut Core<S>) -> bool {
         let Some(to) = self.transferee.take() else { return false };
-        // From here on the log may grow past what the target has, so an order that no Ready took
-        // yet stays here. Upstream lets it go.
+        // The log can now grow beyond the target's, so withdraw any `TimeoutNow` that is not in a
+        // Ready yet. etcd's raft would still send it.
         if core.settings.coalesce_appends {
             core.messages.retain(|message| !matches!(message.body, Body::TimeoutNow));
         }

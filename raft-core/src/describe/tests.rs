@@ -1,4 +1,4 @@
-//! Each form printed once as it is documented.
+//! Checks each text format against its documented example.
 
 use bytes::Bytes;
 
@@ -27,7 +27,7 @@ fn check(got: &str, expected: &str) {
 }
 
 #[test]
-fn messages_print_only_what_they_say() {
+fn messages_omit_unset_fields() {
     let mut m = flat(MessageKind::AppendResponse, 1, 0xabc);
     (m.term, m.log_term, m.index, m.reject) = (3, 2, 9, true);
     check(&message(&m), "1->abc MsgAppResp Term:3 Log:2/9 Rejected (Hint: 0)");

@@ -5,13 +5,13 @@ use std::collections::VecDeque;
 use crate::entry::{Entries, Entry, fitting};
 use crate::ids::Index;
 
-/// Consecutive entries, in the lists in which they were appended. To append a list, and to read a
-/// part of one, copies no entry.
+/// Consecutive entries, stored as the batches in which they were appended. Appending a batch, or
+/// reading within one batch, copies no entry.
 #[derive(Clone, Debug)]
 pub(super) struct Batches {
-    /// None is empty.
+    /// All batches but the last. None of them is empty.
     older: VecDeque<Entries>,
-    /// The last list, which most reads are of. Empty only if there is no other.
+    /// The last batch, which serves most reads. Empty only if `older` is empty too.
     newest: Entries,
     /// The index after the last entry.
     end: Index,
@@ -23,7 +23,7 @@ impl Batches {
         Self { older: VecDeque::new(), newest: Entries::new(), end: index }
     }
 
-    /// The index of the first entry; the end if there is none.
+    /// The index of the first entry, or `end` if there are no entries.
     pub(super) fn first(&self) -> Index {
         self.older.front().map_or(self.newest_start(), first_of)
     }
@@ -36,7 +36,7 @@ impl Batches {
         Index(self.end.0.wrapping_sub(self.newest.len() as u64))
     }
 
-    /// Appends the entries that follow on the last one.
+    /// Appends entries, which must directly follow the last entry.
     #[inline(always)]
     pub(super) fn push(&mut self, entries: Entries) {
         debug_assert!(entries.first().is_none_or(|entry| entry.index == self.end), "no gaps");
@@ -52,7 +52,7 @@ impl Batches {
         }
     }
 
-    /// The number of the older list that has this index.
+    /// The offset in `older` of the batch that contains this index.
     fn find(&self, index: Index) -> usize {
         self.older.partition_point(|batch| first_of(batch) <= index).saturating_sub(1)
     }
@@ -67,8 +67,8 @@ impl Batches {
         batch.get(index.0.checked_sub(first_of(batch).0)? as usize)
     }
 
-    /// The entries `[low, high)`, which must be there, as many as have an encoding of at most
-    /// `max_bytes` together, but at least one. They are copied if they are of several lists.
+    /// Returns the entries `[low, high)`, which must exist, limited to an encoded size of
+    /// `max_bytes` but at least one entry. Entries that span several batches are copied.
     #[inline(always)]
     pub(super) fn slice(&self, low: Index, high: Index, max_bytes: u64) -> Entries {
         let first = self.newest_start();
@@ -131,7 +131,7 @@ impl Batches {
         }
     }
 
-    /// Drops the oldest lists while there are more than `most`, but nothing after this index.
+    /// Drops the oldest batches until at most `most` remain, but keeps all entries after `index`.
     pub(super) fn limit_batches(&mut self, most: usize, index: Index) {
         while self.older.len() > most
             && let Some(last) = self.older.front().and_then(Entries::last)
@@ -155,7 +155,7 @@ mod tests {
         range.map(|i| Entry { term: Term(1), index: Index(i), ..Entry::default() }).collect()
     }
 
-    /// The entries 5 to 14 in lists of 1, 4 and 5.
+    /// The entries 5 to 14 in batches of 1, 4 and 5 entries.
     fn batches() -> Batches {
         let mut batches = Batches::starting_at(Index(5));
         batches.push(entries(5..6));
@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn every_part_is_found() {
+    fn slice_returns_every_range() {
         let batches = batches();
         let one = entries(5..6).encoded_bytes();
         for low in 5..=15 {
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn both_ends_can_be_dropped_at_every_place() {
+    fn truncate_and_drop_work_at_every_index() {
         for from in 5..=16 {
             let mut batches = batches();
             batches.truncate_from(Index(from));

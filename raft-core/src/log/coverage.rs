@@ -1,8 +1,8 @@
-//! Which entries a stored membership is known to cover.
+//! Tracks the range of log indexes for which a storage's stored membership is valid.
 //!
-//! A snapshot that is made without a membership takes the stored one, and the changes that it lacks
-//! from the log. That is wrong for a vetoed change, but the log does not show a veto: only the node
-//! knows. So a storage trusts a membership only as far as the node confirms it.
+//! A snapshot that is created without an explicit membership gets the stored one, plus any later
+//! changes from the log. That is wrong for a change that the application vetoed, and only the node
+//! knows about vetoes. So a storage trusts a membership only for the range that the node confirms.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::ops::RangeInclusive;
@@ -11,21 +11,23 @@ use crate::ids::Index;
 use crate::membership::Membership;
 use crate::state::{ConfState, HardState};
 
-/// What a storage has learned from its node. Public for the C library, which has a storage too.
+/// The membership information that a storage has received from its node. Public for the C library,
+/// which has its own storage.
 #[doc(hidden)]
 #[derive(Clone, Copy, Default, Debug)]
 pub struct Coverage {
-    /// A digest of the node's membership, and an index from which on the node has it. A copy would
-    /// cost each group two more allocations.
+    /// A hash of the node's membership, and an index from which on the node has had that
+    /// membership. A full copy would cost each group two more allocations.
     node: Option<(u64, Index)>,
-    /// The stored membership is the one after each entry from the first index to the second.
+    /// The inclusive range of indexes at which the stored membership is valid.
     stored: Option<(Index, Index)>,
     /// See [`members_known_from`].
     known_from: Index,
 }
 
-/// The first entry after which a node knows its members, when it gets this membership. Before that
-/// entry the log does not name all members, so a storage must not take them from there either.
+/// Returns the first index at which a node that switches to this membership knows all members.
+/// Before that index the log does not list all members, so a storage must not derive the membership
+/// from the log either.
 #[doc(hidden)]
 #[must_use]
 pub fn members_known_from(
@@ -49,8 +51,8 @@ impl Coverage {
         self.end_before(*cause.start());
     }
 
-    /// The program stores a membership, while the storage has this hard state and last index. If it
-    /// is the node's, it covers what is committed, up to the next change that the node applies.
+    /// Records that the program has stored a membership. If it equals the node's membership, it is
+    /// valid for all committed entries up to the next change that the node applies.
     pub fn on_set(&mut self, conf_state: &ConfState, hard_state: HardState, last: Index) {
         let committed = if hard_state.is_empty() { last } else { hard_state.commit.min(last) };
         let set = Membership::from_conf_state(conf_state).ok().map(|it| digest(&it));
@@ -58,30 +60,31 @@ impl Coverage {
         self.stored = confirmed.map(|(_, since)| (since, committed.max(since)));
     }
 
-    /// The stored membership does not cover this entry, nor a later one.
+    /// Ends the valid range of the stored membership before this index.
     pub(super) fn end_before(&mut self, index: Index) {
         if let Some((_, until)) = &mut self.stored {
             *until = index.prev().min(*until);
         }
     }
 
-    /// Another membership takes the place of the stored one.
+    /// Forgets the valid range, because the stored membership is being replaced.
     pub(super) const fn forget_stored(&mut self) {
         self.stored = None;
     }
 
-    /// Whether the node did not know its members after this entry.
+    /// Whether the node did not know the membership at this index.
     pub(super) fn is_unknown_at(&self, index: Index) -> bool {
         index < self.known_from
     }
 
-    /// The last entry whose change the stored membership may contain, if that is known.
+    /// The index of the last change that the stored membership may contain, if known.
     pub(super) fn last_change(&self) -> Option<Index> {
         self.stored.map(|(since, _)| since)
     }
 
-    /// Up to which entry a snapshot at `index` needs no change from the log. `None` if that is not
-    /// known, or if the stored membership may contain a change after `index`.
+    /// For a snapshot at `index`, returns the index up to which no change must be replayed from the
+    /// log. `None` if that is unknown, or if the stored membership may contain a change after
+    /// `index`.
     #[must_use]
     pub fn for_snapshot(&self, index: Index) -> Option<Index> {
         self.stored.filter(|(since, _)| *since <= index).map(|(_, until)| until.min(index))

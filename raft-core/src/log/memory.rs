@@ -1,4 +1,5 @@
-//! A log in memory: what most applications use, filled from their own log at start.
+//! The in-memory storage. Most applications use it, and fill it from their own durable log at
+//! startup.
 
 use std::ops::RangeInclusive;
 use std::panic::{RefUnwindSafe, UnwindSafe};
@@ -16,9 +17,8 @@ use crate::ready::Ready;
 use crate::state::{ConfState, HardState, Snapshot};
 use crate::wire::prior_membership;
 
-/// A [`Storage`] in memory. It is as durable as the process: an application that wants to survive
-/// its own death also writes what a [`Ready`] says to its own log, and fills one of these from it
-/// when it starts again.
+/// A [`Storage`] in memory. To survive a crash, an application also writes each [`Ready`] to its
+/// own durable log, and refills a `MemoryStorage` from that log when it restarts.
 ///
 /// ```
 /// use raftcore::{ConfState, Config, MemoryStorage, Node};
@@ -38,26 +38,28 @@ use crate::wire::prior_membership;
 pub struct MemoryStorage {
     hard_state: HardState,
     rare: Box<Rare>,
-    /// Where the log was compacted to: the entries follow this position.
+    /// The position of the last compacted entry. The stored entries follow it.
     base: Position,
     entries: Batches,
 }
 
-/// What is seldom used, and boxed so that a storage stays small.
+/// Rarely used fields, boxed to keep `MemoryStorage` small.
 #[derive(Clone, Debug)]
 struct Rare {
-    /// An empty one, with the membership of the beginning, as long as there is none.
+    /// The latest snapshot. Until there is one, an empty snapshot that holds the initial
+    /// membership.
     snapshot: Snapshot,
-    /// The membership to restart with, where it is newer than the snapshot's.
+    /// The membership for a restart, if it is newer than the snapshot's.
     conf_state: Option<Box<ConfState>>,
     coverage: Coverage,
     /// A stored membership that an older snapshot has replaced, and the index of its last change.
     replaced: Option<Box<(Index, ConfState)>>,
-    /// A warning about the members of a snapshot, until it is reported.
+    /// A warning about a snapshot's membership that the node has not collected yet.
     unreported: Option<Box<Event>>,
 }
 
-// Some events hold a storage's error, which is not unwind safe. The warning that is kept has none.
+// `Event` is not unwind safe because some variants hold a storage error. The stored warning never
+// does.
 impl UnwindSafe for MemoryStorage {}
 impl RefUnwindSafe for MemoryStorage {}
 
@@ -68,13 +70,13 @@ impl Default for MemoryStorage {
 }
 
 impl MemoryStorage {
-    /// An empty storage: for a node that is to be bootstrapped, or that joins a group.
+    /// Creates an empty storage, for a node that will be bootstrapped or that joins a group.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// A storage of a group that has these members from the start, without entries that say so.
+    /// Creates a storage with this initial membership and no bootstrap entries.
     #[must_use]
     pub fn with_conf_state(conf_state: ConfState) -> Self {
         Self {
@@ -91,10 +93,10 @@ impl MemoryStorage {
         }
     }
 
-    /// Writes what a Ready wants persisted, in the right order.
+    /// Stores a Ready's snapshot, entries and hard state, in that order.
     ///
     /// # Errors
-    /// As [`apply_snapshot`](Self::apply_snapshot) and [`append`](Self::append).
+    /// The errors of [`apply_snapshot`](Self::apply_snapshot) and [`append`](Self::append).
     #[inline]
     pub fn persist(&mut self, ready: &Ready) -> Result<(), StorageError> {
         self.persist_with(ready, ready.entries.clone())
@@ -114,11 +116,11 @@ impl MemoryStorage {
         Ok(())
     }
 
-    /// The same, and takes the Ready's entries for itself, for a program that has no more use for
+    /// Like `persist`, but moves the entries out of the Ready, for a program that no longer needs
     /// them.
     ///
     /// # Errors
-    /// As [`persist`](Self::persist).
+    /// The errors of [`persist`](Self::persist).
     #[inline]
     pub fn persist_taking(&mut self, ready: &mut Ready) -> Result<(), StorageError> {
         let entries = std::mem::take(&mut ready.entries);
@@ -130,13 +132,14 @@ impl MemoryStorage {
         self.hard_state = hard_state;
     }
 
-    /// Stores the membership that a restarted node begins with, for applications that keep it
-    /// beside their log. The snapshot keeps its own; the next one takes its place, as in etcd's
-    /// raft. If that snapshot is older, a node whose `membership_index` is after the snapshot still
-    /// begins with this membership.
+    /// Stores the membership that a restarted node begins with, for applications that persist it
+    /// separately from their log. The current snapshot keeps its own membership, and the next
+    /// snapshot replaces the stored one, as in etcd's raft. If that snapshot is older, a node whose
+    /// `membership_index` is after the snapshot still begins with this membership.
     ///
-    /// If it is the node's present membership, [`create_snapshot`](Self::create_snapshot) leaves
-    /// out the changes that are committed now and that the node does not apply: they were vetoed.
+    /// If this is the node's current membership, [`create_snapshot`](Self::create_snapshot) treats
+    /// the changes that are committed now and that the node does not apply as vetoed, and leaves
+    /// them out.
     pub fn set_conf_state(&mut self, conf_state: ConfState) {
         self.rare.coverage.on_set(&conf_state, self.hard_state, self.entries.end().prev());
         self.rare.replaced = None;
@@ -147,14 +150,15 @@ impl MemoryStorage {
         }
     }
 
-    /// Appends consecutive entries. What the storage has from their first index on is replaced;
-    /// entries that are compacted already are passed over.
+    /// Appends consecutive entries, replacing any stored entries from their first index on. Entries
+    /// that are already compacted are skipped.
     ///
     /// # Errors
-    /// [`StorageError::Gap`] when they would leave a gap, or have one: nothing is changed then.
+    /// [`StorageError::Gap`] if the entries are not consecutive or would leave a gap in the log.
+    /// The storage is then unchanged.
     pub fn append(&mut self, entries: &Entries) -> Result<(), StorageError> {
         self.check_ends(entries)?;
-        // The entries of a Ready are consecutive, so only this call looks at each one.
+        // A Ready's entries are always consecutive, so `persist` skips this per-entry check.
         let pairs = entries.iter().zip(entries.iter().skip(1));
         let mut pairs = pairs.map(|(before, entry)| (before.index.next(), entry.index));
         if let Some((expected, got)) = pairs.find(|(expected, got)| expected != got) {
@@ -163,7 +167,8 @@ impl MemoryStorage {
         self.append_own(entries.clone())
     }
 
-    /// The first and the last index of these entries, if they fit the log and their number.
+    /// Checks that the entries connect to the log and that their index range matches their count.
+    /// Returns the first and last index.
     #[inline(always)]
     fn check_ends(&self, entries: &Entries) -> Result<Option<(Index, Index)>, StorageError> {
         let Some((first, last)) = entries.first().zip(entries.last()) else { return Ok(None) };
@@ -186,7 +191,7 @@ impl MemoryStorage {
             return Ok(());
         }
         if last <= self.base.index {
-            // None of them is stored, so they replace nothing.
+            // All of the entries are already compacted, so nothing is replaced.
             return Ok(());
         }
         let first_kept = first.max(self.base.index.next());
@@ -196,11 +201,11 @@ impl MemoryStorage {
         Ok(())
     }
 
-    /// Puts a snapshot in the place of the whole log.
+    /// Replaces the whole log with a snapshot.
     ///
     /// # Errors
-    /// [`StorageError::SnapshotOutOfDate`] when a snapshot as new is stored already, or when this
-    /// one contains nothing.
+    /// [`StorageError::SnapshotOutOfDate`] if the snapshot is empty or not newer than the stored
+    /// one.
     pub fn apply_snapshot(&mut self, snapshot: Snapshot) -> Result<(), StorageError> {
         if snapshot.index() <= self.rare.snapshot.index() {
             return Err(StorageError::SnapshotOutOfDate);
@@ -214,17 +219,17 @@ impl MemoryStorage {
         Ok(())
     }
 
-    /// Stores the application's state after the entry at `index` as the snapshot to send to
-    /// members that are behind, and returns it. `conf_state` is the membership after that entry.
-    /// `None` takes the stored one, and from the log the changes after it, of which the node warns
-    /// its observer at the next tick. It also warns if the stored one may contain a change after
-    /// `index`. An application that vetoes a change passes the membership, or calls
+    /// Stores the application's state at `index` as the snapshot for lagging members, and returns
+    /// the snapshot. `conf_state` is the membership at that index. With `None`, the storage uses
+    /// the stored membership and replays later changes from the log; the node then warns its
+    /// observer at the next tick. It also warns if the stored membership may contain a change after
+    /// `index`. An application that vetoes changes must pass the membership, or call
     /// [`set_conf_state`](Self::set_conf_state) after each change. The log keeps its entries: see
     /// [`compact`](Self::compact).
     ///
     /// # Errors
-    /// [`StorageError::SnapshotOutOfDate`] when a snapshot as new is stored already,
-    /// [`StorageError::Unavailable`] when there is no such entry.
+    /// [`StorageError::SnapshotOutOfDate`] if `index` is not after the stored snapshot,
+    /// [`StorageError::Unavailable`] if the log has no such entry.
     pub fn create_snapshot(
         &mut self,
         index: Index,
@@ -267,13 +272,13 @@ impl MemoryStorage {
     fn conf_state_at(&self, stored: &ConfState, index: Index) -> Result<ConfState, StorageError> {
         let covered = self.rare.coverage.for_snapshot(index).unwrap_or_default();
         let from = self.rare.snapshot.index().max(self.base.index).max(covered).next();
-        // If the node could not tell its members from these entries, neither can the storage.
+        // If the node could not derive the membership from these entries, neither can the storage.
         if index < from || (stored.voters.is_empty() && self.rare.coverage.is_unknown_at(index)) {
             return Ok(stored.clone());
         }
         let entries = self.entries(from, index.next(), u64::MAX)?;
         let has_prior = entries.iter().any(|entry| prior_membership::read(entry).is_some());
-        // An impossible membership is refused when a node starts from it.
+        // An invalid membership is kept here. It is rejected when a node starts from it.
         Ok(match Membership::from_conf_state(stored) {
             Ok(members) if has_prior || !members.reflects(&changes_in(entries.iter())) => {
                 entries.iter().fold(members, Membership::after_entry).to_conf_state()
@@ -282,12 +287,12 @@ impl MemoryStorage {
         })
     }
 
-    /// Drops the entries up to and including `index`. Keep some that are applied already, so that
-    /// members that are a little behind need no snapshot; never drop one that is not applied.
+    /// Drops the entries up to and including `index`. Never drop an entry that is not applied. Keep
+    /// some applied entries, so that slightly lagging members need no snapshot.
     ///
     /// # Errors
-    /// [`StorageError::Compacted`] when they are gone already, [`StorageError::Unavailable`] when
-    /// there is no such entry. Nothing is changed then.
+    /// [`StorageError::Compacted`] if the entries are already compacted,
+    /// [`StorageError::Unavailable`] if the log has no such entry. The storage is then unchanged.
     pub fn compact(&mut self, index: Index) -> Result<(), StorageError> {
         if index <= self.base.index {
             return Err(StorageError::Compacted);
@@ -395,7 +400,7 @@ mod tests {
     }
 
     #[test]
-    fn appending_replaces_from_the_first_index_on() {
+    fn append_overwrites_entries_from_its_first_index() {
         let mut storage = filled();
         storage.append(&entries(3, 3..=4)).unwrap();
         assert_eq!(log(&storage), [(1, 1), (1, 2), (3, 3), (3, 4)]);
@@ -405,7 +410,7 @@ mod tests {
     }
 
     #[test]
-    fn a_gap_inside_a_list_is_refused() {
+    fn append_rejects_non_consecutive_entries() {
         let mut storage = filled();
         let list = [5, 6, 8, 8, 9].map(|i| Entry { index: Index(i), ..Entry::default() });
         let gap = storage.append(&list.into_iter().collect());
@@ -425,7 +430,7 @@ mod tests {
         assert_eq!(storage.compact(Index(7)), Err(StorageError::Unavailable));
         storage.compact(Index(6)).unwrap();
         assert_eq!((storage.first_index(), storage.last_index()), (Ok(Index(7)), Ok(Index(6))));
-        // Entries that are compacted already are passed over.
+        // Entries that are already compacted are skipped.
         storage.append(&entries(2, 5..=8)).unwrap();
         assert_eq!(log(&storage), [(2, 7), (2, 8)]);
     }
@@ -443,7 +448,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_snapshot_there_are_the_members_of_the_beginning() {
+    fn empty_snapshot_holds_the_initial_membership() {
         let members = ConfState { voters: vec![1, 2], ..ConfState::default() };
         let storage = MemoryStorage::with_conf_state(members.clone());
         let expected = Snapshot { conf_state: members, ..Snapshot::default() };
@@ -481,7 +486,7 @@ mod tests {
     }
 
     #[test]
-    fn the_size_limit_cuts_across_pieces() {
+    fn size_limit_applies_across_batches() {
         let storage = filled();
         let one = entries(1, 1..=1).encoded_bytes();
         let read = storage.entries(Index(2), Index(7), 3 * one).unwrap();

@@ -1,9 +1,11 @@
-//! The log of one node: the stored part behind [`Storage`], and its end in memory.
+//! The log of one node: the persisted entries in [`Storage`], and the most recent entries in
+//! memory.
 //!
-//! `applied <= applying <= committed <= last`: what the application has applied, what was handed
-//! out to be applied, and what is committed (paper, figure 2).
+//! Invariant: `applied <= applying <= committed <= last`. `applying` is the last index that was
+//! returned to the application for applying (paper, figure 2).
 //!
-//! `durable <= persisting <= last`: what the storage has, and what was handed out to be persisted.
+//! Invariant: `durable <= persisting <= last`. `durable` is the last index in the storage, and
+//! `persisting` the last index that was returned to the application for persisting.
 //!
 //! Terms are kept in memory (`terms`), so that only reading payloads can fail.
 
@@ -31,12 +33,12 @@ use crate::error::{ConfigError, Error, StorageError};
 use crate::ids::{Index, LIMIT, Position, Term};
 use crate::state::{HardState, Snapshot};
 
-/// Durable entries that wait to be applied are kept in memory, so that the storage need not be
-/// read, but no more than so many batches: the application may be far behind.
+/// Durable but unapplied entries stay in memory to avoid storage reads. This limits the number of
+/// such batches, because the application may be far behind.
 const MAX_BATCHES: usize = 64;
 
-/// Proposals share a block of at most so many entries and payload bytes: all of it stays in memory
-/// as long as one of them is used. What is proposed in one call may be more.
+/// The maximum entries and payload bytes in a block that proposals share. A whole block stays in
+/// memory while any of its entries is in use. A single call may exceed these limits.
 const MAX_BLOCK_ENTRIES: u32 = 128;
 const MAX_BLOCK_BYTES: u64 = 16_384;
 
@@ -45,31 +47,33 @@ const MAX_BLOCK_BYTES: u64 = 16_384;
 pub(crate) struct Log<S> {
     pub(crate) storage: S,
     terms: TermRuns,
-    /// The end of the log: at least everything after `durable`.
+    /// The most recent entries, including all entries after `durable`.
     recent: Batches,
-    /// The block that this leader writes its own entries to, and the size of the payloads in it.
+    /// The block that the leader appends its new entries to, and the total size of its payloads.
     block: Option<Writer<Entry>>,
     block_bytes: u64,
-    /// Replaces the whole log and is not durable yet.
+    /// A received snapshot that replaces the whole log and is not durable yet.
     snapshot: Option<Arc<Snapshot>>,
     durable: Index,
     persisting: Index,
     committed: Index,
     applying: Index,
     applied: Index,
-    /// The size of the entries that were handed out and are not acknowledged as applied.
+    /// The size of the entries that were returned for applying and are not yet acknowledged as
+    /// applied.
     applying_bytes: u64,
     max_applying_bytes: u64,
-    /// Set while the limit is reached or the last page was cut off: the next page waits for an
-    /// acknowledgement.
+    /// Set when the limit for unapplied bytes is reached or the last batch was cut short by it. The
+    /// next batch waits until applied entries are acknowledged.
     applying_paused: bool,
-    /// Whether entries may be handed out to be applied that are not durable yet. Where storage
-    /// threads write they may not: the apply thread must not overtake the append thread.
+    /// Whether entries may be applied before they are durable. False with asynchronous storage
+    /// writes: the apply thread must not overtake the append thread.
     applies_unstable: bool,
 }
 
 impl<S: Storage> Log<S> {
-    /// Reads the bounds and terms of the stored log and checks the stored marks against them.
+    /// Reads the bounds and terms of the stored log, and validates the commit and applied indexes
+    /// against them.
     pub(crate) fn open(storage: S, hard_state: &HardState, config: &Config) -> Result<Self, Error> {
         let first = storage.first_index()?;
         let last = storage.last_index()?;
@@ -81,9 +85,9 @@ impl<S: Storage> Log<S> {
             error => error.into(),
         })?;
         let base = first.prev();
-        // What is compacted was applied, so it was committed, whatever the hard state says: with
-        // storage threads the one may be ahead of the other, and a storage that was filled from a
-        // snapshot alone has no hard state at all.
+        // Compacted entries were applied and so are committed, even if the hard state has a lower
+        // commit index. That happens with asynchronous storage writes, and in a storage that was
+        // filled from a snapshot alone.
         let committed = hard_state.commit.max(base);
         if committed > last {
             return Err(ConfigError::StoredCommit { commit: committed, first: base, last }.into());
@@ -92,8 +96,8 @@ impl<S: Storage> Log<S> {
         if applied < base || applied > last {
             return Err(ConfigError::Applied { applied, first: base, commit: last }.into());
         }
-        // What was applied is committed. The stored commit index may be older: writing it alone
-        // needs no sync.
+        // Applied entries are committed. The stored commit index may be lower, because a change of
+        // the commit index alone is not synced.
         let known = applied.max(config.membership_index.unwrap_or_default());
         let committed = committed.max(known.min(last));
         Ok(Self {
@@ -119,7 +123,7 @@ impl<S: Storage> Log<S> {
         self.committed
     }
 
-    /// The last entry that was handed out to be applied.
+    /// The index of the last entry that was returned for applying.
     pub(crate) const fn applying(&self) -> Index {
         self.applying
     }
@@ -133,7 +137,7 @@ impl<S: Storage> Log<S> {
         self.terms.base()
     }
 
-    /// The position of the last entry, or of the snapshot before an empty log.
+    /// The position of the last entry, or of the snapshot if the log is empty.
     pub(crate) const fn last(&self) -> Position {
         self.terms.last()
     }
@@ -150,7 +154,7 @@ impl<S: Storage> Log<S> {
         }
     }
 
-    /// Takes note of what the application compacted meanwhile.
+    /// Rereads the first index, because the application may have compacted the storage.
     pub(crate) fn refresh_first(&mut self) -> Result<(), StorageError> {
         let base = self.first_index()?.prev();
         if base > self.last_index() {
@@ -162,28 +166,28 @@ impl<S: Storage> Log<S> {
         Ok(())
     }
 
-    /// The term at this index, if the log reaches there and is not compacted below.
+    /// The term at this index, or `None` if the index is compacted or beyond the log.
     pub(crate) fn term(&self, index: Index) -> Option<Term> {
         self.terms.term(index)
     }
 
-    /// Whether this entry is in memory. One that was stored before the node started is not.
+    /// Whether this entry is in memory. Entries that were stored before the node started are not.
     pub(crate) fn is_recent(&self, index: Index) -> bool {
         index >= self.recent.first()
     }
 
-    /// Whether the log has exactly this entry.
+    /// Whether the log has an entry with this term and index.
     pub(crate) fn matches(&self, at: Position) -> bool {
         self.term(at.index) == Some(at.term)
     }
 
-    /// The highest position at or below `index` whose term is at most `term`: where the logs may
-    /// meet. Lets the two sides of a rejection skip whole terms (paper, section 5.3, end).
+    /// Returns the highest position at or below `index` whose term is at most `term`. After a
+    /// rejected append, this lets leader and follower skip whole terms (paper, end of section 5.3).
     pub(crate) fn last_at_most(&self, index: Index, term: Term) -> (Index, Term) {
         self.terms.last_at_most(index, term)
     }
 
-    /// Appends entries of this leader's own, and returns the index of the last one.
+    /// Appends new entries on the leader, and returns the index of the last one.
     pub(crate) fn append_own(
         &mut self,
         term: Term,
@@ -194,8 +198,8 @@ impl<S: Storage> Log<S> {
         let block = match &mut self.block {
             Some(block) if block.free() >= count => block,
             full => {
-                // Twice as many as the last one had: entries that are proposed one by one need few
-                // allocations, and a leader that is idle little memory.
+                // Double the block size each time: single proposals then need few allocations, and
+                // an idle leader needs little memory.
                 let last = full.as_ref().map_or(0, |block| block.len() as u32);
                 let capacity = last.saturating_mul(2).min(MAX_BLOCK_ENTRIES).max(count);
                 self.block_bytes = 0;
@@ -207,7 +211,7 @@ impl<S: Storage> Log<S> {
         for (kind, data) in payloads {
             index = index.next();
             self.block_bytes = self.block_bytes.wrapping_add(data.len() as u64);
-            // There is room: see above.
+            // The push cannot fail: the block was sized above.
             drop(block.push(Entry { term, index, kind, data }));
         }
         self.terms.push(term, u64::from(count));
@@ -218,14 +222,14 @@ impl<S: Storage> Log<S> {
         index
     }
 
-    /// Gives back the memory that is reserved for further proposals. A leader does so once in an
-    /// election timeout: most leaders of many groups are idle.
+    /// Frees the memory that is reserved for further proposals. A leader calls this once per
+    /// election timeout, because with many groups most leaders are idle.
     pub(crate) fn close_block(&mut self) {
         self.block = None;
     }
 
-    /// Takes a leader's entries, which follow a matching position: appends those that the log does
-    /// not have, in the place of what conflicts with them.
+    /// Merges a leader's entries, which follow a matching position, into the log. Appends the
+    /// missing entries and overwrites conflicting ones.
     pub(crate) fn merge(&mut self, mut entries: Entries) {
         entries.drop_first(entries.iter().take_while(|e| self.matches(e.position())).count());
         let Some((first, last)) = entries.first().zip(entries.last()) else { return };
@@ -234,7 +238,7 @@ impl<S: Storage> Log<S> {
         if first.index <= self.last_index() {
             self.terms.truncate_from(first.index);
             self.recent.truncate_from(first.index);
-            // Perhaps stored entries are overwritten too, once these are persisted.
+            // The new entries may overwrite stored entries, which then no longer count as durable.
             self.durable = self.durable.min(first.index.prev());
             self.persisting = self.persisting.min(first.index.prev());
         }
@@ -246,21 +250,22 @@ impl<S: Storage> Log<S> {
         self.recent.push(entries);
     }
 
-    /// Raises the commit index; it never falls. The caller made sure that the log reaches there.
+    /// Raises the commit index; it never decreases. The caller has checked that the log contains
+    /// `index`.
     pub(crate) fn commit_to(&mut self, index: Index) {
         debug_assert!(index >= self.committed && index <= self.last_index());
         self.committed = index;
     }
 
-    /// What an append says to a member that lacks the entries from `next` on: the position before
-    /// them, and at most `max_bytes` of them but at least one; none are read without `max_bytes`.
-    /// `Compacted` when the log does not reach back that far.
+    /// Reads the content of an append that starts at `next`: the previous position, and up to
+    /// `max_bytes` of entries but at least one. Reads no entries if `max_bytes` is `None`. Returns
+    /// `Compacted` if the entries are no longer in the log.
     pub(crate) fn read_from(
         &mut self,
         next: Index,
         max_bytes: Option<u64>,
     ) -> Result<(Position, Entries), StorageError> {
-        // What is not stored yet cannot be compacted: no need to ask.
+        // Entries that are not stored yet cannot be compacted, so the storage need not be checked.
         if next <= self.durable {
             self.refresh_first()?;
         }
@@ -274,7 +279,7 @@ impl<S: Storage> Log<S> {
         Ok((Position { term, index }, entries))
     }
 
-    /// The entries `[low, high)`, at most `max_bytes` of them but at least one.
+    /// Returns the entries `[low, high)`, limited to `max_bytes` but at least one entry.
     #[inline(always)]
     pub(crate) fn slice(
         &mut self,
@@ -304,7 +309,8 @@ impl<S: Storage> Log<S> {
         let bytes = entries.encoded_bytes();
         if cut < high && entries.len() as u64 == cut.since(low) && bytes < max_bytes {
             let more = self.recent.slice(cut, high, max_bytes.saturating_sub(bytes));
-            // The limit lets at least one entry pass; here there is one already.
+            // `slice` returns at least one entry even above the limit, but the result already has
+            // one.
             if bytes.saturating_add(more.encoded_bytes()) <= max_bytes {
                 entries.append(more);
             }
@@ -312,7 +318,7 @@ impl<S: Storage> Log<S> {
         Ok(entries)
     }
 
-    /// Holds what the storage returned against what the log is known to be.
+    /// Validates the entries that the storage returned against the known indexes and terms.
     fn check_read(&self, entries: &Entries, low: Index, high: Index) -> Result<(), StorageError> {
         let mut expected = low;
         for entry in entries.iter() {
@@ -327,7 +333,7 @@ impl<S: Storage> Log<S> {
         Ok(())
     }
 
-    /// Whether a membership change waits between `applied` and `committed`.
+    /// Whether the log has a membership change that is committed but not applied.
     pub(crate) fn has_unapplied_conf_change(&mut self) -> Result<bool, StorageError> {
         Ok(!self.conf_changes(self.applied, self.committed)?.is_empty())
     }
@@ -346,8 +352,8 @@ impl<S: Storage> Log<S> {
         Ok(found)
     }
 
-    /// The payload bytes of the entries after this index. Reads no further when they are more than
-    /// `enough`, or when the storage fails.
+    /// The total payload bytes of the entries after this index. Stops reading once the total
+    /// exceeds `enough`, or when the storage fails.
     pub(crate) fn payload_bytes_after(&mut self, after: Index, enough: u64) -> u64 {
         let mut bytes = 0u64;
         let _ = self.read_pages(after, self.last_index(), |page| {
@@ -357,8 +363,8 @@ impl<S: Storage> Log<S> {
         bytes
     }
 
-    /// Reads the entries in `(after, last]` page by page, as long as `look_at` wants more: a long
-    /// backlog does not have to fit into memory.
+    /// Reads the entries in `(after, last]` in pages until `look_at` asks to stop, so that a long
+    /// backlog need not fit into memory.
     fn read_pages(
         &mut self,
         after: Index,
@@ -376,17 +382,17 @@ impl<S: Storage> Log<S> {
         Ok(())
     }
 
-    /// The highest index that may be handed out to be applied.
+    /// The highest index that may be returned for applying.
     fn max_appliable(&self) -> Index {
         if self.applies_unstable { self.committed } else { self.committed.min(self.durable) }
     }
 
-    /// Whether there are entries to apply that may be handed out.
+    /// Whether committed entries are ready to be returned for applying.
     pub(crate) fn has_next_committed(&self) -> bool {
         self.applying < self.max_appliable() && !self.applying_paused && self.snapshot.is_none()
     }
 
-    /// The entries that may be applied and were not handed out.
+    /// The range of entries that may be applied but were not yet returned in a Ready.
     pub(crate) fn backlog(&self) -> Range<Index> {
         self.applying.next()..self.max_appliable().next()
     }
@@ -399,13 +405,13 @@ impl<S: Storage> Log<S> {
         self.applying_paused &= self.applying_bytes > 0;
     }
 
-    /// Frees the entries that the storage has.
+    /// Frees the in-memory copies of durable entries.
     pub(crate) fn release_durable(&mut self) {
         self.recent.drop_before(self.durable.next());
     }
 
-    /// Hands out the next page of entries to apply. If that is not all, the rest waits until they
-    /// are applied. The caller knows that there are some.
+    /// Returns the next batch of entries to apply. Further entries wait until this batch is
+    /// applied. The caller has checked that there are committed entries.
     pub(crate) fn take_committed(&mut self) -> Result<Entries, StorageError> {
         let end = self.max_appliable();
         let budget = self.max_applying_bytes.saturating_sub(self.applying_bytes);
@@ -417,12 +423,13 @@ impl<S: Storage> Log<S> {
         Ok(entries)
     }
 
-    /// The size of these entries while they are applied. Without a limit it is not needed.
+    /// The size that these entries count against the limit for unapplied bytes. It is not computed
+    /// if there is no limit.
     pub(crate) fn applying_bytes_of(&self, entries: &Entries) -> u64 {
         if self.max_applying_bytes == u64::MAX { 0 } else { entries.encoded_bytes() }
     }
 
-    /// Everything up to `index` is applied; `bytes` of it were counted as handed out.
+    /// Marks the log as applied up to `index`, and subtracts `bytes` from the outstanding size.
     #[inline(always)]
     pub(crate) fn applied_to(&mut self, index: Index, bytes: u64) {
         debug_assert!(index <= self.committed, "only what is committed is applied");
@@ -435,27 +442,28 @@ impl<S: Storage> Log<S> {
         self.recent.drop_before(self.applied.min(self.durable).next());
     }
 
-    /// Whether there are entries that were not handed out to be persisted.
+    /// Whether there are entries that were not yet returned for persisting.
     pub(crate) fn has_next_unstable(&self) -> bool {
         self.persisting < self.last_index()
     }
 
-    /// The snapshot that waits to be persisted, handed out or not.
+    /// The snapshot that is not durable yet, whether or not it was returned in a Ready.
     pub(crate) fn unstable_snapshot(&self) -> Option<&Arc<Snapshot>> {
         self.snapshot.as_ref()
     }
 
-    /// Whether entries wait to be persisted, handed out or not.
+    /// Whether there are entries that are not durable yet, whether or not they were returned in a
+    /// Ready.
     pub(crate) fn has_unstable(&self) -> bool {
         self.durable < self.last_index()
     }
 
-    /// Where the durable part of the log ends, if more was handed out to be persisted.
+    /// The last durable index, if a write of later entries is in progress.
     pub(crate) fn unfinished_write(&self) -> Option<Index> {
         (self.durable < self.persisting).then_some(self.durable)
     }
 
-    /// Hands out the next entries to persist.
+    /// Returns the next entries to persist.
     pub(crate) fn take_unstable(&mut self) -> Entries {
         let end = self.recent.end();
         let entries = self.recent.slice(self.persisting.next(), end, u64::MAX);
@@ -463,24 +471,24 @@ impl<S: Storage> Log<S> {
         entries
     }
 
-    /// The entry at this position, and all before it, are durable. Does nothing if the log has
-    /// another entry there by now.
+    /// Marks the log as durable up to this position. Does nothing if that entry has since been
+    /// overwritten.
     pub(crate) fn stable_to(&mut self, at: Position) {
         if at.index <= self.durable || !self.matches(at) {
             return;
         }
         self.durable = at.index;
-        // These entries can have been cut off after they were handed out, and received again.
+        // The entries may have been truncated during the write and then received again.
         self.persisting = self.persisting.max(at.index);
         self.recent.limit_batches(MAX_BATCHES, at.index);
     }
 
-    /// The snapshot at this index is durable.
+    /// Marks the snapshot at this index as durable.
     pub(crate) fn stable_snapshot_to(&mut self, index: Index) {
         self.snapshot.take_if(|snapshot| snapshot.index() == index);
     }
 
-    /// The snapshot to send to a member that is behind the log.
+    /// The snapshot to send to a member that needs compacted entries.
     pub(crate) fn snapshot(&self) -> Result<Arc<Snapshot>, StorageError> {
         match &self.snapshot {
             Some(snapshot) => Ok(Arc::clone(snapshot)),
@@ -488,7 +496,7 @@ impl<S: Storage> Log<S> {
         }
     }
 
-    /// Puts a snapshot in the place of the whole log.
+    /// Replaces the whole log with a snapshot.
     pub(crate) fn restore(&mut self, snapshot: Arc<Snapshot>) {
         let index = snapshot.index();
         debug_assert!(index > self.committed);
@@ -499,7 +507,7 @@ impl<S: Storage> Log<S> {
         (self.committed, self.durable, self.persisting) = (index, index, index);
     }
 
-    /// What must hold between any two calls.
+    /// Checks the log's invariants, which must hold between any two calls.
     pub(crate) fn check(&self) -> Result<(), &'static str> {
         if self.applied > self.applying {
             return Err("applied is beyond what was handed out");

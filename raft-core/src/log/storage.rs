@@ -1,4 +1,4 @@
-//! What the core asks of a log that the application keeps.
+//! The trait through which the core reads the application's log.
 
 use std::ops::RangeInclusive;
 
@@ -9,16 +9,16 @@ use crate::ids::{Index, Term};
 use crate::membership::Membership;
 use crate::state::{ConfState, HardState, Snapshot};
 
-/// The stored part of a node's log, as the node reads it. The node never writes: the application
-/// does, as [`Ready`](crate::Ready) tells it.
+/// Read access to the stored part of a node's log. The node never writes to the storage: the
+/// application does, as each [`Ready`](crate::Ready) instructs.
 ///
-/// Implementations answer from what is durable. An answer may change between two calls only in
-/// two ways: the application appended what a Ready asked for, or it compacted, so that the first
-/// index grew. When a call fails, or answers contradict each other, the node returns an error
-/// and stays as it was, or skips the message that it read for; it never panics.
+/// Implementations return only durable data. Results may change between two calls in only two ways:
+/// the application appended a Ready's entries, or it compacted the log, which raises the first
+/// index. If a call fails, or results contradict each other, the node returns an error and stays
+/// unchanged, or skips the message that needed the read. It never panics.
 ///
-/// [`MemoryStorage`](crate::MemoryStorage) serves most applications: they fill it from their own
-/// log at start and append to both.
+/// [`MemoryStorage`](crate::MemoryStorage) suits most applications: they fill it from their own log
+/// at startup and append to both.
 pub trait Storage {
     /// The hard state and the membership that were stored last; both empty in a new storage.
     ///
@@ -26,8 +26,9 @@ pub trait Storage {
     /// [`StorageError::Failed`] when the storage cannot be read.
     fn initial_state(&self) -> Result<(HardState, ConfState), StorageError>;
 
-    /// Up to which index the membership of [`initial_state`](Self::initial_state) counts, if the
-    /// storage knows: the index of the snapshot that it belongs to. The default does not know.
+    /// The index at which the membership of [`initial_state`](Self::initial_state) is valid, if the
+    /// storage knows it: the index of the snapshot that the membership comes from. The default
+    /// returns `None`.
     ///
     /// # Errors
     /// [`StorageError::Failed`] when the storage cannot be read.
@@ -35,61 +36,63 @@ pub trait Storage {
         Ok(None)
     }
 
-    /// A node is about to read [`initial_state`](Self::initial_state), and the program says that
-    /// the membership which it stored counts up to this index. The default does nothing.
+    /// Called before a node reads [`initial_state`](Self::initial_state), with the
+    /// `membership_index` that the program configured. The default does nothing.
     ///
-    /// A storage that wraps a [`MemoryStorage`](crate::MemoryStorage) passes on this call and the
-    /// next three, so that restarts and snapshots get the right members.
+    /// A storage that wraps a [`MemoryStorage`](crate::MemoryStorage) must forward this method,
+    /// `on_start`, `on_membership` and `take_warning`, so that restarts and snapshots get the right
+    /// membership.
     fn before_start(&mut self, _membership_index: Index) {}
 
-    /// A node starts, and has found that the membership of [`initial_state`](Self::initial_state)
-    /// counts up to this index. The default does nothing.
+    /// Called when a node starts, with the index at which it found the membership of
+    /// [`initial_state`](Self::initial_state) to be valid. The default does nothing.
     fn on_start(&mut self, _membership_index: Index) {}
 
-    /// The node has this membership from now on: after its start, a change or a snapshot. It is the
-    /// result of an entry in `cause`, which is empty if the node starts with the stored membership.
-    /// The default does nothing.
+    /// Called with the node's new membership after its start, a membership change or a snapshot.
+    /// The entry that produced the membership is in the range `cause`, which is empty if the node
+    /// starts with the stored membership. The default does nothing.
     fn on_membership(&mut self, _membership: &Membership, _cause: RangeInclusive<Index>) {}
 
-    /// Takes a warning for the node's observer. A node that has one asks at each tick.
+    /// Removes and returns a pending warning. A node with an observer calls this at each tick.
     fn take_warning(&mut self) -> Option<Event> {
         None
     }
 
-    /// The entries in `[low, high)`, cut off where their encoding exceeds `max_bytes`, but at
-    /// least one.
+    /// The entries in `[low, high)`, limited to an encoded size of `max_bytes` but at least one
+    /// entry.
     ///
     /// # Errors
     /// [`StorageError::Compacted`] when `low` is below the first index,
-    /// [`StorageError::Unavailable`] when `high` is beyond the last index plus one,
-    /// [`StorageError::TemporarilyUnavailable`] instead of waiting for a disk: the node's call
-    /// fails with it and changes nothing, and an append that needs them is tried again later.
+    /// [`StorageError::Unavailable`] when `high` is beyond the last index plus one. Return
+    /// [`StorageError::TemporarilyUnavailable`] to avoid blocking on the disk: the node's call then
+    /// fails with that error and changes nothing, and an append that needs the entries is retried
+    /// later.
     fn entries(&self, low: Index, high: Index, max_bytes: u64) -> Result<Entries, StorageError>;
 
-    /// The term of the entry at `index`, which lies in `[first_index() - 1, last_index()]`: the
-    /// entry before the first index is the one that the snapshot ends with, and its term is kept.
+    /// The term of the entry at `index`, which is in `[first_index() - 1, last_index()]`. The
+    /// storage must keep the term of the last compacted entry.
     ///
     /// # Errors
-    /// As for [`entries`](Self::entries).
+    /// The errors of [`entries`](Self::entries).
     fn term(&self, index: Index) -> Result<Term, StorageError>;
 
-    /// The index of the first entry that is still there; one more than the snapshot's index when
-    /// there is none.
+    /// The index of the first entry that is not compacted, or the snapshot's index plus one if the
+    /// log is empty.
     ///
     /// # Errors
     /// [`StorageError::Failed`] when the storage cannot be read.
     fn first_index(&self) -> Result<Index, StorageError>;
 
-    /// The index of the last entry; the snapshot's index when there is none.
+    /// The index of the last entry, or the snapshot's index if the log is empty.
     ///
     /// # Errors
     /// [`StorageError::Failed`] when the storage cannot be read.
     fn last_index(&self) -> Result<Index, StorageError>;
 
-    /// The latest snapshot, to be sent to a member that is behind the log.
+    /// The latest snapshot, for a member that needs compacted entries.
     ///
     /// # Errors
-    /// [`StorageError::SnapshotTemporarilyUnavailable`] when it is being made: the node asks
-    /// again later.
+    /// [`StorageError::SnapshotTemporarilyUnavailable`] while the snapshot is being created: the
+    /// node retries later.
     fn snapshot(&self) -> Result<Snapshot, StorageError>;
 }

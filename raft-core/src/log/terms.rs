@@ -1,19 +1,20 @@
-//! Which term each index of the log has, kept in memory.
+//! An in-memory map from log index to term.
 //!
-//! Terms only grow along a log and change rarely, so a log of a million entries has a handful of
-//! runs. With them every decision about terms (matching, voting, committing, finding where logs
-//! diverge) is a look-up that cannot fail: the storage is read for payloads alone.
+//! Terms never decrease along a log and rarely change, so a log of a million entries has only a few
+//! runs of equal terms. Every term lookup (for matching, voting, committing and finding conflicts)
+//! therefore succeeds without the storage, which is read only for payloads.
 
 use crate::error::StorageError;
 use crate::ids::{Index, Position, Term};
 use crate::log::Storage;
 
-/// The terms of the indexes from a base to the last entry, as runs of equal terms.
+/// The terms from the log's base index to its last entry, stored as runs of equal terms.
 #[derive(Clone, Debug)]
 pub(super) struct TermRuns {
-    /// Where each earlier run begins, the first one at the base. Indexes and terms increase.
+    /// The first position of each run but the last. The first run starts at the base. Indexes and
+    /// terms increase.
     earlier: Vec<Position>,
-    /// Where the last run begins. Most lookups are in it.
+    /// The first position of the last run, which serves most lookups.
     newest: Position,
     last: Index,
 }
@@ -40,7 +41,7 @@ impl TermRuns {
         while runs.newest.term != last_term {
             let Position { term, index } = runs.last();
             if index >= last {
-                // It gave two terms for the last entry.
+                // The storage returned two different terms for the last entry.
                 return Err(StorageError::Inconsistent { at: last });
             }
             // The first index in (low, high] whose term differs.
@@ -82,8 +83,8 @@ impl TermRuns {
 
     /// The highest index at or below `index` whose term is at most `term`, with its term.
     ///
-    /// Below the base nothing is known: the result is then the index right below it, with term
-    /// zero.
+    /// Terms below the base are unknown. In that case the result is the index just below the base,
+    /// with term zero.
     pub(super) fn last_at_most(&self, index: Index, term: Term) -> (Index, Term) {
         let mut highest = index;
         if index <= self.last {
@@ -108,7 +109,7 @@ impl TermRuns {
         self.last = self.last.plus(count);
     }
 
-    /// Forgets the entries from this index on.
+    /// Removes the terms from this index on.
     pub(super) fn truncate_from(&mut self, from: Index) {
         debug_assert!(from > self.base() && from <= self.last.next());
         while self.newest.index >= from
@@ -119,7 +120,7 @@ impl TermRuns {
         self.last = from.prev();
     }
 
-    /// Forgets what lies before this index, which becomes the base.
+    /// Removes the terms before this index, which becomes the base.
     pub(super) fn compact_to(&mut self, index: Index) {
         debug_assert!(index <= self.last);
         if index >= self.newest.index {
@@ -156,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn each_index_has_the_term_it_was_given() {
+    fn term_returns_the_pushed_term_for_each_index() {
         let mut runs = runs();
         for (i, term) in (1u64..).zip(TERMS) {
             assert_eq!(runs.term(Index(i)), Some(Term(term)));
@@ -174,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn searching_by_term_equals_walking_down() {
+    fn last_at_most_matches_a_linear_search() {
         let runs = runs();
         for index in 0..=9 {
             for term in 0..=10 {
@@ -192,7 +193,7 @@ mod tests {
         assert_eq!(compacted.last_at_most(Index(3), Term(9)), (Index(3), Term::ZERO));
     }
 
-    /// A storage that gives a higher term at each call.
+    /// A faulty storage that returns a higher term at each call.
     #[derive(Default)]
     struct Liar(std::cell::Cell<u64>);
 
@@ -219,13 +220,13 @@ mod tests {
     }
 
     #[test]
-    fn two_terms_for_the_last_entry_are_refused() {
+    fn storage_with_two_terms_for_the_last_entry_is_rejected() {
         let read = TermRuns::read(&Liar::default(), Index(1), Index(0));
         assert_eq!(read.map(|runs| runs.last()), Err(StorageError::Inconsistent { at: Index(0) }));
     }
 
     #[test]
-    fn reading_a_stored_log_finds_the_same_runs() {
+    fn reading_a_stored_log_rebuilds_the_term_runs() {
         let mut storage = MemoryStorage::new();
         let entries: Entries = (1u64..)
             .zip(TERMS)

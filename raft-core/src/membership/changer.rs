@@ -1,8 +1,8 @@
-//! From one configuration to the next: pure functions that return the next one or say why there
-//! is none, and leave the present one as it is.
+//! Pure functions that compute the configuration after a membership change, or return an error.
+//! They never modify the current configuration.
 //!
-//! When a change may be proposed (one at a time, paper section 6) is `proposal`; what a leader
-//! does with members that came or went is the leader's.
+//! The `proposal` module decides when a change may be proposed (one at a time, paper section 6).
+//! The leader updates its own state for added and removed members.
 
 use std::mem;
 
@@ -10,39 +10,39 @@ use super::configuration::{Lists, has};
 use super::{ConfChangeKind, ConfChangeSingle, ConfChangeV2, Membership};
 use crate::ids::NodeId;
 
-/// Why a change cannot be applied to the present configuration. Nothing was changed.
+/// The reason why a change cannot be applied to the current configuration. Nothing was changed.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ChangeError {
-    /// Nobody would be left to vote.
+    /// The change would remove all voters.
     #[error("removed all voters")]
     RemovedAllVoters,
-    /// A direct change of several voters: the majorities before and after need not meet.
+    /// A simple change affects several voters, so the old and new majorities might not overlap.
     #[error("more than one voter changed without entering joint config")]
     SeveralVotersChanged,
     /// A joint configuration must be left before another one is entered.
     #[error("config is already joint")]
     AlreadyJoint,
-    /// Without voters there is no majority that could rule together with the next one.
+    /// A configuration without voters cannot become half of a joint configuration.
     #[error("can't make a zero-voter config joint")]
     JointWithoutVoters,
-    /// A joint configuration must be left before a direct change.
+    /// A joint configuration must be left before a simple change.
     #[error("can't apply simple config change in joint config")]
     SimpleWhileJoint,
     /// There is no joint configuration to leave.
     #[error("can't leave a non-joint config")]
     NotJoint,
-    /// A step names an id that no member can have.
+    /// A step has a reserved node id.
     #[error("no member can have the id {0}")]
     BadId(u64),
 }
 
 impl Membership {
-    /// The configuration after this change, which leaves a joint configuration, enters one, or
-    /// changes at most one voter directly: the change itself says which.
+    /// Returns the configuration after this change. Depending on the change, that leaves a joint
+    /// configuration, enters one, or changes at most one voter directly.
     ///
     /// # Errors
-    /// Those of [`leave_joint`](Self::leave_joint), [`enter_joint`](Self::enter_joint) or
+    /// The errors of [`leave_joint`](Self::leave_joint), [`enter_joint`](Self::enter_joint) or
     /// [`simple`](Self::simple).
     pub fn apply(&self, change: &ConfChangeV2) -> Result<Self, ChangeError> {
         if change.is_leave_joint() {
@@ -54,15 +54,15 @@ impl Membership {
         }
     }
 
-    /// The configuration after these steps, taken directly. They may change any number of
-    /// learners but at most one voter: then every majority before meets every majority after
-    /// (thesis, section 4.1).
+    /// Returns the configuration after these steps, without joint consensus. The steps may change
+    /// any number of learners but at most one voter, so that every old majority overlaps every new
+    /// one (thesis, section 4.1).
     ///
-    /// Also makes the first configuration from the empty one, a voter at a time.
+    /// Also builds the first configuration from the empty one, one voter at a time.
     ///
     /// # Errors
-    /// While joint; if no voter is left; if more than one voter came, went or was replaced; if a
-    /// step names a reserved id.
+    /// If the configuration is joint, no voter would be left, more than one voter is added or
+    /// removed, or a step has a reserved id.
     pub fn simple(&self, changes: &[ConfChangeSingle]) -> Result<Self, ChangeError> {
         if self.is_joint() {
             return Err(ChangeError::SimpleWhileJoint);
@@ -76,15 +76,15 @@ impl Membership {
         Ok(next)
     }
 
-    /// The joint configuration of the present voters and of those after these steps: both
-    /// majorities rule until it is left (paper, section 6; thesis, section 4.3).
+    /// Returns the joint configuration of the current voters and the voters after these steps.
+    /// Decisions need both majorities until it is left (paper, section 6; thesis, section 4.3).
     ///
-    /// A present voter that is to learn keeps its vote until then and is staged in
+    /// A voter that is demoted to learner keeps its vote until then, and is staged in
     /// [`learners_next`](Self::learners_next).
     ///
     /// # Errors
-    /// If joint already; if there are no voters now, or none after the steps; if a step names a
-    /// reserved id.
+    /// If the configuration is already joint, there are no voters before or after the steps, or a
+    /// step has a reserved id.
     pub fn enter_joint(
         &self,
         auto_leave: bool,
@@ -102,7 +102,8 @@ impl Membership {
         next.with_steps(changes)
     }
 
-    /// The configuration in which the incoming voters rule alone, and the staged learners learn.
+    /// Returns the configuration with only the incoming voters, in which the staged learners become
+    /// learners.
     ///
     /// # Errors
     /// If the configuration is not joint.
@@ -119,9 +120,9 @@ impl Membership {
         Ok(next)
     }
 
-    /// The steps in order, applied to the incoming half.
+    /// Applies the steps in order to the incoming configuration.
     fn with_steps(mut self, changes: &[ConfChangeSingle]) -> Result<Self, ChangeError> {
-        // Zero is the application's veto (see `ConfChangeSingle::node`).
+        // Node id zero marks a step that the application vetoed (see `ConfChangeSingle::node`).
         for change in changes.iter().filter(|change| change.node != 0) {
             let id = NodeId::new(change.node).ok_or(ChangeError::BadId(change.node))?;
             match change.kind {
@@ -145,8 +146,9 @@ impl Lists {
         insert(&mut self.voters, id);
     }
 
-    /// Nobody is voter and learner at once, so an outgoing voter has to wait until the joint
-    /// configuration is left. Everybody else learns at once and has caught up sooner.
+    /// A node cannot be both voter and learner, so an outgoing voter is staged until the joint
+    /// configuration is left. Any other node becomes a learner at once, so that it catches up
+    /// sooner.
     fn add_learner(&mut self, id: NodeId) {
         self.remove(id);
         if has(&self.outgoing, id) {
@@ -156,7 +158,8 @@ impl Lists {
         }
     }
 
-    /// The outgoing half stays what it was: its majority still rules.
+    /// Removes the node from the incoming configuration only: the outgoing majority is still
+    /// needed.
     fn remove(&mut self, id: NodeId) {
         for list in [&mut self.voters, &mut self.learners, &mut self.learners_next] {
             if let Ok(at) = list.binary_search(&id) {
@@ -166,7 +169,7 @@ impl Lists {
     }
 }
 
-/// Adds to a sorted list.
+/// Inserts an id into a sorted list.
 fn insert(list: &mut Vec<NodeId>, id: NodeId) {
     if let Err(at) = list.binary_search(&id) {
         list.insert(at, id);
@@ -179,7 +182,7 @@ mod tests {
     use super::*;
     use crate::state::ConfState;
 
-    /// Reads `v1 l2 r3 u4`: voter, learner, remove, update.
+    /// Parses steps like `v1 l2 r3 u4`: add voter, add learner, remove, update.
     fn steps(text: &str) -> Vec<ConfChangeSingle> {
         let step = |token: &str| {
             let (kind, node) = token.split_at(1);
@@ -213,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn one_voter_comes_goes_or_changes_its_part() {
+    fn simple_change_adds_removes_or_demotes_one_voter() {
         let start = voters(&[1, 2, 3]);
         check_simple(&start, "v8", "voters=(1 2 3 8)");
         check_simple(&start, "r2", "voters=(1 3)");
@@ -229,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_voters_come_one_at_a_time() {
+    fn first_voters_are_added_one_at_a_time() {
         let empty = Membership::default();
         check_simple(&empty, "v5", "voters=(5)");
         check_simple(&empty, "v5 l6", "voters=(5) learners=(6)");
@@ -240,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn a_replaced_voter_counts_twice_but_none_at_all_is_worse() {
+    fn simple_change_cannot_replace_a_voter_or_remove_all_voters() {
         let several = "more than one voter changed without entering joint config";
         let start = voters(&[1, 2, 3]);
         check_simple(&start, "r3 v4", several);
@@ -271,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_word_on_a_member_holds() {
+    fn last_step_for_a_member_wins() {
         let start = voters(&[1, 2]);
         check_joint(&start, "l2 v2", "voters=(1 2)&&(1 2)");
         check_joint(&start, "l2 r2", "voters=(1)&&(1 2)");
@@ -281,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn a_joint_configuration_can_only_be_left() {
+    fn joint_configuration_rejects_all_changes_but_leave_joint() {
         let joint = voters(&[1]).enter_joint(false, &[]).unwrap();
         assert_eq!(joint.to_string(), "voters=(1)&&(1)");
         check_joint(&joint, "v2", "config is already joint");
@@ -292,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_says_how_it_is_carried_out() {
+    fn transition_selects_simple_or_joint_change() {
         let change = |transition, text: &str| ConfChangeV2 {
             transition,
             changes: steps(text),

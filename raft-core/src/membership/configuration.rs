@@ -1,7 +1,7 @@
-//! A configuration that has been checked: who votes, who learns, and what they have decided.
+//! A validated configuration: its voters and learners, and its commit and vote results.
 //!
-//! It can only be read here. The next one comes from `changer`, the first from `restore`, so a
-//! [`Membership`] that exists is one that a group may have.
+//! This module only reads a configuration. `restore` creates the first one and `changer` the
+//! following ones, so every [`Membership`] is valid.
 
 use std::fmt;
 
@@ -9,38 +9,39 @@ use crate::ids::{Index, NodeId};
 use crate::quorum::{VoteResult, joint};
 use crate::state::ConfState;
 
-/// The members of a group and their parts, checked. The default is the empty configuration, which
-/// a node has before it is bootstrapped or told of its group.
+/// The validated voters and learners of a group. The default is the empty configuration, which a
+/// node has until it is bootstrapped or learns its group's members.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct Membership {
-    /// On the heap, because there can be millions of nodes whose lists are nearly all empty.
+    /// Boxed, because a process can have millions of nodes and most of their lists are empty.
     pub(super) lists: Box<Lists>,
 }
 
-/// Every list is sorted and names nobody twice.
+/// Every list is sorted and has no duplicates.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Lists {
-    /// Empty only if everything else is.
+    /// Empty only if all other lists are empty.
     pub(super) voters: Vec<NodeId>,
-    /// Not empty exactly while the configuration is joint.
+    /// Non-empty if and only if the configuration is joint.
     pub(super) outgoing: Vec<NodeId>,
-    /// Nobody who votes in either half.
+    /// Disjoint from both `voters` and `outgoing`.
     pub(super) learners: Vec<NodeId>,
-    /// Outgoing voters that do not vote in the incoming half: they cannot be learners before they
-    /// have stopped to vote.
+    /// Outgoing voters that are being demoted. They become learners once the joint configuration is
+    /// left.
     pub(super) learners_next: Vec<NodeId>,
-    /// Only while the configuration is joint.
+    /// Can be true only while the configuration is joint.
     pub(super) auto_leave: bool,
 }
 
 impl Membership {
-    /// The voters, sorted; of a joint configuration, the incoming ones.
+    /// The voters, sorted. In a joint configuration, the incoming voters.
     #[must_use]
     pub fn voters(&self) -> &[NodeId] {
         &self.lists.voters
     }
 
-    /// Of a joint configuration, the outgoing voters, sorted; otherwise nobody.
+    /// The outgoing voters of a joint configuration, sorted. Empty if the configuration is not
+    /// joint.
     #[must_use]
     pub fn voters_outgoing(&self) -> &[NodeId] {
         &self.lists.outgoing
@@ -58,13 +59,13 @@ impl Membership {
         &self.lists.learners_next
     }
 
-    /// Whether the leader leaves this joint configuration by itself once that is safe.
+    /// Whether the leader leaves this joint configuration automatically once that is safe.
     #[must_use]
     pub fn auto_leave(&self) -> bool {
         self.lists.auto_leave
     }
 
-    /// Whether every member votes, in one majority.
+    /// Whether the configuration has no learners and is not joint.
     pub(crate) fn has_only_voters(&self) -> bool {
         !self.is_joint() && self.learners().is_empty()
     }
@@ -75,7 +76,8 @@ impl Membership {
         self.voters().is_empty()
     }
 
-    /// Whether this node is a member in any part: whether a leader keeps track of it.
+    /// Whether this node is a voter or a learner. A leader tracks the progress of exactly these
+    /// nodes.
     #[must_use]
     pub fn contains(&self, id: NodeId) -> bool {
         self.is_voter(id) || self.is_learner(id)
@@ -87,20 +89,21 @@ impl Membership {
         has(self.voters(), id) || has(self.voters_outgoing(), id)
     }
 
-    /// Whether this node is a learner now. One of [`learners_next`](Self::learners_next) is not
-    /// yet: it still votes.
+    /// Whether this node is currently a learner. A node in [`learners_next`](Self::learners_next)
+    /// is still a voter.
     #[must_use]
     pub fn is_learner(&self, id: NodeId) -> bool {
         has(self.learners(), id)
     }
 
-    /// Whether two majorities rule (paper, section 6).
+    /// Whether this is a joint configuration, in which decisions need two majorities (paper,
+    /// section 6).
     #[must_use]
     pub fn is_joint(&self) -> bool {
         !self.voters_outgoing().is_empty()
     }
 
-    /// Whether one voter decides alone.
+    /// Whether the configuration has a single voter and is not joint.
     #[must_use]
     pub fn is_singleton(&self) -> bool {
         self.voters().len() == 1 && !self.is_joint()
@@ -108,7 +111,7 @@ impl Membership {
 
     /// Every member, sorted, each once. Allocates nothing.
     pub fn members(&self) -> impl Iterator<Item = NodeId> + Clone + '_ {
-        // Those who are staged to learn are among the outgoing voters.
+        // `learners_next` is a subset of the outgoing voters, so it need not be merged.
         Merged { lists: [self.voters(), self.voters_outgoing(), self.learners()] }
     }
 
@@ -117,7 +120,7 @@ impl Membership {
         Merged { lists: [self.voters(), self.voters_outgoing(), &[]] }
     }
 
-    /// The plain form, to be stored and sent. Its lists are sorted.
+    /// Converts to a `ConfState` with sorted lists, for storing and sending.
     #[must_use]
     pub fn to_conf_state(&self) -> ConfState {
         let numbers = |ids: &[NodeId]| ids.iter().map(|id| id.get()).collect();
@@ -130,24 +133,23 @@ impl Membership {
         }
     }
 
-    /// The highest index that the voters have acknowledged together, where `acked` gives the
-    /// highest index that one of them is known to have. Without members it is the highest index
-    /// there is.
+    /// The highest index that a quorum has acknowledged. `acked` returns a voter's match index. An
+    /// empty configuration returns the maximum index.
     #[must_use]
     pub fn committed_index(&self, acked: impl Fn(NodeId) -> Option<Index>) -> Index {
         joint::committed_index(self.voters(), self.voters_outgoing(), acked)
     }
 
-    /// How a vote stands, where `vote` gives the answer of one voter, `None` while it is missing.
-    /// Without members it is won.
+    /// The outcome of an election so far. `vote` returns a voter's vote, or `None` if it has not
+    /// responded. An empty configuration always wins.
     #[must_use]
     pub fn vote_result(&self, vote: impl Fn(NodeId) -> Option<bool>) -> VoteResult {
         joint::vote_result(self.voters(), self.voters_outgoing(), vote)
     }
 }
 
-/// Displays as `voters=(1 2 3)&&(1) learners=(3) learners_next=(4) autoleave`, with what is
-/// absent left out and ids in hexadecimal.
+/// Displays as `voters=(1 2 3)&&(1) learners=(3) learners_next=(4) autoleave`. Empty parts are
+/// omitted, and ids are hexadecimal.
 impl fmt::Display for Membership {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "voters={}", Listed(self.voters()))?;
@@ -167,7 +169,7 @@ impl fmt::Display for Membership {
     }
 }
 
-/// Whether a sorted list names this node.
+/// Whether a sorted list contains this id.
 pub(super) fn has(list: &[NodeId], id: NodeId) -> bool {
     list.contains(&id)
 }
@@ -175,7 +177,7 @@ pub(super) fn has(list: &[NodeId], id: NodeId) -> bool {
 /// The union of sorted lists, in order.
 #[derive(Clone)]
 struct Merged<'a> {
-    /// What is left of each.
+    /// The remaining ids of each list.
     lists: [&'a [NodeId]; 3],
 }
 
@@ -230,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn members_of_every_part_come_once_and_sorted() {
+    fn members_are_sorted_and_unique() {
         let members: Vec<_> = joint_configuration().members().map(NodeId::get).collect();
         assert_eq!(members, [1, 2, 3, 4, 5, 9, 12]);
         let voters: Vec<_> = joint_configuration().voters_of_both().map(NodeId::get).collect();
@@ -247,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lone_voter_decides_alone_unless_joint() {
+    fn single_voter_is_a_singleton_unless_joint() {
         let of = |lists| of(lists, false);
         let alone = of([&[7], &[], &[], &[]]);
         assert!(alone.is_singleton() && !alone.is_joint() && !alone.is_empty());
@@ -258,10 +260,10 @@ mod tests {
     }
 
     #[test]
-    fn both_halves_decide() {
+    fn joint_configuration_needs_both_majorities() {
         let joint = joint_configuration();
         let acked = |voter: NodeId| Some(Index(100 - voter.get()));
-        // The incoming half has 99, 97 and 88, the outgoing one 99, 96 and 95.
+        // The incoming voters have acknowledged 99, 97 and 88; the outgoing voters 99, 96 and 95.
         assert_eq!(joint.committed_index(acked), Index(96));
         let incoming_only = |voter: NodeId| Some(has(joint.voters(), voter));
         assert_eq!(joint.vote_result(incoming_only), VoteResult::Lost);
@@ -269,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn text_form_leaves_out_what_is_absent() {
+    fn display_omits_empty_lists() {
         let text = "voters=(1 3 c)&&(1 4 5) learners=(2 9) learners_next=(4) autoleave";
         assert_eq!(joint_configuration().to_string(), text);
         let alone = of([&[7], &[], &[], &[]], false);

@@ -1,16 +1,17 @@
-//! What a node without a stored membership concludes from the membership changes in its log.
+//! How a node without a stored membership derives one from the membership changes in its log.
 //!
-//! A bootstrap, or the prior membership in an entry, settles the matter. Without them the log names
-//! all members only if the program has added its founders again. The log does not show that, and
-//! such programs must keep working. So the node assumes it, unless it has evidence against it:
+//! Bootstrap entries, or an entry that carries the previous membership, determine the membership.
+//! Without either, the log lists all members only if the program has explicitly added its founders
+//! again. The log does not show whether it has, and such programs must keep working. So the node
+//! assumes that the log lists all members, unless:
 //!
 //! * the log is compacted, so that changes may be missing;
-//! * the node has followed a leader that the log has not added, up to that leader's term;
-//! * the first voter that the log adds seems to have joined, and no leader is known to be in the
-//!   log.
+//! * the node has followed a leader that no entry up to that leader's term adds;
+//! * the first voter that the log adds seems to have joined later, and the log adds no known
+//!   leader.
 //!
-//! To campaign, it also needs evidence for it: the log has added a leader that it has followed, or
-//! the first voter has left.
+//! To campaign, the node also needs positive evidence: the log adds a leader that the node has
+//! followed, or the first voter has left the group.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::slice;
@@ -20,36 +21,37 @@ use crate::entry::Entry;
 use crate::ids::{Index, NodeId, Term};
 use crate::wire::prior_membership;
 
-/// Whether this is the first entry of a bootstrap. In other groups, entry 1 is the empty entry of
-/// the first leader, or belongs to a recovery.
+/// Whether this is the first entry of a bootstrap. In a group without a bootstrap, entry 1 is the
+/// first leader's empty entry or part of a lost-quorum recovery.
 pub(crate) fn begins_bootstrap(entry: &Entry) -> bool {
     entry.index == Index(1)
         && prior_membership::read(entry).is_none()
         && change_in(entry).is_some_and(|change| Membership::default().apply(&change).is_ok())
 }
 
-/// The state of a node whose membership is not established yet.
+/// The state of a node that does not yet know its membership for certain.
 #[derive(Debug)]
 pub(crate) struct Joiner {
     own: NodeId,
-    /// Whether the beginning of the log is missing.
+    /// Whether the beginning of the log is compacted.
     is_compacted: bool,
-    /// The result of the applied changes, beginning with no members.
+    /// The result of applying the changes to an empty configuration.
     replayed: Membership,
-    /// The nodes that the applied changes add, also in changes that were skipped.
+    /// The nodes that the applied changes add, including changes that were skipped.
     added: BTreeSet<NodeId>,
-    /// Whether the first voter is this node, or was added as a learner or with others before.
+    /// Whether the first voter seems to have joined later: it is this node, or an earlier change
+    /// already added it, as a learner or together with other nodes.
     begins_with_joiner: bool,
     /// The first voter in `replayed`. It is a founder if the founders were added again.
     first_voter: Option<NodeId>,
-    /// The changes that were handed out and are not applied yet.
+    /// The membership changes that were returned in a Ready and are not applied yet.
     pending: VecDeque<Entry>,
-    /// The nodes that the log adds as far as it was read, and the term of the last entry read.
+    /// The nodes that the entries read so far add. `read_term` is the term of the last entry read.
     listed: BTreeSet<NodeId>,
     read_term: Term,
-    /// The first leader or candidate that is not listed, and its term.
+    /// The first known leader or candidate that is not in `listed`, and its term.
     unlisted_leader: Option<(NodeId, Term)>,
-    /// Whether a leader or candidate was listed, or was this node.
+    /// Whether a known leader or candidate is in `listed`, or is this node.
     has_listed_leader: bool,
 }
 
@@ -70,12 +72,12 @@ impl Joiner {
         }
     }
 
-    /// The result of the applied changes, whether it is complete or not.
+    /// The result of the applied changes, which may lack members.
     pub(crate) const fn replayed(&self) -> &Membership {
         &self.replayed
     }
 
-    /// Whether the node takes [`replayed`](Self::replayed) for its membership.
+    /// Whether the node uses [`replayed`](Self::replayed) as its membership.
     pub(crate) fn has_members(&self) -> bool {
         !self.replayed.is_empty()
             && !self.is_compacted
@@ -83,39 +85,41 @@ impl Joiner {
             && (!self.begins_with_joiner || self.has_listed_leader)
     }
 
-    /// The membership that the node works with. It is empty while it is unknown, so that a program
-    /// never stores a part of the members as if it were all.
+    /// The membership that the node uses. It is empty while unknown, so that a program never stores
+    /// an incomplete membership.
     pub(crate) fn membership(&self) -> Membership {
         if self.has_members() { self.replayed.clone() } else { Membership::default() }
     }
 
-    /// Whether the node is a member and does not know the others. Before the change that adds it,
-    /// that is normal.
+    /// Whether the node has been added to the group but does not know the other members. Not
+    /// knowing them is normal before the node is added.
     pub(crate) fn is_stuck(&self) -> bool {
         !self.has_members() && (self.is_compacted || self.added.contains(&self.own))
     }
 
-    /// Whether the node has members, but too little evidence to lead them.
+    /// Whether the node has derived a membership but has too little evidence to campaign with it.
     pub(crate) fn is_unsure(&self) -> bool {
-        // When the founders have left, no other member can confirm the membership any more.
+        // Once the founders have left, no member can confirm the membership, so stop waiting for
+        // that.
         let has_first_voter = self.first_voter.is_some_and(|id| self.replayed.is_voter(id));
         self.has_members()
             && (self.unlisted_leader.is_some() || (has_first_voter && !self.has_listed_leader))
     }
 
-    /// The vote that gives the node its present evidence back after a restart.
+    /// The vote to persist, from which the node can rebuild its current evidence after a restart.
     pub(crate) fn vote_to_store(&self, leader: NodeId) -> Option<NodeId> {
         let is_listed = self.has_members() && self.listed.contains(&leader);
         self.missing_founder().or(is_listed.then_some(leader))
     }
 
-    /// A founder that the log does not name. A leader that has joined was added before its term.
+    /// Returns a founder that the log does not add. A leader that joined later was added before its
+    /// own term, so an unlisted leader must be a founder.
     fn missing_founder(&self) -> Option<NodeId> {
         let (leader, term) = self.unlisted_leader?;
         (term <= self.read_term && !self.is_compacted).then_some(leader)
     }
 
-    /// The node follows this leader in this term, or has voted for it.
+    /// Records that the node follows, or has voted for, this leader in this term.
     pub(crate) fn on_leader(&mut self, leader: NodeId, term: Term) {
         if leader == self.own || self.listed.contains(&leader) {
             self.has_listed_leader = true;
@@ -124,21 +128,21 @@ impl Joiner {
         }
     }
 
-    /// The leader of this term says that the log does not name this founder. The node remembers it
-    /// as it would a leader, and in the place of one that may still be listed.
+    /// Records a founder that the leader reports as missing from the log. It replaces any earlier
+    /// unlisted leader, which a later entry might still add.
     pub(crate) fn on_missing_founder(&mut self, founder: NodeId, term: Term) {
         if founder != self.own && !self.listed.contains(&founder) {
             self.unlisted_leader = Some((founder, term));
         }
     }
 
-    /// A candidate asks for the node's vote. It may have joined after the end of this log, so an
-    /// unlisted one is no evidence against the log.
+    /// Records a vote request. An unlisted candidate does not show that the log is incomplete,
+    /// because it may have joined after this log's last entry.
     pub(crate) fn on_candidate(&mut self, candidate: NodeId) {
         self.has_listed_leader |= self.listed.contains(&candidate);
     }
 
-    /// The node has read its log up to an entry of this term, and has found these changes.
+    /// Records the changes that the node found while reading its log up to an entry of this term.
     pub(crate) fn on_read(&mut self, changes: &[ConfChangeV2], term: Term) {
         self.listed.extend(changes.iter().flat_map(added_by).map(|(id, _)| id));
         self.read_term = self.read_term.max(term);
@@ -146,13 +150,14 @@ impl Joiner {
         self.has_listed_leader |= listed.is_some();
     }
 
-    /// This entry with a change was handed out to be applied.
+    /// Records a membership change entry that was returned for applying.
     pub(crate) fn on_handed_out(&mut self, entry: &Entry) {
         self.pending.push_back(entry.clone());
     }
 
-    /// The program applies this change, from the entry at `index` if it has said so. Returns the
-    /// entry, if it was handed out. The program has vetoed the pending ones before it.
+    /// Removes and returns the pending entry of the change that the program is applying, found by
+    /// `index` if the program passed one. Earlier pending entries are dropped: the program has
+    /// vetoed them.
     pub(crate) fn take_entry(
         &mut self,
         change: &ConfChangeV2,
@@ -165,14 +170,14 @@ impl Joiner {
         self.pending.drain(..=place).next_back()
     }
 
-    /// Whether the program names a founder with this change, which is in no pending entry.
-    /// Otherwise it applies the change of an entry again.
+    /// For a change that matches no pending entry: whether the program is declaring a founder,
+    /// rather than applying a logged change a second time.
     pub(crate) fn is_founder_in(&self, change: &ConfChangeV2) -> bool {
         added_by(change)
             .any(|(id, kind)| kind == ConfChangeKind::AddVoter && !self.added.contains(&id))
     }
 
-    /// Applies a change that does not establish the membership.
+    /// Applies a change that does not determine the whole membership.
     pub(crate) fn apply(&mut self, change: &ConfChangeV2) -> Result<(), ChangeError> {
         let next = self.replayed.apply(change);
         if self.replayed.is_empty()
@@ -188,7 +193,7 @@ impl Joiner {
     }
 }
 
-/// Whether a program that decoded `logged` can apply it as `applied`: it may veto single steps.
+/// Whether `applied` has the steps of `logged`, except for steps that the program vetoed.
 fn has_same_steps(applied: &ConfChangeV2, logged: &ConfChangeV2) -> bool {
     let mut pairs = applied.changes.iter().zip(&logged.changes);
     applied.changes.len() == logged.changes.len()

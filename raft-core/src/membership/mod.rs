@@ -1,10 +1,10 @@
-//! Who belongs to the group, and how that changes: one member at a time, or through a joint
-//! configuration in which two majorities rule (paper, section 6; thesis, chapter 4).
+//! The members of a group, and membership changes: one member at a time, or through a joint
+//! configuration that needs two majorities (paper, section 6; thesis, chapter 4).
 //!
-//! No node is in sight here. [`Membership`] is a checked configuration; `changer` makes the next
-//! one from it, as a pure function; `restore` makes one from a stored
-//! [`ConfState`](crate::ConfState). How a leader tracks its members is `progress`, and when a
-//! change may be proposed is `proposal`.
+//! This module does not depend on the node. [`Membership`] is a validated configuration; `changer`
+//! computes the next one as a pure function; `restore` builds one from a stored
+//! [`ConfState`](crate::ConfState). `progress` tracks the members on a leader, and `proposal`
+//! decides when a change may be proposed.
 
 mod changer;
 mod configuration;
@@ -22,61 +22,65 @@ pub(crate) use joiner::{Joiner, begins_bootstrap};
 pub(crate) use replay::{added_by, change_in, changes_in};
 pub use restore::ConfStateError;
 
-/// What to do with one member.
+/// The operation that a membership change performs on one member.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]
 #[repr(i32)]
 pub enum ConfChangeKind {
-    /// Make it a voter.
+    /// Adds the node as a voter, or promotes a learner.
     #[default]
     AddVoter = 0,
-    /// Take it out of the group.
+    /// Removes the node from the group.
     Remove = 1,
-    /// Change nothing: carries a context for the application, for example a new address.
+    /// Leaves the membership unchanged. Carries a context for the application, such as a new
+    /// address.
     Update = 2,
-    /// Make it a learner; a voter is demoted.
+    /// Adds the node as a learner, or demotes a voter.
     AddLearner = 3,
 }
 
-/// One step of a change.
+/// One step of a membership change.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct ConfChangeSingle {
-    /// What to do.
+    /// The operation to perform.
     pub kind: ConfChangeKind,
-    /// With whom. Zero is the application's veto: the step is skipped.
+    /// The id of the affected node. The application sets it to zero to veto the step, which is then
+    /// skipped.
     pub node: u64,
 }
 
-/// How a change of several members is carried out.
+/// Whether a change uses a joint configuration, and how that configuration is left.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]
 #[repr(i32)]
 pub enum Transition {
-    /// A single step directly, several through a joint configuration that is left by itself.
+    /// A single step is applied directly. Several steps use a joint configuration that is left
+    /// automatically.
     #[default]
     Auto = 0,
-    /// Through a joint configuration that is left by itself.
+    /// Always uses a joint configuration, which is left automatically.
     JointImplicit = 1,
-    /// Through a joint configuration that the application leaves, by an empty change.
+    /// Always uses a joint configuration, which the application leaves by proposing an empty
+    /// change.
     JointExplicit = 2,
 }
 
-/// A change of one member, the older form.
+/// A change of one member. This is the older format; see also [`ConfChangeV2`].
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct ConfChange {
     /// For the application's own use.
     pub id: u64,
-    /// What to do.
+    /// The operation to perform.
     pub kind: ConfChangeKind,
-    /// With whom.
+    /// The id of the affected node.
     pub node: u64,
     /// For the application's own use.
     pub context: Bytes,
 }
 
-/// A change of any number of members at once. Without changes and with [`Transition::Auto`] it is
-/// the order to leave a joint configuration.
+/// A change of any number of members at once. An empty change with [`Transition::Auto`] leaves a
+/// joint configuration.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct ConfChangeV2 {
-    /// How to carry it out.
+    /// Whether the change uses a joint configuration, and how that is left.
     pub transition: Transition,
     /// The steps, applied in order.
     pub changes: Vec<ConfChangeSingle>,
@@ -85,19 +89,19 @@ pub struct ConfChangeV2 {
 }
 
 impl ConfChangeV2 {
-    /// The order to leave a joint configuration.
+    /// Creates the change that leaves a joint configuration.
     #[must_use]
     pub fn leave_joint() -> Self {
         Self::default()
     }
 
-    /// Whether this is the order to leave a joint configuration.
+    /// Whether this change leaves a joint configuration.
     #[must_use]
     pub fn is_leave_joint(&self) -> bool {
         self.transition == Transition::Auto && self.changes.is_empty()
     }
 
-    /// Whether this goes through a joint configuration, and if so whether that is left by itself.
+    /// Returns `Some(auto_leave)` if this change enters a joint configuration.
     #[must_use]
     pub fn enters_joint(&self) -> Option<bool> {
         match self.transition {
@@ -115,12 +119,12 @@ impl From<ConfChange> for ConfChangeV2 {
     }
 }
 
-/// A membership change in either form, as it is proposed and applied.
+/// A membership change in either format.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum AnyConfChange {
-    /// The one-member form, stored as [`crate::EntryKind::ConfChange`].
+    /// The single-member format, stored as [`crate::EntryKind::ConfChange`].
     One(ConfChange),
-    /// The general form, stored as [`crate::EntryKind::ConfChangeV2`].
+    /// The general format, stored as [`crate::EntryKind::ConfChangeV2`].
     Many(ConfChangeV2),
 }
 

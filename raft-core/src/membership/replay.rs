@@ -1,4 +1,4 @@
-//! The configuration after a part of the log, and the changes that make one node the only member.
+//! Replays membership changes from the log, and builds the changes for a lost-quorum recovery.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::slice;
@@ -10,7 +10,8 @@ use crate::ids::NodeId;
 use crate::state::ConfState;
 use crate::wire::{self, prior_membership};
 
-/// The membership change in this entry. Every node skips one that cannot be decoded.
+/// Decodes the membership change in this entry. Returns `None` for an undecodable change, which
+/// every node skips.
 pub(crate) fn change_in(entry: &Entry) -> Option<ConfChangeV2> {
     wire::decode_conf_change(entry).ok().flatten().map(ConfChangeV2::from)
 }
@@ -20,12 +21,12 @@ pub(crate) fn changes_in<'a>(entries: impl IntoIterator<Item = &'a Entry>) -> Ve
     entries.into_iter().filter_map(change_in).collect()
 }
 
-/// For each node that these changes name, what the last one makes of it.
+/// The last step for each node that these changes affect.
 fn last_steps(changes: &[ConfChangeV2]) -> BTreeMap<NodeId, ConfChangeKind> {
     steps(changes).collect()
 }
 
-/// The steps of these changes that give a node a role, in order.
+/// The add and remove steps of these changes, in order.
 fn steps(changes: &[ConfChangeV2]) -> impl DoubleEndedIterator<Item = (NodeId, ConfChangeKind)> {
     let steps = changes.iter().flat_map(|change| &change.changes);
     let steps = steps.filter(|step| step.kind != ConfChangeKind::Update);
@@ -38,10 +39,11 @@ pub(crate) fn added_by(change: &ConfChangeV2) -> impl Iterator<Item = (NodeId, C
 }
 
 impl Membership {
-    /// Whether this can be the configuration right after these changes, none of them rejected.
+    /// Whether this configuration can be the result of these changes, if none of them was rejected.
     pub(crate) fn reflects(&self, changes: &[ConfChangeV2]) -> bool {
         let Some((last, before)) = changes.split_last() else { return true };
-        // A joint configuration is left before anything else is changed.
+        // A joint configuration must be left before any other change, so only the last change can
+        // have entered it.
         let entered = last.enters_joint();
         if self.is_joint() != entered.is_some() || self.auto_leave() != entered.unwrap_or(false) {
             return false;
@@ -55,7 +57,8 @@ impl Membership {
         let before = last_steps(before);
         let outgoing = |id| match before.get(&id) {
             Some(kind) => has(self.voters_outgoing(), id) == (*kind == ConfChangeKind::AddVoter),
-            // Only the last change may have moved it, or nothing: then it is in both halves.
+            // No earlier change affects this node. Unless the last one does, the node is in both
+            // halves or in neither.
             None => {
                 steps.contains_key(&id) || has(self.voters(), id) == has(self.voters_outgoing(), id)
             }
@@ -65,11 +68,12 @@ impl Membership {
                 || self.voters_of_both().chain(before.keys().copied()).all(outgoing))
     }
 
-    /// Whether this can be the configuration right after these changes, although it does not
-    /// [reflect](Self::reflects) them, because every node skipped some as inapplicable.
+    /// Whether this configuration can be the result of these changes if every node skipped some of
+    /// them as invalid. [`reflects`](Self::reflects) does not allow for skipped changes.
     ///
-    /// Which were skipped depends on the configuration before them, which is not stored. The likely
-    /// ones are tried: this one, and this one with the first step of each node undone.
+    /// Which changes were skipped depends on the starting configuration, which is not stored. So
+    /// this tries the likely ones: this configuration, and this configuration with each node's
+    /// first step undone.
     pub(crate) fn reflects_with_skips(&self, changes: &[ConfChangeV2]) -> bool {
         let first_steps: BTreeMap<_, _> = steps(changes).rev().collect();
         let is_added = |id: &NodeId| first_steps.get(id) == Some(&ConfChangeKind::AddVoter);
@@ -87,21 +91,23 @@ impl Membership {
         starts.iter().flatten().any(|start| start.replay(changes) == *self)
     }
 
-    /// Whether this may as well be an outdated configuration, from before some of these changes.
+    /// Whether this configuration could equally be an outdated one, from before some of these
+    /// changes.
     pub(crate) fn may_be_older_than(&self, changes: &[ConfChangeV2]) -> bool {
         let mut pairs = changes.iter().zip(changes.iter().skip(1));
         let is_regular = pairs.all(|(a, b)| a.enters_joint().is_some() == b.is_leave_joint());
         let mut splits = (0..changes.len()).filter_map(|at| changes.split_at_checked(at));
         if is_regular && self.reflects(changes) {
-            // Their order shows no sign of a skip, so only a removal of the last voter may be one.
+            // The order of the changes implies no skipped change. Only a removal of the last voter
+            // can have been skipped.
             return splits
                 .any(|(head, tail)| self.reflects(head) && self.keeps_last_voter_in(tail));
         }
         splits.any(|(head, tail)| self.may_be_between(head.last(), tail))
     }
 
-    /// Whether these changes lead from here to another configuration, and one of them is skipped on
-    /// the way because it would remove the last voter.
+    /// Whether these changes produce a different configuration, and one of them is skipped because
+    /// it would remove the last voter.
     pub(crate) fn keeps_last_voter_in(&self, changes: &[ConfChangeV2]) -> bool {
         let (mut now, mut has_skipped) = (self.clone(), false);
         for change in changes {
@@ -113,8 +119,8 @@ impl Membership {
         has_skipped && now != *self
     }
 
-    /// Whether this is likely to be the configuration after `previous`, and `tail` leads to another
-    /// one. It is unlikely if that takes both a veto of `previous` and an inapplicable change.
+    /// Whether this is plausibly the configuration after `previous`, and `tail` changes it further.
+    /// It is implausible if that needs both a veto of `previous` and an invalid change in `tail`.
     fn may_be_between(&self, previous: Option<&ConfChangeV2>, tail: &[ConfChangeV2]) -> bool {
         let needs_veto = previous
             .is_some_and(|it| !self.reflects(slice::from_ref(it)) && self.apply(it).is_ok());
@@ -129,14 +135,15 @@ impl Membership {
         now != *self
     }
 
-    /// The configuration after a committed change, and the reason if every node skips the change.
+    /// Returns the configuration after a committed change, and the error if the change is invalid
+    /// and skipped.
     pub(crate) fn apply_or_skip(&self, change: &ConfChangeV2) -> (Self, Option<ChangeError>) {
         self.apply(change).map_or_else(|error| (self.clone(), Some(error)), |next| (next, None))
     }
 
-    /// The configuration after a committed entry that the program has not vetoed. The prior
-    /// membership in the entry, if there is one, takes the place of this one. For storages, which
-    /// find the members of a snapshot in the log.
+    /// Returns the configuration after a committed entry that the program has not vetoed. If the
+    /// entry carries the previous membership, the change is applied to that instead of `self`. For
+    /// storages that derive a snapshot's membership from the log.
     #[doc(hidden)]
     #[must_use]
     pub fn after_entry(self, entry: &Entry) -> Self {
@@ -150,12 +157,12 @@ impl Membership {
         changes.into_iter().fold(self.clone(), |now, change| now.apply(change).unwrap_or(now))
     }
 
-    /// The changes that make this node the only member, for a log that ends with `tail`, which is
-    /// not applied yet. `priors` are the memberships that the node may take from the tail.
+    /// Returns the changes that make this node the only member. `tail` holds the unapplied changes
+    /// at the end of the log, and `priors` the previous memberships that their entries carry.
     ///
-    /// The program may still reject any change in the tail. Therefore everyone is removed whom the
-    /// tail may leave in the group, and an order to leave a joint configuration is added when there
-    /// may be one: removing a stranger and leaving a simple configuration change nothing.
+    /// The program may still reject any change in the tail. So the result removes every node that
+    /// could be a member after the tail, and leaves the joint configuration if there could be one.
+    /// Both are harmless if they turn out to be unnecessary.
     pub(crate) fn to_only_member(
         &self,
         own: NodeId,
@@ -180,11 +187,11 @@ impl Membership {
         changes
     }
 
-    /// Whether this node is a voter after the tail and after leaving a joint configuration,
-    /// whatever of the tail the program rejects.
+    /// Whether this node is a voter after the tail and after leaving any joint configuration, no
+    /// matter which changes the program rejects.
     fn surely_votes(&self, own: NodeId, tail: &[ConfChangeV2]) -> bool {
         if self.is_empty() {
-            // The group begins in the tail, and no program rejects its first members.
+            // The tail holds the group's initial members, which a program never rejects.
             return self.replay(tail).voters().contains(&own);
         }
         let mut steps = tail.iter().flat_map(|change| &change.changes);

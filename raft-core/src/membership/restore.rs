@@ -1,51 +1,51 @@
-//! From a stored or received [`ConfState`] to a configuration. It is checked
-//! and never corrected: members that disagree about who belongs to the group have no majority.
+//! Builds a configuration from a stored or received [`ConfState`]. An invalid state is rejected,
+//! never repaired: members that disagree about the membership cannot rely on majorities.
 
 use super::Membership;
 use super::configuration::{Lists, has};
 use crate::ids::NodeId;
 use crate::state::ConfState;
 
-/// Why a [`ConfState`] is no configuration that a group can have. The text completes a sentence
-/// like "a snapshot with …".
+/// The reason why a [`ConfState`] is invalid. The message is a noun phrase, for use after "a
+/// snapshot with".
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ConfStateError {
-    /// Something is there, but no (incoming) voter.
+    /// The state is not empty but has no incoming voter.
     #[error("no voters")]
     NoVoters,
-    /// Zero or a reserved number stands where a member should.
+    /// A member id is zero or reserved.
     #[error("a member {0}, an id that no member can have")]
     BadId(u64),
-    /// One list names a member twice.
+    /// A list contains a member twice.
     #[error("member {0} named twice")]
     NamedTwice(NodeId),
-    /// Leaving by itself without a joint configuration to leave.
+    /// `auto_leave` is set, but the configuration is not joint.
     #[error("automatic leaving outside a joint configuration")]
     AutoLeaveNotJoint,
-    /// A learner to be, but no joint configuration in which it could wait.
+    /// `learners_next` is not empty, but the configuration is not joint.
     #[error("member {0} as next learner outside a joint configuration")]
     NextLearnerNotJoint(NodeId),
-    /// A learner to be that does not vote in the outgoing half has nothing to wait for.
+    /// A member of `learners_next` is not an outgoing voter.
     #[error("member {0} as next learner but not as outgoing voter")]
     NextLearnerNotOutgoing(NodeId),
-    /// A learner to be that votes in the incoming half, and so will go on voting.
+    /// A member of `learners_next` is also an incoming voter.
     #[error("member {0} as next learner and as incoming voter")]
     NextLearnerIsVoter(NodeId),
-    /// A learner to be that is a learner already.
+    /// A member of `learners_next` is already a learner.
     #[error("member {0} as next learner and as learner")]
     NextLearnerIsLearner(NodeId),
-    /// A learner that votes, in either half.
+    /// A learner is also an incoming or outgoing voter.
     #[error("member {0} as learner and as voter")]
     LearnerIsVoter(NodeId),
 }
 
 impl Membership {
-    /// The configuration that this state describes, in whatever order it names the members. A
-    /// state without any content is the empty configuration.
+    /// Validates a `ConfState`, whose lists may be in any order. An empty state gives the empty
+    /// configuration.
     ///
     /// # Errors
-    /// The first law that the state breaks; see [`ConfStateError`].
+    /// The first invariant that the state violates; see [`ConfStateError`].
     pub fn from_conf_state(state: &ConfState) -> Result<Self, ConfStateError> {
         if *state == ConfState::default() {
             return Ok(Self::default());
@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn order_does_not_matter_and_comes_back_sorted() {
+    fn unsorted_conf_state_is_accepted_and_sorted() {
         let membership = Membership::from_conf_state(&joint()).unwrap();
         let expect = "voters=(1 3)&&(1 2 4) learners=(5 9) learners_next=(2 4) autoleave";
         assert_eq!(membership.to_string(), expect);
@@ -133,14 +133,14 @@ mod tests {
     }
 
     #[test]
-    fn a_state_without_content_is_the_empty_configuration() {
+    fn empty_conf_state_is_the_empty_configuration() {
         let empty = Membership::from_conf_state(&ConfState::default());
         assert_eq!(empty, Ok(Membership::default()));
         assert_eq!(Membership::default().to_conf_state(), ConfState::default());
     }
 
     #[test]
-    fn every_broken_law_has_its_own_refusal() {
+    fn each_invalid_conf_state_has_a_distinct_error() {
         check_refused(|s| s.voters.clear(), "no voters");
         check_refused(|s| *s = ConfState { auto_leave: true, ..ConfState::default() }, "no voters");
         check_refused(|s| s.voters.push(0), "a member 0, an id that no member can have");

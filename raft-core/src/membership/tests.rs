@@ -1,5 +1,5 @@
-//! Random changes, one after another: after each all invariants hold, and the outcome is that of a
-//! simple reference model. A failure names the seed that replays it.
+//! Applies sequences of random membership changes. After each change all invariants must hold, and
+//! the result must match a simple reference model. A failure prints the seed that replays it.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use crate::quorum::VoteResult;
 
 const WALKS: u64 = 400;
 const CHANGES: usize = 60;
-/// Small enough to try all sets of members.
+/// The number of node ids; small enough to enumerate all subsets.
 const IDS: u64 = 5;
 
 fn random_change(random: &mut Rng) -> ConfChangeV2 {
@@ -33,7 +33,8 @@ fn random_change(random: &mut Rng) -> ConfChangeV2 {
     ConfChangeV2 { transition, changes, ..ConfChangeV2::default() }
 }
 
-/// Walks, and shows every step that succeeded to `check`: the way it was made, before, after.
+/// Applies random changes, and calls `check` for each successful one with a label, the change, and
+/// the configurations before and after.
 fn walk(mut check: impl FnMut(&str, &ConfChangeV2, &Membership, &Membership, &str)) {
     for seed in 1..=WALKS {
         let mut random = Rng::with_seed(seed);
@@ -55,7 +56,7 @@ fn walk(mut check: impl FnMut(&str, &ConfChangeV2, &Membership, &Membership, &st
     }
 }
 
-/// Whether these members, a bit each, are a majority in every half.
+/// Whether the members in this bit set are a majority in each half of the configuration.
 fn rules(membership: &Membership, set: u32) -> bool {
     let vote = |id: NodeId| Some(set >> id.get() & 1 == 1);
     membership.vote_result(vote) == VoteResult::Won
@@ -66,7 +67,7 @@ fn is_strictly_sorted(ids: &[NodeId]) -> bool {
 }
 
 #[test]
-fn every_law_holds_after_every_change() {
+fn invariants_hold_after_every_change() {
     let (mut count, mut joint, mut staged) = (0, 0, 0);
     walk(|_, _, _, next, replay| {
         let (voters, outgoing) = (next.voters(), next.voters_outgoing());
@@ -100,15 +101,15 @@ fn every_law_holds_after_every_change() {
 }
 
 #[test]
-fn every_majority_before_meets_every_majority_after() {
+fn old_and_new_majorities_always_overlap() {
     let everybody = (1u32 << (IDS + 1)) - 1;
     walk(|_, _, here, next, replay| {
-        // The first configuration follows on nobody's rule.
+        // The empty configuration has no majority to overlap with.
         if here.is_empty() {
             return;
         }
         for set in 0..=everybody {
-            // Whoever rules before: the others must not rule after.
+            // If a set is a majority before the change, its complement must not be one afterwards.
             let disjoint = rules(here, set) && rules(next, everybody & !set);
             assert!(!disjoint, "{set:b} before, its complement after: {replay}");
         }
@@ -116,7 +117,7 @@ fn every_majority_before_meets_every_majority_after() {
 }
 
 #[test]
-fn a_simple_change_moves_at_most_one_voter() {
+fn simple_change_affects_at_most_one_voter() {
     walk(|way, _, here, next, replay| {
         if way == "simple" {
             let moved = (1..=IDS)
@@ -129,7 +130,7 @@ fn a_simple_change_moves_at_most_one_voter() {
 }
 
 #[test]
-fn the_outgoing_half_is_the_configuration_before_and_nobody_changes_it() {
+fn outgoing_voters_equal_the_voters_before_the_joint_change() {
     walk(|way, _, here, next, replay| {
         if way == "enter" {
             assert_eq!(next.voters_outgoing(), here.voters(), "{replay}");
@@ -142,14 +143,14 @@ fn the_outgoing_half_is_the_configuration_before_and_nobody_changes_it() {
     });
 }
 
-/// What a member is in the incoming half, according to the reference model.
+/// A member's role in the incoming configuration, according to the reference model.
 #[derive(Clone, Copy, PartialEq)]
 enum Part {
     Voter,
     Learner,
 }
 
-/// The last step that names a member decides about it; whoever is not named stays what it was.
+/// The reference model: the last step for a member decides its role, and other members keep theirs.
 fn model(here: &Membership, change: &ConfChangeV2) -> BTreeMap<u64, Part> {
     let voters = here.voters().iter().map(|id| (id.get(), Part::Voter));
     let learners = here.learners().iter().chain(here.learners_next());
@@ -171,7 +172,7 @@ fn with(parts: &BTreeMap<u64, Part>, part: Part) -> Vec<u64> {
 }
 
 #[test]
-fn the_last_step_that_names_a_member_decides_about_it() {
+fn member_roles_match_the_reference_model() {
     walk(|way, change, here, next, replay| {
         let parts = match way {
             "simple" | "enter" => model(here, change),
@@ -186,7 +187,7 @@ fn the_last_step_that_names_a_member_decides_about_it() {
 }
 
 #[test]
-fn a_change_is_refused_for_its_reason_and_for_no_other() {
+fn invalid_change_fails_with_the_expected_error() {
     walk(|_, change, _, here, replay| {
         let parts = model(here, change);
         let after = with(&parts, Part::Voter);

@@ -1,5 +1,5 @@
-//! How a [`Ready`](crate::Ready) is made from what is pending, and how it is checked that the
-//! application has persisted it.
+//! Builds a [`Ready`](crate::Ready) from the node's pending work, and checks that the application
+//! has persisted it.
 
 use super::{Node, ReadyState};
 use crate::core::Core;
@@ -10,13 +10,13 @@ use crate::pending::Pending;
 use crate::ready::ReadyContents;
 
 impl<S: Storage> Node<S> {
-    /// Whether a Ready would say anything, as far as can be told without reading.
+    /// Whether a Ready would be non-empty, as far as is known without reading the storage.
     pub(super) fn has_pending(&self) -> bool {
         let Core { pending, log, .. } = &self.raft.core;
         *pending != Pending::NOTHING || log.has_next_unstable() || log.has_next_committed()
     }
 
-    /// Whether each change of the state was noted as pending.
+    /// Checks that every state change has set its `Pending` flag.
     #[cfg(debug_assertions)]
     pub(super) fn check_pending(&self) {
         let pending = self.raft.core.pending;
@@ -27,10 +27,10 @@ impl<S: Storage> Node<S> {
         assert!(pending.has(Pending::SOFT_STATE) || self.raft.soft_state() == self.last_soft_state);
     }
 
-    /// Moves everything that is pending into an empty Ready. Returns whether that was anything.
+    /// Moves all pending work into an empty Ready. Returns whether there was any.
     pub(super) fn fill(&mut self, ready: &mut ReadyContents) -> Result<bool, Error> {
         if self.raft.core.log.has_next_committed() {
-            // Only this can fail, so it comes first.
+            // This is the only step that can fail, so it comes first.
             ready.committed = self.raft.core.log.take_committed()?;
             self.outstanding.uncommitted_bytes = self.raft.uncommitted_bytes_of(&ready.committed);
             if self.raft.core.founding.joiner().is_some() {
@@ -59,7 +59,8 @@ impl<S: Storage> Node<S> {
             #[cfg(debug_assertions)]
             (self.last_hard_state = core.hard_state());
         }
-        // A commit index that is lost is learned again. A term or a vote is not.
+        // A lost commit index can be relearned from the leader, so it needs no sync. A term or vote
+        // does.
         ready.must_sync = pending.has(Pending::VOTE) || !ready.entries.is_empty();
         if pending.has(Pending::SNAPSHOT) {
             ready.snapshot = core.log.unstable_snapshot().cloned();
@@ -72,7 +73,8 @@ impl<S: Storage> Node<S> {
             self.last_soft_state = soft_state;
         }
         if ready.is_empty() && self.raft.core.own_messages.is_empty() {
-            // An append could not be built, or the leader is the same again.
+            // The Ready is empty: an append could not be built, or the leader changed back to the
+            // same node.
             return Ok(false);
         }
         self.ready_count = self.ready_count.wrapping_add(1);
@@ -85,7 +87,7 @@ impl<S: Storage> Node<S> {
         Ok(true)
     }
 
-    /// Keeps what becomes true when this Ready is advanced.
+    /// Records the state changes to make when this Ready is advanced.
     fn await_advance(&mut self, ready: &ReadyContents) {
         let core = &mut self.raft.core;
         let outstanding = &mut self.outstanding;
@@ -102,7 +104,7 @@ impl<S: Storage> Node<S> {
         }
     }
 
-    /// Whether the storage has what the outstanding Ready asked to persist.
+    /// Checks that the storage contains the outstanding Ready's entries and snapshot.
     pub(super) fn check_persisted(&self) -> Result<(), Error> {
         let storage = self.storage();
         if let Some(expected) = self.outstanding.snapshot {
@@ -121,7 +123,7 @@ impl<S: Storage> Node<S> {
         }
     }
 
-    /// Whether it is right that the storage does not name this term.
+    /// Decides whether it is an error that the storage did not return the expected term.
     #[cold]
     fn check_missing(
         &self,
@@ -131,7 +133,7 @@ impl<S: Storage> Node<S> {
         let last = self.storage().last_index()?;
         match answer {
             _ if last < expected.index => {}
-            // Persisted, applied and compacted in one go.
+            // The entry was persisted, applied and compacted before `advance`.
             Err(StorageError::Compacted) => return Ok(()),
             Err(error) => return Err(error.into()),
             Ok(_) => {}

@@ -1,4 +1,4 @@
-//! Recovery from a permanently lost quorum: one node goes on as the only member of its group.
+//! Recovery from a permanently lost quorum: one node continues as the only member of its group.
 
 use super::Node;
 use crate::error::{Error, Misuse};
@@ -11,24 +11,24 @@ use crate::pending::Pending;
 use crate::wire::{self, prior_membership};
 
 impl<S: Storage> Node<S> {
-    /// Makes this node the only member of its group, after the quorum was lost for good.
+    /// Makes this node the only member of its group, after the quorum was permanently lost.
     ///
-    /// Call it on a node that was just made from its stored state, before anything else. It
-    /// appends, in a new term, membership changes that leave a joint configuration, make this node
-    /// a voter and remove all others, and commits the whole log. All of that comes out of the next
-    /// Readies, to be persisted and applied as always. Then the node elects itself. The changes
+    /// This must be the first call on a node that was just created from its stored state. In a new
+    /// term, it appends membership changes that leave any joint configuration, make this node a
+    /// voter and remove all other members, and it commits the whole log. The entries appear in the
+    /// next Readies, to be persisted and applied as usual. Then the node elects itself. The changes
     /// carry no context.
     ///
-    /// After a crash before the Ready was persisted completely, call it again. It does nothing on a
-    /// node that is the only member.
+    /// If the process crashes before the Ready is fully persisted, call this again. It does nothing
+    /// on a node that is already the only member.
     ///
-    /// **Raft's guarantees end here**: acknowledged entries that this node does not have are lost,
-    /// and the removed members must never run again. Choose the node with the highest last term,
-    /// and among equals the one with the highest last index.
+    /// **This gives up Raft's guarantees**: acknowledged entries that this node lacks are lost, and
+    /// the removed members must never run again. Choose the node with the highest last term, and
+    /// among those the one with the highest last index.
     ///
     /// # Errors
-    /// [`Misuse::NotNew`] when the node was used already, [`Misuse::NoGroup`] when the storage
-    /// is empty, [`Error::Storage`] when the log cannot be read. Nothing was changed then.
+    /// [`Misuse::NotNew`] when this is not the first call, [`Misuse::NoGroup`] when the storage is
+    /// empty, [`Error::Storage`] when the log cannot be read. The node is then unchanged.
     pub fn recover_lost_quorum(&mut self) -> Result<(), Error> {
         self.check_fault()?;
         if !self.is_new() {
@@ -49,14 +49,14 @@ impl<S: Storage> Node<S> {
         let mut changes = known.to_only_member(own, &changes_in(&tail), &priors);
         let add_own = ConfChange { node: own.get(), ..ConfChange::default() };
         if joiner.is_some() && !is_in_log && changes.is_empty() {
-            // This entry establishes the membership.
+            // A joining node needs at least one entry that records the membership.
             changes.push(add_own.clone().into());
         }
         if changes.is_empty() {
             return Ok(());
         }
-        // The old group must not mistake an entry of this term for one of its own: this node votes
-        // for nobody else in it.
+        // Use a new term and vote for this node in it, so that the old group cannot mistake these
+        // entries for its own.
         let term = core.term().next().max(core.log.last().term.next());
         self.raft.become_follower(term, None);
         let core = &mut self.raft.core;
@@ -69,8 +69,9 @@ impl<S: Storage> Node<S> {
             let change = ConfChangeV2::from(change);
             let at = Position { term, index: core.log.last_index().next() };
             let next = prior.apply_or_skip(&change).0;
-            // The program may still veto changes in the tail, so the memberships on the way are
-            // not certain then. The last entry must always leave this node as the only member.
+            // The program may still veto changes in the tail, so the intermediate memberships are
+            // known only if the tail is empty. The last entry must always leave this node as the
+            // only member.
             let field = if at.index < last {
                 tail.is_empty().then_some(&prior)
             } else {
@@ -87,7 +88,7 @@ impl<S: Storage> Node<S> {
         Ok(())
     }
 
-    /// Whether nothing has happened since the node was made.
+    /// Whether the node is unchanged since it was created.
     fn is_new(&self) -> bool {
         let core = &self.raft.core;
         self.ready_count == 0 && core.pending == Pending::NOTHING && !core.log.has_next_unstable()

@@ -1,4 +1,4 @@
-//! The membership with which a node starts: the one after its last applied entry.
+//! Determines the membership that a node starts with: the membership at its applied index.
 
 use crate::config::Settings;
 use crate::entry::Entry;
@@ -10,24 +10,24 @@ use crate::log::{Log, Storage};
 use crate::membership::{ConfChangeV2, Membership, change_in};
 use crate::wire::prior_membership;
 
-/// What the node starts with.
+/// The membership that the node starts with, and how it was derived.
 pub(super) struct Start {
     pub(super) membership: Membership,
-    /// Up to which index it counts.
+    /// The index at which `membership` is valid.
     pub(super) index: Index,
-    /// Up to which index the stored membership counts.
+    /// The index at which the stored membership is valid.
     pub(super) stored_index: Index,
-    /// What the node assumed, and only the program can know for sure.
+    /// A warning about an assumption that only the program can verify.
     pub(super) warning: Option<Event>,
 }
 
 /// Brings the stored membership up to the applied index.
 ///
-/// Programs store the membership of different moments: of the last applied entry or a later one, of
-/// the last snapshot, or of the group's beginning. If its index is known, the later changes are
-/// taken from the log. Otherwise it must be the result of all changes that are applied, or of more
-/// committed ones: a missing change may be later than the stored membership, or the program may
-/// have vetoed it. A wrong guess could make two groups out of one.
+/// Programs store the membership at different points: at the last applied entry or later, at the
+/// last snapshot, or at the group's creation. If its index is known, later changes are replayed
+/// from the log. Otherwise it must be the result of all applied changes, or of further committed
+/// ones. A missing change is an error, because the membership may be outdated or the program may
+/// have vetoed the change, and a wrong guess could split the group.
 pub(super) fn membership_at_applied<S: Storage>(
     config: &Settings,
     stored: Membership,
@@ -44,7 +44,7 @@ pub(super) fn membership_at_applied<S: Storage>(
         None => log.storage.membership_index()?.filter(|index| (base..=last).contains(index)),
     };
     if stored.is_empty() {
-        // The node did not know its members yet, so it reads all changes again.
+        // The node did not know the membership when it stopped, so it replays all changes.
         let index = index.unwrap_or(base);
         let changes = Changes::read(log, base, applied.max(index))?;
         return Ok(changes.replay(config.id, founding, stored, index, applied));
@@ -56,12 +56,13 @@ pub(super) fn membership_at_applied<S: Storage>(
     let changes = Changes::read(log, base, applied)?;
     if stored.reflects(&changes.changes) {
         let (index, stored_index) = (applied, applied);
-        // It may also be from before these changes, if a removal in them was skipped.
+        // The stored membership could also predate these changes, if one of their removals was
+        // skipped.
         let is_unsure = stored.keeps_last_voter_in(&changes.changes);
         let warning = is_unsure.then_some(Event::MembershipAssumed { index });
         return Ok(Start { membership: stored, index, stored_index, warning });
     }
-    // A change that is not known to be committed may still be overwritten, so it explains nothing.
+    // Consider only committed changes: an uncommitted one may still be overwritten.
     let committed = Changes::read(log, base, log.committed())?;
     let index = committed
         .last_with_result(&stored, changes.changes.len())
@@ -71,7 +72,8 @@ pub(super) fn membership_at_applied<S: Storage>(
     Ok(Start { membership: stored, index, stored_index: index, warning })
 }
 
-/// An index in the log after which the storage itself shows this membership, as a snapshot does.
+/// Returns an index within the log at which the storage itself records this membership, for example
+/// in its snapshot.
 fn index_in_log<S: Storage>(stored: &Membership, log: &Log<S>) -> Result<Option<Index>, Error> {
     let of_snapshot = || {
         let snapshot = log.storage.snapshot().ok()?;
@@ -82,14 +84,14 @@ fn index_in_log<S: Storage>(stored: &Membership, log: &Log<S>) -> Result<Option<
     Ok(index.filter(|index| (log.base()..=log.last_index()).contains(index)))
 }
 
-/// The membership changes in a part of the log, and the entry of each.
+/// The membership changes in a range of the log, with their entries.
 struct Changes {
     entries: Vec<Entry>,
     changes: Vec<ConfChangeV2>,
 }
 
 impl Changes {
-    /// Those in `(after, last]`.
+    /// Reads the changes in `(after, last]`.
     fn read<S: Storage>(log: &mut Log<S>, after: Index, last: Index) -> Result<Self, Error> {
         let entries = log.conf_changes(after, last)?;
         let decoded =
@@ -98,7 +100,7 @@ impl Changes {
         Ok(Self { entries, changes })
     }
 
-    /// Applies them to the stored membership, and warns of those that change it.
+    /// Applies the changes to the stored membership, and creates a warning for those that alter it.
     fn replay(
         &self,
         own: NodeId,
@@ -109,7 +111,8 @@ impl Changes {
     ) -> Start {
         let (mut membership, mut indexes) = (stored, Vec::new());
         for (entry, change) in self.entries.iter().zip(&self.changes) {
-            // Such an entry would have established the stored membership: it was vetoed.
+            // If this entry had been applied, the stored membership would not be empty. So it was
+            // vetoed.
             if entry.index <= stored_index && prior_membership::read(entry).is_some() {
                 continue;
             }
@@ -125,8 +128,8 @@ impl Changes {
         Start { membership, index: stored_index.max(applied), stored_index, warning }
     }
 
-    /// The index of the last change after which this can be the membership, if at least `least`
-    /// changes reach up to there and it is not as likely to be outdated.
+    /// Returns the index of the last change whose result can be `membership`. Returns `None` if
+    /// fewer than `least` changes lead up to it, or if the membership could equally be outdated.
     fn last_with_result(&self, membership: &Membership, least: usize) -> Option<Index> {
         let mut heads = (least..=self.changes.len()).rev().filter_map(|n| self.changes.get(..n));
         let head =

@@ -1,4 +1,4 @@
-//! The work for the storage threads of the application, and their responses.
+//! Creates the work for the application's storage threads, and handles their responses.
 
 use super::Node;
 use crate::error::{Error, Misuse};
@@ -6,11 +6,11 @@ use crate::log::Storage;
 use crate::ready::{LocalKind, LocalResponse, ReadyContents, Reply, StorageAppend, StorageApply};
 
 impl<S: Storage> Node<S> {
-    /// Takes what a storage thread says when its work is done (asynchronous storage writes).
+    /// Handles a storage thread's response to completed work (asynchronous storage writes).
     ///
     /// # Errors
-    /// [`Misuse::UnknownStorageResponse`] when this node did not attach the response to a write,
-    /// or took it already; [`Misuse::AsyncStorageWrites`] when it persists by `advance`.
+    /// [`Misuse::UnknownStorageResponse`] when the response is not from this node or was already
+    /// delivered; [`Misuse::AsyncStorageWrites`] when `async_storage_writes` is off.
     pub fn storage_response(&mut self, response: LocalResponse) -> Result<(), Error> {
         self.check_fault()?;
         if !self.is_async() {
@@ -26,8 +26,8 @@ impl<S: Storage> Node<S> {
         result
     }
 
-    /// Makes work for the storage threads, with the replies attached: they take the place of
-    /// `messages_after_sync`.
+    /// Creates the work for the storage threads. The messages that wait for a sync are attached to
+    /// that work instead of `messages_after_sync`.
     #[inline(never)]
     pub(super) fn attach_storage_work(&mut self, ready: &mut ReadyContents) {
         let node = self.id();
@@ -68,7 +68,7 @@ impl<S: Storage> Node<S> {
         }
     }
 
-    /// A response that this node will take once.
+    /// Creates a storage response that this node accepts exactly once.
     fn attach(&mut self, kind: LocalKind) -> LocalResponse {
         self.response_count = self.response_count.saturating_add(1);
         self.awaited_responses.push_back(self.response_count);

@@ -1,44 +1,44 @@
-//! The window of appends that were sent to one member and not acknowledged yet (thesis, section
-//! 10.2.1). It counts; whether a full window pauses the flow is decided by `Progress`.
+//! The window of unacknowledged appends to one member (thesis, section 10.2.1). This module only
+//! counts them; `Progress` decides when a full window pauses replication.
 
 use std::collections::VecDeque;
 
 use super::Limits;
 use crate::ids::Index;
 
-/// What one append carried.
+/// One append in flight.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct Sent {
-    /// The index of its last entry.
+    /// The index of the append's last entry.
     last: Index,
-    /// The bytes of its payloads.
+    /// The total size of the append's payloads.
     payload_bytes: u64,
 }
 
 /// The appends in flight to one member.
 ///
-/// A window that was never used holds no memory: a leader of many idle groups has a window for
-/// every member of each. What it grew to is kept until the member leaves the replicating state, so
-/// that a steady flow allocates nothing.
+/// An unused window allocates nothing, because a leader of many idle groups has a window for every
+/// member of each group. Once allocated, the memory is kept until the member leaves the replicate
+/// state, so steady replication allocates nothing.
 #[derive(Clone, Default, Debug)]
 pub struct Inflights(Option<Box<Window>>);
 
 #[derive(Clone, Default, Debug)]
 struct Window {
-    /// Oldest first. Invariant: the last indexes rise.
+    /// Oldest first. Invariant: the `last` indexes increase.
     sent: VecDeque<Sent>,
     /// Invariant: the sum over `sent`.
     payload_bytes: u64,
 }
 
 impl Inflights {
-    /// How many appends are in flight.
+    /// The number of appends in flight.
     #[must_use]
     pub fn len(&self) -> usize {
         self.0.as_ref().map_or(0, |window| window.sent.len())
     }
 
-    /// Whether none is.
+    /// Whether no append is in flight.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len() == 0
@@ -54,17 +54,17 @@ impl Inflights {
     /// or exceeds it is the last one.
     #[must_use]
     pub fn is_full(&self, limits: &Limits) -> bool {
-        // An empty window is full of nothing: both limits are above zero.
+        // An empty window is never full, because both limits are above zero.
         self.0.as_ref().is_some_and(|window| {
             window.sent.len() >= limits.max_inflight_messages
                 || window.payload_bytes >= limits.max_inflight_bytes
         })
     }
 
-    /// Notes an append whose last entry is `last`.
+    /// Records an append whose last entry is `last`.
     ///
-    /// The sender asks [`is_full`](Self::is_full) first. If it did not, the append is on its way
-    /// all the same, and forgetting it would make the window lie: it is counted beyond the limit.
+    /// The caller checks [`is_full`](Self::is_full) first. If it did not, the append is still
+    /// counted, beyond the limit, because it is in flight anyway.
     pub(super) fn add(&mut self, last: Index, payload_bytes: u64, limits: &Limits) {
         debug_assert!(!self.is_full(limits), "an append was sent into a full window");
         let window = self.0.get_or_insert_default();
@@ -78,8 +78,8 @@ impl Inflights {
         self.0.iter().flat_map(|window| &window.sent)
     }
 
-    /// Takes out every append that ends at or before this index: the member has it. One that
-    /// reaches further stays whole.
+    /// Removes every append that ends at or before this acknowledged index. A partly acknowledged
+    /// append stays.
     pub(super) fn free_up_to(&mut self, index: Index) {
         let Some(window) = &mut self.0 else { return };
         while let Some(oldest) = window.sent.front().filter(|oldest| oldest.last <= index) {
@@ -89,7 +89,7 @@ impl Inflights {
         window.debug_check();
     }
 
-    /// Takes out everything and keeps the memory.
+    /// Empties the window and keeps its memory.
     pub(super) fn reset(&mut self) {
         if let Some(window) = &mut self.0 {
             window.sent.clear();
@@ -98,7 +98,7 @@ impl Inflights {
     }
 }
 
-/// Two windows in which the same is in flight are the same, used before or not.
+/// Windows are equal if the same appends are in flight, whether or not memory is allocated.
 impl PartialEq for Inflights {
     fn eq(&self, other: &Self) -> bool {
         self.sent().eq(other.sent())
@@ -108,7 +108,8 @@ impl PartialEq for Inflights {
 impl Eq for Inflights {}
 
 impl Window {
-    /// Cheap enough for every call: the sum itself is compared in the tests.
+    /// Checks the invariants that are cheap enough for every call. The tests also check the byte
+    /// total.
     fn debug_check(&self) {
         debug_assert!(!self.sent.is_empty() || self.payload_bytes == 0);
     }
@@ -133,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn window_is_full_at_the_last_message() {
+    fn window_is_full_at_the_message_limit() {
         assert!(!window(&[(1, 0), (2, 0), (3, 0)]).is_full(&LIMITS));
         assert!(window(&[(1, 0), (2, 0), (3, 0), (4, 0)]).is_full(&LIMITS));
     }
@@ -148,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn acknowledged_appends_leave_and_a_part_of_one_does_not() {
+    fn only_fully_acknowledged_appends_leave_the_window() {
         let sent = [(3, 10), (6, 20), (9, 30)];
         let check = |up_to: u64, left: usize, bytes: u64| {
             let mut window = window(&sent);
@@ -164,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn the_ring_turns_without_growing() {
+    fn ring_buffer_wraps_without_growing() {
         let mut window = window(&[(1, 1), (2, 1), (3, 1)]);
         let memory = capacity(&window);
         for last in 4..1000 {
@@ -179,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn windows_are_the_same_if_the_same_is_in_flight() {
+    fn windows_with_the_same_appends_are_equal() {
         let mut used = window(&[(1, 5)]);
         assert_ne!(used, Inflights::default());
         assert_eq!(used, window(&[(1, 5)]));
@@ -189,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn only_use_takes_memory_and_a_reset_keeps_it() {
+    fn window_allocates_on_first_use_and_keeps_memory_on_reset() {
         let mut window = Inflights::default();
         assert!(window.0.is_none());
         window.add(Index(1), 5, &LIMITS);

@@ -1,9 +1,9 @@
-//! What a leader knows of one member: how far its log agrees, what was sent to it, and whether
-//! more may be sent now.
+//! A leader's replication state for one member: how far the logs match, which entries were sent,
+//! and whether more may be sent now.
 //!
-//! A [`Progress`] is a state machine over what was sent and answered. It sends nothing and sees
-//! no log: which message follows from a transition is `replication` and `snapshot`. Nor does it
-//! know whether the member votes: that is `membership`.
+//! A [`Progress`] is a state machine over sent appends and their responses. It sends nothing and
+//! does not read the log: `replication` and `snapshot` build the messages. `membership` knows
+//! whether the member is a voter.
 
 mod inflights;
 #[cfg(test)]
@@ -16,28 +16,28 @@ pub use inflights::Inflights;
 use crate::ids::Index;
 use crate::read_index::ReadEcho;
 
-/// How much may be in flight to one member. The same for all, so it is handed in where it is
-/// needed and not kept by each.
+/// The limits for unacknowledged appends to one member. They are the same for all members, so they
+/// are passed as an argument instead of being stored in each `Progress`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Limits {
-    /// Appends sent and not acknowledged. Above zero, or nothing ever flows.
+    /// The maximum number of unacknowledged appends. Must be above zero.
     pub max_inflight_messages: usize,
-    /// Bytes of their payloads: the append that reaches or exceeds it is the last one. Above
-    /// zero; `u64::MAX` means no limit.
+    /// The maximum payload bytes in flight. The append that reaches or exceeds the limit is still
+    /// sent. Must be above zero; `u64::MAX` means no limit.
     pub max_inflight_bytes: u64,
 }
 
-/// How the leader sends to a member.
+/// How the leader replicates to a member.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum State {
-    /// It is not known where the logs agree: one append at a time, and then its answer, or the
-    /// next heartbeat's, is waited for (paper, section 5.3).
+    /// The leader is searching for the point where the logs match. It sends one append at a time,
+    /// and waits for its response or the next heartbeat response (paper, section 5.3).
     Probe,
-    /// The logs agree up to the match index: appends are sent ahead of their acknowledgements,
-    /// as far as the window allows (thesis, section 10.2.1).
+    /// The logs match up to the match index. Appends are pipelined, up to the in-flight limits
+    /// (thesis, section 10.2.1).
     Replicate(Inflights),
-    /// What it needs next was compacted: it gets a snapshot (paper, section 7), and no appends
-    /// until the outcome is known.
+    /// The member needs compacted entries, so it was sent a snapshot (paper, section 7). It gets no
+    /// appends until the outcome is known.
     Snapshot {
         /// The index of that snapshot.
         pending: Index,
@@ -45,7 +45,7 @@ pub enum State {
 }
 
 impl State {
-    /// The name in this protocol family's text forms, for example `StateProbe`.
+    /// The state's name in etcd's raft, for example `StateProbe`.
     #[must_use]
     pub fn name(&self) -> &'static str {
         match self {
@@ -56,60 +56,64 @@ impl State {
     }
 }
 
-/// After so many election timeouts a member that ignored a snapshot gets the same one again.
+/// The number of election timeouts after which a member that ignored a snapshot gets the same
+/// snapshot again.
 const IGNORED_SNAPSHOT_ELECTIONS: u8 = 50;
 
-/// So many rejections of an acknowledged entry in a row are taken for late ones.
+/// This many consecutive rejections of an acknowledged entry are tolerated as delayed messages.
 const LATE_REJECTIONS: u8 = 4;
 
-/// What became of the last snapshot, if it was sent although the member cannot use it as stored.
+/// The outcome of the last snapshot, if it was sent even though the member cannot use it in its
+/// stored form.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum LastSnapshot {
-    /// It was a usable one, or it is of no interest any more.
+    /// The snapshot was usable, or its outcome no longer matters.
     Forgotten,
-    /// The member has not answered since.
+    /// The member has not responded since the snapshot was sent.
     Unanswered,
-    /// The member has answered, and its log is no longer than before.
+    /// The member has responded, and its log has not grown.
     Ignored { elections_left: u8 },
 }
 
-/// What the leader knows of one member (paper, figure 2: "volatile state on leaders").
+/// The leader's replication state for one member (paper, figure 2: "volatile state on leaders").
 ///
-/// A leader has one for itself too, always replicating and acknowledged by its own storage.
+/// A leader also has a `Progress` for itself. It is always in the replicate state, and the leader's
+/// own writes acknowledge it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Progress {
-    /// The highest index up to which the member's log is known to be the leader's. Never falls
-    /// while this leader leads.
+    /// The highest index up to which the member's log is known to match the leader's. Never
+    /// decreases during a leadership.
     match_index: Index,
-    /// The next entry to send. Invariant: `match_index < next`. While replicating, all entries
-    /// between the two are in flight.
+    /// The index of the next entry to send. Invariant: `match_index < next`. In the replicate
+    /// state, all entries between the two are in flight.
     next: Index,
-    /// The highest commit index that is on its way to the member. Falls when what carried it is
-    /// presumed lost: it is below `next` whenever a probe starts or a rejection has moved `next`.
+    /// The highest commit index that was sent to the member. It is lowered below `next` when its
+    /// message is presumed lost: when a probe starts or a rejection moves `next`.
     sent_commit: Index,
     state: State,
-    /// Whether the member was heard from since this was last cleared: what check-quorum counts,
-    /// and whom a snapshot is worth sending to.
+    /// Whether the member has responded since the flag was last cleared. Check-quorum counts this
+    /// flag, and only active members are sent a snapshot.
     recent_active: bool,
-    /// Whether appends wait for an answer: the probe is out, or the window was full. A heartbeat
-    /// response clears it, so that a lost append cannot stop the flow.
+    /// Whether appends are paused, because a probe is in flight or the window was full. A heartbeat
+    /// response clears the flag, so that a lost append cannot stall replication.
     paused: bool,
-    /// Whether an append is built for it when the next Ready is taken (`Config::coalesce_appends`).
+    /// Whether the next Ready must contain an append for this member (`Config::coalesce_appends`).
     has_pending_append: bool,
-    /// What it has echoed of the heartbeats.
+    /// The heartbeat contexts that the member has echoed, which confirm reads.
     pub(crate) echo: ReadEcho,
-    /// How often a snapshot was taken for lost since the member last answered.
+    /// The number of snapshots that timed out since the member last responded.
     lost_snapshots: u8,
-    /// How often the member has rejected its match index since it last accepted an append.
+    /// The number of times that the member has rejected its match index since it last accepted an
+    /// append.
     rejections_of_match: u8,
-    /// Ticks since the pending snapshot was sent, or reported to be on its way.
+    /// Ticks since the pending snapshot was sent, or was last reported as in progress.
     snapshot_elapsed: u32,
     last_snapshot: LastSnapshot,
 }
 
 impl Progress {
-    /// A member of which nothing is known: it is probed from `next` on, zero being taken for one,
-    /// and counts as not heard from.
+    /// Creates the progress of a member whose log is unknown. The member starts as inactive, and is
+    /// probed from `next` (at least 1).
     #[must_use]
     pub fn new(next: Index) -> Self {
         Self {
@@ -128,7 +132,7 @@ impl Progress {
         }
     }
 
-    /// The highest index up to which the member's log is known to be the leader's.
+    /// The highest index up to which the member's log is known to match the leader's.
     #[must_use]
     pub fn match_index(&self) -> Index {
         self.match_index
@@ -140,19 +144,19 @@ impl Progress {
         self.next
     }
 
-    /// The highest commit index that is on its way to the member.
+    /// The highest commit index that was sent to the member.
     #[must_use]
     pub fn sent_commit(&self) -> Index {
         self.sent_commit
     }
 
-    /// How the leader sends to this member.
+    /// The replication state of this member.
     #[must_use]
     pub fn state(&self) -> &State {
         &self.state
     }
 
-    /// Whether the member was heard from recently (see [`mark_active`](Self::mark_active)).
+    /// Whether the member has responded recently (see [`mark_active`](Self::mark_active)).
     #[must_use]
     pub fn is_recent_active(&self) -> bool {
         self.recent_active
@@ -164,15 +168,15 @@ impl Progress {
         self.paused || matches!(self.state, State::Snapshot { .. })
     }
 
-    /// Whether an append may carry no entries for now, because too much is in flight. Only a
-    /// replicating member has a window.
+    /// Whether the in-flight limits are reached, so that an append must be empty. Only a member in
+    /// the replicate state has a window.
     #[must_use]
     pub fn is_window_full(&self, limits: &Limits) -> bool {
         matches!(&self.state, State::Replicate(inflights) if inflights.is_full(limits))
     }
 
-    /// Whether it is of use to send this commit index: the member may not have heard of it, and
-    /// it was not yet sent one that commits all it has been sent.
+    /// Whether sending this commit index is useful: it is above the last one sent, and the last one
+    /// did not already cover all entries sent to the member.
     #[must_use]
     pub fn can_bump_commit(&self, commit: Index) -> bool {
         commit > self.sent_commit && self.sent_commit < self.next.prev()
@@ -182,13 +186,13 @@ impl Progress {
         self.has_pending_append = true;
     }
 
-    /// Whether an append is pending; none is from now on.
+    /// Clears the pending-append flag and returns its old value.
     pub(crate) fn take_pending_append(&mut self) -> bool {
         std::mem::take(&mut self.has_pending_append)
     }
 
-    /// Probes the member from the entry after its match index; or, if a snapshot was pending,
-    /// from the entry after that, since it is presumed to have arrived.
+    /// Switches to the probe state, starting after the match index. If a snapshot was pending, it
+    /// is presumed delivered, and probing starts after the snapshot.
     pub fn become_probe(&mut self) {
         let known = match self.state {
             State::Snapshot { pending } => pending.max(self.match_index),
@@ -197,13 +201,13 @@ impl Progress {
         self.probe_after(known);
     }
 
-    /// Forgets a pending snapshot, which was lost or refused, and probes from the entry after the
+    /// Drops a pending snapshot that was lost or rejected, and probes from the entry after the
     /// match index.
     pub fn abort_snapshot(&mut self) {
         self.probe_after(self.match_index);
     }
 
-    /// Streams to the member from the entry after its match index on, with an empty window.
+    /// Switches to the replicate state, starting after the match index with an empty window.
     pub fn become_replicate(&mut self) {
         match &mut self.state {
             // Keeps the window's memory.
@@ -218,27 +222,27 @@ impl Progress {
         self.debug_check();
     }
 
-    /// Waits for the outcome of a snapshot at this index, which was just sent. It also tells the
-    /// member that everything up to there is committed.
+    /// Switches to the snapshot state, after a snapshot at this index was sent. The snapshot also
+    /// tells the member that the log is committed up to that index.
     pub fn become_snapshot(&mut self, index: Index) {
         self.state = State::Snapshot { pending: index };
         self.snapshot_elapsed = 0;
         self.last_snapshot = LastSnapshot::Forgotten;
         self.paused = false;
-        // A storage that hands out a snapshot older than what the member has must not break
-        // `match_index < next`.
+        // Keep `match_index < next` even if the storage returns a snapshot that is older than the
+        // member's log.
         self.next = index.max(self.match_index).next();
         self.sent_commit = index;
         self.debug_check();
     }
 
-    /// The pending snapshot is still on its way.
+    /// Restarts the timeout of the pending snapshot, whose transfer is still in progress.
     pub(crate) fn restart_snapshot_timeout(&mut self) {
         self.snapshot_elapsed = 0;
     }
 
-    /// So many more ticks have passed. Returns whether the pending snapshot is to be taken for
-    /// lost. Each time takes twice as long, so that a slow transfer comes to its end.
+    /// Advances the snapshot timer by `ticks`, and returns whether the pending snapshot has timed
+    /// out. The timeout doubles each time, so that a slow transfer can eventually complete.
     pub(crate) fn is_snapshot_overdue(&mut self, ticks: u32, timeout: u32) -> bool {
         self.snapshot_elapsed = self.snapshot_elapsed.saturating_add(ticks);
         let factor = 1u32.checked_shl(self.lost_snapshots.into()).unwrap_or(u32::MAX);
@@ -247,9 +251,9 @@ impl Progress {
         is_overdue
     }
 
-    /// The member has acknowledged `index`, which is not counted yet. If it still lacks the pending
-    /// snapshot, it has no use for that one, for example because it is not named in it: the next
-    /// one need not wait longer.
+    /// Called when the member acknowledges `index`, before the match index is updated. If `index`
+    /// is below the pending snapshot, the member has ignored the snapshot, for example because it
+    /// is not in its membership. The snapshot was not lost, so the timeout is not doubled.
     pub(crate) fn on_accepted(&mut self, index: Index) {
         (self.lost_snapshots, self.rejections_of_match) = (0, 0);
         if index > self.match_index {
@@ -258,30 +262,32 @@ impl Progress {
             self.last_snapshot =
                 LastSnapshot::Ignored { elections_left: IGNORED_SNAPSHOT_ELECTIONS };
             if matches!(self.state, State::Snapshot { .. }) {
-                // A newer snapshot need not wait for the report about this one.
+                // Do not wait for `report_snapshot`: a newer snapshot may be sent at once.
                 self.abort_snapshot();
             }
         }
     }
 
-    /// The member will ignore the snapshot that was just sent, unless the application replaces it.
+    /// Records that the member will ignore the snapshot that was just sent, unless the application
+    /// replaces it.
     pub(crate) fn note_unusable_snapshot(&mut self) {
         self.last_snapshot = LastSnapshot::Unanswered;
     }
 
-    /// The last snapshot did not arrive, so an answer since then was about something else.
+    /// Records that the last snapshot was not delivered, so responses since then do not mean that
+    /// the member ignored it.
     pub(crate) fn on_snapshot_failed(&mut self) {
         if self.has_ignored_snapshot() {
             self.last_snapshot = LastSnapshot::Unanswered;
         }
     }
 
-    /// Whether the member has recently answered a snapshot without restoring it.
+    /// Whether the member has recently responded to a snapshot without restoring it.
     pub(crate) const fn has_ignored_snapshot(&self) -> bool {
         matches!(self.last_snapshot, LastSnapshot::Ignored { .. })
     }
 
-    /// An election timeout has passed.
+    /// Counts one election timeout towards resending an ignored snapshot.
     pub(crate) fn age_ignored_snapshot(&mut self) {
         if let LastSnapshot::Ignored { elections_left } = &mut self.last_snapshot {
             *elections_left = elections_left.saturating_sub(1);
@@ -291,11 +297,12 @@ impl Progress {
         }
     }
 
-    /// An append with `count` entries from [`next_index`](Self::next_index) on was sent, whose
-    /// payloads have this many bytes; `count` may be zero. Not while a snapshot is pending.
+    /// Records that an append with `count` entries (possibly zero) from
+    /// [`next_index`](Self::next_index) on was sent. Must not be called while a snapshot is
+    /// pending.
     ///
-    /// While replicating, the entries count as on their way and the flow pauses if the window is
-    /// full now. That holds for an empty append too: into a full window it is a probe.
+    /// In the replicate state the entries count as in flight, and replication pauses if the window
+    /// is now full. An empty append into a full window acts as a probe and also pauses it.
     #[inline]
     pub fn on_sent_entries(&mut self, count: u64, payload_bytes: u64, limits: &Limits) {
         match &mut self.state {
@@ -312,15 +319,15 @@ impl Progress {
         self.debug_check();
     }
 
-    /// A message with this commit index was sent.
+    /// Records that a message with this commit index was sent.
     pub fn on_sent_commit(&mut self, commit: Index) {
         self.sent_commit = commit;
     }
 
-    /// The member acknowledged everything up to this index. Returns whether that is news: an
-    /// acknowledgement that was overtaken changes nothing.
+    /// Records that the member acknowledged the log up to this index. Returns false for a stale
+    /// acknowledgement, which changes nothing.
     ///
-    /// The caller has checked that the leader's log reaches so far.
+    /// The caller has checked that the index is within the leader's log.
     pub fn on_acknowledged(&mut self, index: Index) -> bool {
         if index <= self.match_index {
             return false;
@@ -332,8 +339,8 @@ impl Progress {
         true
     }
 
-    /// Counts the rejection of an append whose entries follow on `rejected`. Returns whether the
-    /// member keeps rejecting an entry that it has acknowledged.
+    /// Counts the rejection of an append with previous index `rejected`. Returns whether the member
+    /// keeps rejecting an entry that it had acknowledged, which means that it has lost its log.
     pub(crate) fn has_lost_log(&mut self, rejected: Index) -> bool {
         if rejected != self.match_index || !matches!(self.state, State::Probe) {
             return false;
@@ -342,13 +349,13 @@ impl Progress {
         self.rejections_of_match > LATE_REJECTIONS
     }
 
-    /// The member rejected an append whose entries follow on `rejected`, and hinted that the logs
-    /// may agree up to `hint`. Returns whether the rejection holds; one that was overtaken
-    /// changes nothing.
+    /// Records the rejection of an append with previous index `rejected`. `hint` is the highest
+    /// index at which the logs may match. Returns false for a stale rejection, which changes
+    /// nothing.
     ///
-    /// A replicating member starts over after its match index, and the caller makes it probe
-    /// ([`become_probe`](Self::become_probe)). For others the hint leads back faster than one
-    /// entry at a time (paper, end of section 5.3).
+    /// In the replicate state, `next` goes back to just after the match index, and the caller then
+    /// calls [`become_probe`](Self::become_probe). In other states, the hint moves `next` back by
+    /// several entries at once (paper, end of section 5.3).
     pub fn on_rejected(&mut self, rejected: Index, hint: Index) -> bool {
         if matches!(self.state, State::Replicate(_)) {
             if rejected <= self.match_index {
@@ -356,7 +363,7 @@ impl Progress {
             }
             self.next = self.match_index.next();
         } else {
-            // There is one probe at a time, so only its own answer counts.
+            // Only one probe is in flight at a time, so a rejection of any other index is stale.
             if rejected != self.next.prev() {
                 return false;
             }
@@ -368,11 +375,11 @@ impl Progress {
         true
     }
 
-    /// Lets the window slide: the member has everything up to this index.
+    /// Removes the appends up to this acknowledged index from the window.
     #[inline]
     pub fn free_inflights_up_to(&mut self, index: Index) {
         if let State::Replicate(inflights) = &mut self.state {
-            // Mostly that was all.
+            // Fast path: usually everything in flight is acknowledged.
             if index >= self.next.prev() {
                 inflights.reset();
             } else {
@@ -381,28 +388,28 @@ impl Progress {
         }
     }
 
-    /// Sends no append before an answer or a heartbeat response arrives.
+    /// Pauses appends until an append response or a heartbeat response arrives.
     pub fn pause(&mut self) {
         self.paused = true;
     }
 
-    /// Lets the next append be sent. A pending snapshot still holds it back.
+    /// Resumes appends, unless a snapshot is pending.
     pub fn unpause(&mut self) {
         self.paused = false;
     }
 
-    /// The member was heard from.
+    /// Records that the member has responded.
     pub fn mark_active(&mut self) {
         self.recent_active = true;
     }
 
-    /// Starts a new interval in which the member has to be heard from.
+    /// Clears the active flag at the start of a check-quorum interval.
     pub fn mark_inactive(&mut self) {
         self.recent_active = false;
     }
 
-    /// The text form, for example `StateReplicate match=4 next=7 paused inflight=2[full]`: after
-    /// the two indexes comes only what is so.
+    /// Formats the progress, for example `StateReplicate match=4 next=7 paused inflight=2[full]`.
+    /// Flags that are not set are omitted.
     #[must_use]
     pub fn describe<'a>(&'a self, is_learner: bool, limits: &'a Limits) -> impl fmt::Display + 'a {
         let mut text =
@@ -428,7 +435,8 @@ impl Progress {
         text
     }
 
-    /// Nothing is in flight any more, and the first `known` entries are presumed to be there.
+    /// Switches to the probe state with nothing in flight, assuming that the member has the log up
+    /// to `known`.
     fn probe_after(&mut self, known: Index) {
         self.state = State::Probe;
         self.paused = false;
@@ -437,12 +445,13 @@ impl Progress {
         self.debug_check();
     }
 
-    /// A commit index sent along with entries that did not arrive has not taken effect.
+    /// Lowers `sent_commit`, because a commit index that was sent with lost entries has had no
+    /// effect.
     fn lower_sent_commit(&mut self) {
         self.sent_commit = self.sent_commit.min(self.next.prev());
     }
 
-    /// Holds on leaving every call that moves an index.
+    /// Checks the invariants. Called at the end of every method that changes an index.
     fn debug_check(&self) {
         debug_assert!(self.match_index < self.next, "match_index < next: {self:?}");
     }

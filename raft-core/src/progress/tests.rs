@@ -1,17 +1,17 @@
-//! Every transition of a [`Progress`], and the law that each of its fields obeys.
+//! Tests every transition of a [`Progress`], and the invariant of each field.
 
 use super::*;
 
 const LIMITS: Limits = Limits { max_inflight_messages: 2, max_inflight_bytes: 100 };
 
-/// A member that acknowledged up to `matched` and is probed.
+/// A member in the probe state with match index `matched`.
 fn probing(matched: u64) -> Progress {
     let mut member = Progress::new(Index(1));
     member.on_acknowledged(Index(matched));
     member
 }
 
-/// A member that acknowledged up to `matched` and has `sent` more entries in flight.
+/// A member in the replicate state with match index `matched` and `sent` entries in flight.
 fn replicating(matched: u64, sent: u64) -> Progress {
     let mut member = probing(matched);
     member.become_replicate();
@@ -19,7 +19,7 @@ fn replicating(matched: u64, sent: u64) -> Progress {
     member
 }
 
-/// A member that acknowledged up to `matched` and was sent a snapshot.
+/// A member in the snapshot state with match index `matched`.
 fn in_snapshot(matched: u64, pending: u64) -> Progress {
     let mut member = probing(matched);
     member.become_snapshot(Index(pending));
@@ -32,18 +32,18 @@ fn check(member: &Progress, expect: &str) {
 }
 
 #[test]
-fn it_stays_small() {
+fn progress_struct_stays_small() {
     assert!(size_of::<Progress>() <= 80, "{} bytes", size_of::<Progress>());
 }
 
 #[test]
-fn a_new_member_is_probed_and_was_not_heard_from() {
+fn new_member_starts_inactive_in_the_probe_state() {
     check(&Progress::new(Index(7)), "StateProbe match=0 next=7 inactive");
     check(&Progress::new(Index::ZERO), "StateProbe match=0 next=1 inactive");
 }
 
 #[test]
-fn heard_from_until_the_next_interval() {
+fn member_stays_active_until_marked_inactive() {
     let mut member = Progress::new(Index(1));
     member.mark_active();
     assert!(member.is_recent_active());
@@ -52,7 +52,7 @@ fn heard_from_until_the_next_interval() {
 }
 
 #[test]
-fn a_replicating_member_probes_again_after_what_it_acknowledged() {
+fn become_probe_resets_next_to_after_the_match_index() {
     let mut member = replicating(3, 4);
     check(&member, "StateReplicate match=3 next=8 inactive inflight=1");
     member.pause();
@@ -63,7 +63,7 @@ fn a_replicating_member_probes_again_after_what_it_acknowledged() {
 }
 
 #[test]
-fn a_finished_snapshot_is_presumed_to_have_arrived() {
+fn probe_after_a_snapshot_starts_after_its_index() {
     let mut member = in_snapshot(3, 10);
     check(&member, "StateSnapshot match=3 next=11 paused pendingSnap=10 inactive");
     member.become_probe();
@@ -80,7 +80,7 @@ fn an_acknowledgement_beyond_the_snapshot_moves_the_probe() {
 }
 
 #[test]
-fn an_aborted_snapshot_is_forgotten() {
+fn probe_after_an_aborted_snapshot_starts_after_the_match_index() {
     let mut member = in_snapshot(3, 10);
     member.abort_snapshot();
     check(&member, "StateProbe match=3 next=4 inactive");
@@ -122,13 +122,13 @@ fn a_probe_with_entries_pauses_and_an_empty_one_does_not() {
     assert!(!member.is_paused());
     member.on_sent_entries(1, 9, &LIMITS);
     check(&member, "StateProbe match=3 next=4 paused inactive");
-    // What paused the flow is still unanswered.
+    // The append that paused replication is still unacknowledged.
     member.on_sent_entries(0, 0, &LIMITS);
     assert!(member.is_paused());
 }
 
 #[test]
-fn a_stream_pauses_when_its_window_is_full() {
+fn replication_pauses_when_the_window_is_full() {
     let mut member = replicating(3, 2);
     assert!(!member.is_paused() && !member.is_window_full(&LIMITS));
     member.on_sent_entries(3, 1, &LIMITS);
@@ -137,7 +137,7 @@ fn a_stream_pauses_when_its_window_is_full() {
 }
 
 #[test]
-fn a_stream_pauses_when_too_many_bytes_are_in_flight() {
+fn replication_pauses_when_too_many_bytes_are_in_flight() {
     let mut member = replicating(3, 2);
     member.on_sent_entries(1, 99, &LIMITS);
     assert!(member.is_paused() && member.is_window_full(&LIMITS));
@@ -175,18 +175,18 @@ fn an_append_while_a_snapshot_is_pending_changes_nothing() {
 }
 
 #[test]
-fn a_pending_snapshot_pauses_whatever_is_unpaused() {
+fn pending_snapshot_keeps_appends_paused_after_unpause() {
     let mut member = in_snapshot(3, 10);
     member.unpause();
     assert!(member.is_paused());
-    // It has no window to be full.
+    // A member in the snapshot state has no window.
     assert!(!member.is_window_full(&LIMITS));
     member.free_inflights_up_to(Index(10));
     assert_eq!(member.state(), &State::Snapshot { pending: Index(10) });
 }
 
 #[test]
-fn the_match_index_only_rises_and_pushes_next_before_it() {
+fn match_index_never_decreases_and_next_stays_above_it() {
     for (index, is_news, matched, next) in
         [(4, false, 5, 8), (5, false, 5, 8), (6, true, 6, 8), (7, true, 7, 8), (9, true, 9, 10)]
     {
@@ -200,7 +200,7 @@ fn the_match_index_only_rises_and_pushes_next_before_it() {
 }
 
 #[test]
-fn a_rejected_stream_starts_over_unless_the_answer_is_old() {
+fn rejection_while_replicating_resets_next_unless_stale() {
     for (rejected, holds, next) in [(4, false, 10), (5, false, 10), (6, true, 6), (9, true, 6)] {
         let mut member = replicating(5, 4);
         member.on_sent_commit(Index(9));
@@ -211,8 +211,9 @@ fn a_rejected_stream_starts_over_unless_the_answer_is_old() {
 }
 
 #[test]
-fn a_rejected_probe_goes_back_to_the_hint_unless_the_answer_is_old() {
-    // From next = 10 and match = 0: what was rejected, the hint, whether it holds, next.
+fn rejected_probe_moves_next_to_the_hint_unless_stale() {
+    // Each case starts from next = 10 and match = 0. Columns: the rejected index, the hint, whether
+    // the rejection is current, and the new next index.
     for (rejected, hint, holds, next) in [
         (5, 5, false, 10),
         (10, 3, false, 10),
@@ -237,14 +238,14 @@ fn a_rejected_probe_never_goes_back_behind_the_match_index() {
     member.become_probe();
     assert!(member.on_rejected(Index(9), Index(1)));
     check(&member, "StateProbe match=4 next=5 inactive");
-    // An empty log has nothing to reject, but if it does, next stays above zero.
+    // Even a rejection of index 0 leaves the next index above zero.
     let mut member = Progress::new(Index(1));
     assert!(member.on_rejected(Index::ZERO, Index::ZERO));
     check(&member, "StateProbe match=0 next=1 inactive");
 }
 
 #[test]
-fn a_commit_index_is_worth_sending_until_it_covers_all_that_was_sent() {
+fn can_bump_commit_until_sent_commit_covers_all_sent_entries() {
     let mut member = replicating(3, 4);
     member.on_sent_commit(Index(5));
     assert!(!member.can_bump_commit(Index(5)));
@@ -254,7 +255,7 @@ fn a_commit_index_is_worth_sending_until_it_covers_all_that_was_sent() {
 }
 
 #[test]
-fn the_text_form_says_what_is_so_and_nothing_else() {
+fn describe_omits_unset_flags() {
     let mut member = replicating(3, 4);
     member.mark_active();
     check(&member, "StateReplicate match=3 next=8 inflight=1");
@@ -267,7 +268,7 @@ fn the_text_form_says_what_is_so_and_nothing_else() {
 }
 
 #[test]
-fn the_laws_hold_on_every_way_through_the_states() {
+fn invariants_hold_over_random_state_transitions() {
     for seed in 1..=300u64 {
         let mut random = fastrand::Rng::with_seed(seed);
         let mut member = Progress::new(Index(random.u64(..20)));
@@ -285,7 +286,7 @@ fn the_laws_hold_on_every_way_through_the_states() {
                     member.on_sent_entries(count, random.u64(..60), &LIMITS);
                 }
                 6 => member.free_inflights_up_to(near),
-                // As a leader does: a stream that was rejected is probed.
+                // Like a leader, switch to the probe state after a rejection.
                 7 => {
                     let is_stream = matches!(member.state(), State::Replicate(_));
                     if member.on_rejected(member.next_index().prev(), near) && is_stream {

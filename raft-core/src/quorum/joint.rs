@@ -1,7 +1,8 @@
-//! Decisions of a joint configuration: both majorities must support them (paper, section 6).
+//! Commit and vote results for a joint configuration, which needs both majorities (paper, section
+//! 6).
 //!
-//! With one half empty this is the decision of the other half, so a caller need not ask which
-//! kind of configuration it has.
+//! If one half is empty, the result is that of the other half. Callers therefore need not check
+//! whether the configuration is joint.
 
 use super::{VoteResult, majority};
 use crate::ids::{Index, NodeId};
@@ -15,15 +16,15 @@ pub fn committed_index(
     acked: impl Fn(NodeId) -> Option<Index>,
 ) -> Index {
     let index = majority::committed_index(incoming, &acked);
-    // Nearly always there is but one half.
+    // Fast path: the configuration is usually not joint.
     if outgoing.is_empty() {
         return index;
     }
     index.min(majority::committed_index(outgoing, &acked))
 }
 
-/// How the vote of both halves stands: won if both grant it, lost as soon as one refuses. See
-/// [`majority::vote_result`].
+/// The outcome of an election so far: won if both halves grant the vote, lost as soon as one half
+/// rejects it. See [`majority::vote_result`].
 #[must_use]
 pub fn vote_result(
     incoming: &[NodeId],
@@ -60,7 +61,7 @@ mod tests {
     }
 
     #[test]
-    fn every_pair_of_small_halves_decides_as_the_reference_model() {
+    fn all_small_joint_configurations_match_the_reference_model() {
         let subsets: Vec<_> = (0u64..16)
             .map(|set| reference::ids((1..=4).filter(|id| set >> (id - 1) & 1 == 1)))
             .collect();
@@ -77,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn random_halves_decide_as_the_reference_model() {
+    fn random_joint_configurations_match_the_reference_model() {
         let mut random = fastrand::Rng::with_seed(0x6a6f_696e);
         for _ in 0..20_000 {
             let all = random.u64(1..=12);
@@ -94,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_half_leaves_the_decision_to_the_other() {
+    fn joint_quorum_with_an_empty_half_equals_the_other_majority() {
         let voters = reference::ids(1..=3);
         let acked = |id: NodeId| Some(Index(id.get()));
         assert_eq!(committed_index(&voters, &[], acked), Index(2));

@@ -1,29 +1,28 @@
-//! Decisions of one set of voters: what more than half of them support (paper, section 5).
+//! Commit and vote results for a simple majority of one set of voters (paper, section 5).
 //!
-//! Two sets at once are `joint`.
+//! See `joint` for joint configurations.
 
 use smallvec::SmallVec;
 
 use super::VoteResult;
 use crate::ids::{Index, NodeId};
 
-/// How many voters are counted on the stack.
+/// Up to this many voters are handled without a heap allocation.
 const STACK_VOTERS: usize = 16;
 
 /// The highest index that a majority of `voters` has acknowledged.
 ///
-/// `acked` gives the highest index that a voter is known to have; `None` counts as zero. Without
-/// voters the answer is the highest index there is: an empty half never holds back a joint
-/// configuration, so a caller that might have no voters at all asks for that first.
+/// `acked` returns a voter's match index; `None` counts as zero. With no voters the result is the
+/// maximum index, so that an empty half never limits a joint configuration. A caller that may have
+/// no voters at all must check for that first.
 #[must_use]
 pub fn committed_index(voters: &[NodeId], acked: impl Fn(NodeId) -> Option<Index>) -> Index {
     committed_index_of(voters, |voter| acked(*voter).unwrap_or(Index::ZERO))
 }
 
-/// The same, where what a voter has acknowledged need not be looked up by its id: `voters` are
-/// whatever stands for them.
+/// Like `committed_index`, but takes any per-voter values, which avoids a lookup by id.
 pub(crate) fn committed_index_of<V>(voters: &[V], index_of: impl Fn(&V) -> Index) -> Index {
-    // Small groups need a few comparisons, others a selection.
+    // Small groups need only a few comparisons. Larger ones use a selection algorithm.
     match voters {
         [] => Index(u64::MAX),
         [a] => index_of(a),
@@ -36,10 +35,10 @@ pub(crate) fn committed_index_of<V>(voters: &[V], index_of: impl Fn(&V) -> Index
     }
 }
 
-/// How the vote of `voters` stands, given what each of them said so far.
+/// The outcome of an election among `voters`, given their votes so far.
 ///
-/// `vote` gives a voter's answer, `None` while it is missing. Without voters the vote is won: an
-/// empty half never holds back a joint configuration.
+/// `vote` returns a voter's vote, or `None` if it has not responded. With no voters the result is
+/// `Won`, so that an empty half never blocks a joint configuration.
 #[must_use]
 pub fn vote_result(voters: &[NodeId], vote: impl Fn(NodeId) -> Option<bool>) -> VoteResult {
     if voters.is_empty() {
@@ -65,7 +64,7 @@ pub fn vote_result(voters: &[NodeId], vote: impl Fn(NodeId) -> Option<bool>) -> 
 
 #[inline(never)]
 fn by_selection(mut indexes: SmallVec<[Index; STACK_VOTERS]>) -> Index {
-    // From the top, the entry at half the length has a majority at or above it.
+    // In descending order, a majority of the indexes is at or above the one at offset `half`.
     let half = indexes.len() / 2;
     *indexes.select_nth_unstable_by(half, |a, b| b.cmp(a)).1
 }
@@ -114,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_never_holds_back_anybody() {
+    fn empty_voter_set_never_blocks_a_decision() {
         assert_eq!(committed_index(&[], |_| None), Index(u64::MAX));
         assert_eq!(vote_result(&[], |_| None), VoteResult::Won);
     }

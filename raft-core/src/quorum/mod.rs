@@ -1,24 +1,24 @@
-//! What a group of voters has decided: how far the log is committed, and how an election stands.
+//! Quorum computations: the commit index and the outcome of an election.
 //!
-//! Pure arithmetic over what the voters reported. [`majority`] answers for one set of voters,
-//! [`joint`] for the two sets of a joint configuration. Who the voters are is `membership`; what
-//! a commit index may be used for is the leader's commit rule (paper, section 5.4.2) and not here.
+//! These are pure functions of the voters' responses. [`majority`] handles one set of voters, and
+//! [`joint`] the two sets of a joint configuration. The voters come from `membership`. The rule
+//! that a leader commits only entries of its own term (paper, section 5.4.2) is in `replication`.
 //!
-//! Voters come as a slice without repetitions; what they reported comes as a function, so that
-//! the caller keeps its own form of it. Up to 16 voters nothing is allocated.
+//! Voters are passed as a slice without duplicates, and their responses as a closure, so that the
+//! caller can store them in any form. Up to 16 voters need no allocation.
 
 pub mod joint;
 pub mod majority;
 #[cfg(test)]
 mod reference;
 
-/// How a vote stands.
+/// The outcome of an election so far.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum VoteResult {
-    /// The votes that are still missing decide.
+    /// The outcome depends on votes that are still missing.
     Pending,
-    /// Whatever is still missing, there will be no majority.
+    /// A majority is no longer possible.
     Lost,
-    /// A majority granted it.
+    /// A majority granted the vote.
     Won,
 }

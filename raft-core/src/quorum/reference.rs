@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use super::VoteResult;
 use crate::ids::{Index, NodeId};
 
-/// The ids with these numbers.
+/// Converts integers to node ids.
 pub(super) fn ids(numbers: impl IntoIterator<Item = u64>) -> Vec<NodeId> {
     numbers.into_iter().map(|n| NodeId::new(n).unwrap()).collect()
 }
@@ -55,7 +55,7 @@ pub(super) fn vote_result(
     }
 }
 
-/// Calls `act` with every list of this length over these values.
+/// Calls `act` with every list of length `len` whose elements are from `values`.
 pub(super) fn every_list<T: Copy>(values: &[T], len: usize, mut act: impl FnMut(&[T])) {
     for mut number in 0..values.len().pow(len as u32) {
         let mut list = Vec::with_capacity(len);

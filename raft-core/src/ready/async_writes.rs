@@ -1,9 +1,10 @@
-//! Persistence in two threads of the application: one appends to the log, one applies.
+//! Asynchronous storage writes, for an application with one thread that appends to the log and one
+//! that applies entries.
 //!
-//! The node does not wait. It hands out work with the replies attached that become true when the
-//! work is done; each thread works in order, and then passes each reply on: to the network, or
-//! back into the node. A reply names the term and position it speaks for, so that one that was
-//! overtaken by a newer leader's entries acknowledges nothing (the ABA case).
+//! The node does not wait for these threads. It attaches to each piece of work the replies to
+//! deliver when the work is done. Each thread works in order and then delivers each reply, to the
+//! network or back to the node. A reply includes its term and log position, so it acknowledges
+//! nothing if a newer leader has since overwritten the entries (the ABA problem).
 
 use std::sync::Arc;
 
@@ -13,79 +14,80 @@ use crate::message::{Message, MessageKind};
 use crate::state::{HardState, Snapshot};
 use crate::wire::schema;
 
-/// Work for the append thread: make all of this durable, in the order in which it came, then pass
-/// on `replies` in order.
+/// Work for the append thread: persist these items, in the order in which the work was issued, then
+/// deliver `replies` in order.
 #[derive(Clone, PartialEq, Debug)]
 #[non_exhaustive]
 pub struct StorageAppend {
-    /// The node whose log it is.
+    /// The node that the log belongs to.
     pub node: NodeId,
-    /// To be persisted, if present.
+    /// The hard state to persist, if any.
     pub hard_state: Option<HardState>,
-    /// Replaces the whole log, if present.
+    /// A snapshot that replaces the whole log, if any.
     pub snapshot: Option<Arc<Snapshot>>,
-    /// Entries to append. They replace what the storage has from their first index on.
+    /// Entries to append. They overwrite any stored entries from their first index on.
     pub entries: Entries,
-    /// Whether a sync is needed before the replies may go.
+    /// Whether the writes must be synced before the replies are delivered.
     pub must_sync: bool,
-    /// What to say when it is durable.
+    /// The replies to deliver once the writes are durable.
     pub replies: Vec<Reply>,
 }
 
-/// Work for the apply thread: apply these entries in order, then pass on `reply`. Skip entries that
-/// a snapshot contains from which the state was restored since.
+/// Work for the apply thread: apply these entries in order, then deliver `reply`. Skip entries that
+/// are covered by a snapshot that has been restored in the meantime.
 #[derive(Clone, PartialEq, Debug)]
 #[non_exhaustive]
 pub struct StorageApply {
-    /// The node whose log it is.
+    /// The node that the entries belong to.
     pub node: NodeId,
     /// Entries to apply.
     pub entries: Entries,
-    /// What to say when they are applied.
+    /// The response to deliver once the entries are applied.
     pub reply: LocalResponse,
 }
 
-/// What a storage thread says when its work is done.
+/// A message that a storage thread delivers when its work is done.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Reply {
-    /// For the network.
+    /// A message to send to a peer.
     Peer(Message),
-    /// For [`Node::storage_response`](crate::Node::storage_response) of the same node.
+    /// A response to pass to [`Node::storage_response`](crate::Node::storage_response) of the same
+    /// node.
     Local(LocalResponse),
 }
 
-/// A reply that goes back into the node it came from. Only the node makes these.
+/// A reply that goes back to the node that created it. Only a node can create one.
 #[derive(Clone, PartialEq, Debug)]
 pub struct LocalResponse {
     pub(crate) node: NodeId,
-    /// Which response of its node this is: each is taken once.
+    /// The response's sequence number on its node, which accepts each number once.
     pub(crate) number: u64,
     pub(crate) kind: LocalKind,
 }
 
-/// What a local response says.
+/// The content of a local response.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) enum LocalKind {
-    /// The node's own vote, or its acknowledgement as a leader of its own entries.
+    /// The node's vote for itself, or a leader's acknowledgement of its own entries.
     Own(Message),
-    /// The log is durable up to a position, as of a term.
+    /// An append has become durable.
     Appended {
-        /// The node's term when the work was handed out.
+        /// The node's term when the work was issued.
         term: Term,
-        /// The last entry that is then durable, if there were entries.
+        /// The last durable entry, if the work had entries.
         last: Option<Position>,
-        /// The snapshot that is then durable.
+        /// The durable snapshot, if the work had one.
         snapshot: Option<Arc<Snapshot>>,
     },
     /// These entries are applied.
     Applied {
-        /// All of them, so that sizes can be accounted for.
+        /// The applied entries, whose size is released from the limits.
         entries: Entries,
     },
 }
 
 impl LocalResponse {
-    /// The flat form, in which the storage threads have addresses of their own.
+    /// Converts to etcd's flat message struct, in which the storage threads have reserved ids.
     #[must_use]
     pub fn to_flat(&self) -> schema::Message {
         let node = self.node.get();
@@ -111,7 +113,7 @@ impl LocalResponse {
         }
     }
 
-    /// The index up to which this acknowledges entries as applied, if it does.
+    /// The applied index that this response acknowledges, if it is from the apply thread.
     #[must_use]
     pub fn applied(&self) -> Option<Index> {
         match &self.kind {
@@ -122,7 +124,7 @@ impl LocalResponse {
 }
 
 impl Reply {
-    /// The flat form.
+    /// Converts to etcd's flat message struct.
     #[must_use]
     pub fn to_flat(&self) -> schema::Message {
         match self {
@@ -133,7 +135,7 @@ impl Reply {
 }
 
 impl StorageAppend {
-    /// The flat form, replies included.
+    /// Converts to etcd's flat message struct, including the replies.
     #[must_use]
     pub fn to_flat(&self) -> schema::Message {
         let hard_state = self.hard_state.unwrap_or_default();
@@ -153,7 +155,7 @@ impl StorageAppend {
 }
 
 impl StorageApply {
-    /// The flat form, reply included.
+    /// Converts to etcd's flat message struct, including the reply.
     #[must_use]
     pub fn to_flat(&self) -> schema::Message {
         schema::Message {

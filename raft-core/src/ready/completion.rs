@@ -1,5 +1,5 @@
-//! What changes when the application has done what a Ready asked for: part of the log is durable,
-//! or applied. It is the same whether `advance` says so or a storage thread.
+//! Updates the node when entries become durable or applied. Both `advance` and the responses of
+//! storage threads use this module.
 
 use crate::entry::Entries;
 use crate::error::Error;
@@ -9,7 +9,7 @@ use crate::ready::LocalKind;
 use crate::role::{Raft, Role};
 
 impl<S: Storage> Raft<S> {
-    /// Something became durable or applied.
+    /// Handles a storage thread's response.
     pub(crate) fn on_local(&mut self, kind: LocalKind) -> Result<(), Error> {
         match kind {
             LocalKind::Own(message) => return self.step_own(message),
@@ -30,8 +30,8 @@ impl<S: Storage> Raft<S> {
         Ok(())
     }
 
-    /// The log is durable up to `last`, if that was written in the present term: otherwise it may
-    /// have been overwritten since.
+    /// Marks the log as durable up to `last`. A write from an earlier term is ignored, because its
+    /// entries may have been overwritten since.
     pub(crate) fn on_written(&mut self, term: Term, last: Position) {
         if term != self.core.term() {
             return;
@@ -44,21 +44,21 @@ impl<S: Storage> Raft<S> {
         }
     }
 
-    /// The snapshot at this index is durable, and the application was restored from it. It is
-    /// committed state, so the term does not matter.
+    /// Marks the snapshot at this index as durable and applied. A snapshot holds committed state,
+    /// so the term does not matter.
     #[cold]
     pub(crate) fn on_snapshot_written(&mut self, index: Index) {
         self.core.log.stable_snapshot_to(index);
         self.applied_to(index, 0);
     }
 
-    /// How much of a leader's `uncommitted_bytes` these entries are.
+    /// The share of the leader's `uncommitted_bytes` that these entries account for.
     pub(crate) fn uncommitted_bytes_of(&self, committed: &Entries) -> u64 {
         self.role.as_leader().map_or(0, |leader| leader.uncommitted_bytes_of(committed))
     }
 
-    /// Everything up to `index` is applied. That makes room under two limits: for entries that are
-    /// handed out to be applied, and for proposals.
+    /// Marks the log as applied up to `index`, and releases the entries' bytes from the limits for
+    /// unapplied entries and for proposals.
     pub(crate) fn on_applied(&mut self, index: Index, applying_bytes: u64, uncommitted_bytes: u64) {
         self.applied_to(index, applying_bytes);
         if let Role::Leader(leader) = &mut self.role {

@@ -1,7 +1,7 @@
 //! A Ready: what the application must persist, send and apply.
 //!
-//! `node/ready.rs` makes it. `async_writes` has the form for applications that persist and apply in
-//! threads of their own, and `completion` the changes to the node when the work is done.
+//! `node/ready.rs` builds the Ready. `async_writes` has the types for applications with storage
+//! threads, and `completion` updates the node when the work is done.
 
 mod async_writes;
 mod completion;
@@ -18,54 +18,55 @@ use crate::message::Message;
 use crate::state::{HardState, ReadState, Snapshot, SoftState};
 use crate::wire::schema;
 
-/// What to do now. Owned, so it stays valid while the application works; given back to the node
-/// by [`advance`](crate::Node::advance), which reuses its buffers.
+/// A batch of work for the application. It owns its data, so it stays valid while the application
+/// works. Pass it back with [`advance`](crate::Node::advance), which reuses its buffers.
 ///
-/// In this order, each step only when there is something to do:
+/// Handle it in this order, skipping empty steps:
 ///
-/// 1. send `messages`: these may leave before anything is on disk (a leader's appends);
-/// 2. write `snapshot`, `entries` and `hard_state` to stable storage, atomically, and sync if
-///    `must_sync`: half of it is worth nothing after a crash, so a log on disk needs a mark by
-///    which a torn write is told and dropped;
-/// 3. send `messages_after_sync`: these claim that step 2 is durable;
+/// 1. send `messages`, which need not wait for the disk (for example a leader's appends);
+/// 2. write `snapshot`, `entries` and `hard_state` to stable storage atomically, and sync if
+///    `must_sync`. A partial write is useless after a crash, so a log on disk must detect and drop
+///    torn writes;
+/// 3. send `messages_after_sync`, which require step 2 to be durable;
 /// 4. restore the application from `snapshot`, apply `committed` in order, and call
 ///    [`apply_conf_change`](crate::Node::apply_conf_change) for each membership change in it;
-/// 5. answer the reads in `read_states` whose index is applied;
+/// 5. serve the reads in `read_states` whose index is applied;
 /// 6. [`advance`](crate::Node::advance).
 ///
-/// It is a pointer, so that it costs little to pass on. What it says are the fields of
-/// [`ReadyContents`], reached through it: `ready.messages`.
+/// A `Ready` is a pointer and is cheap to move. It dereferences to [`ReadyContents`], for example
+/// `ready.messages`.
 #[derive(Clone, PartialEq, Default, Debug)]
 pub struct Ready(Box<ReadyContents>);
 
-/// What a [`Ready`] says. Take its messages out by `drain(..)`, so that the buffers are reused.
+/// The contents of a [`Ready`]. Take the messages out with `drain(..)`, so that the buffers are
+/// reused.
 #[derive(Clone, PartialEq, Default, Debug)]
 #[non_exhaustive]
 pub struct ReadyContents {
-    /// Which Ready of this node it is, counted from one; zero while it says nothing.
+    /// The Ready's sequence number on its node, starting at one. Zero while the Ready is empty.
     pub(crate) number: u64,
-    /// The leader or role changed. For information: nothing to persist.
+    /// Set if the leader or the role changed. Informational; it is not persisted.
     pub soft_state: Option<SoftState>,
-    /// To be persisted.
+    /// The hard state to persist, if it changed.
     pub hard_state: Option<HardState>,
-    /// Reads that can be answered once their index is applied.
+    /// Reads that can be served once their index is applied.
     pub read_states: Vec<ReadState>,
-    /// Entries to persist. They replace what the storage has from their first index on.
+    /// Entries to persist. They overwrite any stored entries from their first index on.
     pub entries: Entries,
     /// A snapshot to persist and to restore the application from. It replaces the whole log.
     pub snapshot: Option<Arc<Snapshot>>,
-    /// Entries to apply, in order. All of them are committed; none is handed out twice.
+    /// Committed entries to apply, in order. No entry is returned twice.
     pub committed: Entries,
-    /// Messages that may leave at once.
+    /// Messages that may be sent immediately.
     pub messages: Vec<Message>,
-    /// Messages that may leave only when the hard state, snapshot and entries of this Ready are
-    /// durable. Empty with asynchronous storage writes: there the append carries them.
+    /// Messages that may be sent only when the hard state, snapshot and entries of this Ready are
+    /// durable. Empty with asynchronous storage writes, where they are attached to `append`.
     pub messages_after_sync: Vec<Message>,
-    /// Whether step 2 must reach the disk before step 3. When false, a write without sync is
-    /// enough: what would be lost is learned again.
+    /// Whether the writes (step 2) must be synced before `messages_after_sync` are sent (step 3).
+    /// If false, an unsynced write is enough, because the node can relearn anything that is lost.
     pub must_sync: bool,
-    /// Whether the snapshot is the only reason for that. The text form does not show it, since
-    /// upstream syncs a snapshot without saying so.
+    /// Whether the snapshot is the only reason for `must_sync`. The text format then omits
+    /// `must_sync`, because etcd's raft does not set it for a snapshot.
     pub(crate) syncs_only_snapshot: bool,
     /// Only with asynchronous storage writes: work for the append thread.
     pub append: Option<StorageAppend>,
@@ -88,8 +89,7 @@ impl DerefMut for Ready {
 }
 
 impl Ready {
-    /// The first one of a node, with room for one message. Once there is one, it is used again
-    /// and again.
+    /// Allocates a node's first Ready, with room for one message. It is reused from then on.
     #[cold]
     pub(crate) fn fresh() -> Self {
         Self(Box::new(ReadyContents {
@@ -99,7 +99,7 @@ impl Ready {
         }))
     }
 
-    /// Empties it for the next use; the buffers stay.
+    /// Empties the Ready for reuse and keeps its buffers.
     #[inline]
     pub(crate) fn clear(&mut self) {
         let contents = &mut *self.0;
@@ -108,7 +108,7 @@ impl Ready {
         contents.hard_state = None;
         contents.entries.clear();
         contents.committed.clear();
-        // Usually there is nothing else: the application has taken out what it sent.
+        // These lists are usually empty, because the application has drained them.
         if !contents.messages.is_empty()
             || !contents.messages_after_sync.is_empty()
             || !contents.read_states.is_empty()
@@ -122,7 +122,7 @@ impl Ready {
 }
 
 impl ReadyContents {
-    /// Whether it says nothing.
+    /// Whether the Ready has no work.
     pub(crate) fn is_empty(&self) -> bool {
         self.entries.is_empty()
             && self.committed.is_empty()
@@ -143,14 +143,13 @@ impl ReadyContents {
         (self.append, self.apply) = (None, None);
     }
 
-    /// Which Ready of its node this is, counted from one.
+    /// The Ready's sequence number on its node, starting at one.
     #[must_use]
     pub const fn number(&self) -> u64 {
         self.number
     }
 
-    /// The text form that the scenarios use, with all messages in the order in which they would
-    /// be sent.
+    /// Formats the Ready for scenarios, with all messages in sending order.
     #[must_use]
     pub fn describe(&self) -> String {
         let mut messages: Vec<schema::Message> =

@@ -1,4 +1,4 @@
-//! What only a candidate or pre-candidate has: the votes.
+//! The state of a candidate or pre-candidate: the votes that it has received.
 
 use smallvec::SmallVec;
 
@@ -12,19 +12,19 @@ pub(crate) struct Candidate {
 }
 
 impl Candidate {
-    /// Counts a vote. A member's first answer stands, so that a duplicate changes nothing.
+    /// Records a vote. Only a member's first response counts, so duplicates are harmless.
     pub(crate) fn record(&mut self, voter: NodeId, granted: bool) {
-        if let Err(place) = self.place_of(voter) {
-            self.votes.insert(place, (voter, granted));
+        if let Err(slot) = self.slot_of(voter) {
+            self.votes.insert(slot, (voter, granted));
         }
     }
 
-    /// What this member answered, if it did.
+    /// The member's vote, or `None` if it has not responded.
     pub(crate) fn vote_of(&self, voter: NodeId) -> Option<bool> {
-        self.votes.get(self.place_of(voter).ok()?).map(|(_, granted)| *granted)
+        self.votes.get(self.slot_of(voter).ok()?).map(|(_, granted)| *granted)
     }
 
-    fn place_of(&self, voter: NodeId) -> Result<usize, usize> {
+    fn slot_of(&self, voter: NodeId) -> Result<usize, usize> {
         self.votes.binary_search_by_key(&voter, |(id, _)| *id)
     }
 }

@@ -1,4 +1,4 @@
-//! What only a leader has: what it knows of each member, its waiting reads, a transfer under way.
+//! The state of a leader: each member's progress, unconfirmed reads, and any leadership transfer.
 
 use crate::core::Core;
 use crate::ids::{Index, NodeId};
@@ -8,28 +8,28 @@ use crate::progress::Progress;
 use crate::quorum::majority;
 use crate::read_index::ReadQueue;
 
-/// The state of a leader. It ends with its leadership.
+/// The state of a leader. It is dropped when the leader steps down.
 #[derive(Debug)]
 pub(crate) struct Leader {
-    /// One for each member, this node included, sorted by id.
+    /// The progress of each member, including this node, sorted by id.
     pub(crate) members: Vec<(NodeId, Progress)>,
     pub(crate) heartbeat_elapsed: u32,
-    /// To whom leadership is being handed over.
+    /// The target of the leadership transfer in progress, if any.
     pub(crate) transferee: Option<NodeId>,
-    /// No membership change is in the log beyond this index. While it is not applied, no further
-    /// one is proposed (thesis, section 4.1).
+    /// The log has no membership change beyond this index. No further change is accepted until this
+    /// index is applied (thesis, section 4.1).
     pub(crate) pending_conf_index: Index,
     /// The payload bytes that are proposed and not applied. May be too low, never too high.
     pub(crate) uncommitted_bytes: u64,
-    /// Entries up to this index are not in that count.
+    /// Entries up to this index are not included in `uncommitted_bytes`.
     pub(crate) uncounted: Index,
     pub(crate) reads: ReadQueue,
-    /// See `Log::unfinished_write`: what it was at the last check.
+    /// The value of `Log::unfinished_write` at the last check for a hung disk.
     pub(crate) unfinished_write: Option<Index>,
 }
 
 impl Leader {
-    /// A leader that begins: it knows nothing of the others but their names.
+    /// Creates the state of a new leader. All other members start in the probe state.
     pub(crate) fn new<S: Storage>(core: &Core<S>) -> Self {
         let last = core.log.last_index();
         let own = core.id();
@@ -48,8 +48,8 @@ impl Leader {
             members,
             heartbeat_elapsed: 0,
             transferee: None,
-            // There may be a change in the tail, or not: waiting until the tail is applied is
-            // cheaper than looking through it.
+            // The log's tail may contain a membership change. Waiting until the tail is applied is
+            // cheaper than scanning it.
             pending_conf_index: last,
             uncommitted_bytes: 0,
             uncounted: last,
@@ -60,23 +60,23 @@ impl Leader {
         leader
     }
 
-    /// What is known of this member.
+    /// The progress of this member.
     pub(crate) fn progress(&self, id: NodeId) -> Option<&Progress> {
-        let place = self.place_of(id).ok()?;
-        self.members.get(place).map(|(_, progress)| progress)
+        let slot = self.slot_of(id).ok()?;
+        self.members.get(slot).map(|(_, progress)| progress)
     }
 
-    /// The same, to change it. Every message needs this once, and few members are found faster from
-    /// the first one on.
+    /// The mutable progress of this member. It is needed for every message, and a linear search is
+    /// fastest for small groups.
     pub(crate) fn progress_mut(&mut self, id: NodeId) -> Option<&mut Progress> {
         self.members.iter_mut().find(|(member, _)| *member == id).map(|(_, progress)| progress)
     }
 
-    fn place_of(&self, id: NodeId) -> Result<usize, usize> {
+    fn slot_of(&self, id: NodeId) -> Result<usize, usize> {
         self.members.binary_search_by_key(&id, |(member, _)| *member)
     }
 
-    /// The highest index that a quorum has reached, where `reached` gives a member's.
+    /// The highest index that a quorum has reached. `reached` returns the index of one member.
     pub(crate) fn quorum_index<S: Storage>(
         &self,
         core: &Core<S>,
@@ -90,15 +90,16 @@ impl Leader {
         core.membership.committed_index(|id| Some(reached(id, self.progress(id)?)))
     }
 
-    /// Follows a change of the membership: who stays keeps their progress, who is new is probed
-    /// from the end of the log and counts as active until the next check.
+    /// Updates the progress list after a membership change. Existing members keep their progress.
+    /// New members are probed from the end of the log, and count as active until the next quorum
+    /// check.
     pub(crate) fn reconcile(&mut self, membership: &Membership, last: Index) {
         self.members.retain(|(id, _)| membership.contains(*id));
         for id in membership.members() {
-            if let Err(place) = self.place_of(id) {
+            if let Err(slot) = self.slot_of(id) {
                 let mut progress = Progress::new(last.max(Index(1)));
                 progress.mark_active();
-                self.members.insert(place, (id, progress));
+                self.members.insert(slot, (id, progress));
             }
         }
         if self.transferee.is_some_and(|id| !membership.is_voter(id)) {

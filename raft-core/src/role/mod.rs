@@ -1,7 +1,7 @@
 //! The roles of a node and the only transitions between them (paper, figure 4).
 //!
-//! A role's state is a type of its own; what the role does with a message is in the module of the
-//! topic, for example `replication`. Only this module changes the role.
+//! Each role has its own state type. The message handlers are in the topic modules, for example
+//! `replication`. Only this module changes the role.
 
 mod candidate;
 mod leader;
@@ -19,11 +19,11 @@ use crate::log::Storage;
 use crate::pending::Pending;
 use crate::state::RoleKind;
 
-/// What a node is, with the state that only this role has.
+/// The node's role, with the state that is specific to it.
 #[derive(Debug)]
 pub(crate) enum Role {
     Follower,
-    /// Its term is not raised yet: `Core::term` stays what it was.
+    /// A pre-candidate has not raised its term: `Core::term` is unchanged.
     PreCandidate(Box<Candidate>),
     Candidate(Box<Candidate>),
     Leader(Box<Leader>),
@@ -55,7 +55,7 @@ impl Role {
     }
 }
 
-/// The protocol: a core in a role.
+/// The Raft state machine: the role-independent `Core` plus the current role.
 pub(crate) struct Raft<S> {
     pub(crate) core: Core<S>,
     pub(crate) role: Role,
@@ -67,7 +67,7 @@ impl<S: Storage> Raft<S> {
         self.core.pending.add(Pending::SOFT_STATE);
     }
 
-    /// Follows in this term, a leader if one is known.
+    /// Becomes a follower in this term. `leader` is `None` if the leader is unknown.
     #[cold]
     pub(crate) fn become_follower(&mut self, term: Term, leader: Option<NodeId>) {
         self.core.reset(term);
@@ -76,7 +76,8 @@ impl<S: Storage> Raft<S> {
         self.core.emit(|| Event::BecameFollower { term, leader });
     }
 
-    /// Asks for pre-votes. Neither term nor vote nor clock change (thesis, section 9.6).
+    /// Becomes a pre-candidate. The term, the vote and the election timer are unchanged (thesis,
+    /// section 9.6).
     pub(crate) fn become_pre_candidate(&mut self) {
         debug_assert!(!self.role.is_leader(), "a leader does not campaign");
         self.core.set_leader(None);
@@ -85,7 +86,7 @@ impl<S: Storage> Raft<S> {
         self.core.emit(|| Event::BecamePreCandidate { term });
     }
 
-    /// Campaigns in the next term and votes for itself (paper, section 5.2).
+    /// Becomes a candidate in the next term and votes for itself (paper, section 5.2).
     pub(crate) fn become_candidate(&mut self) {
         debug_assert!(!self.role.is_leader(), "a leader does not campaign");
         let term = self.core.next_term();
@@ -96,8 +97,8 @@ impl<S: Storage> Raft<S> {
         self.core.emit(|| Event::BecameCandidate { term });
     }
 
-    /// Leads, and appends an empty entry: what earlier terms left behind is committed with it,
-    /// never by counting (paper, section 5.4.2).
+    /// Becomes the leader and appends an empty entry. Entries of earlier terms are committed
+    /// through that entry, never by counting their replicas (paper, section 5.4.2).
     pub(crate) fn become_leader(&mut self) {
         debug_assert!(matches!(self.role, Role::Candidate(_)), "only a candidate wins an election");
         let core = &mut self.core;

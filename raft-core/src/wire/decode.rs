@@ -1,9 +1,9 @@
-//! From bytes to values, by way of the flat form: everything that comes from a peer or a disk.
+//! Decodes data from peers and disks: first into the flat `schema` structs, then into typed values.
 //!
-//! Hostile bytes cost at most an error. Decoding neither panics nor recurses deeply, and what it
-//! allocates is bounded by a small multiple of the input; the transport limits how long an input
-//! may be. Payloads are slices of the input's buffer and keep it in memory. What a message claims
-//! about logs and terms is not checked here (see [`crate::wire`]).
+//! Malicious input causes at most an error. Decoding never panics or recurses deeply, and allocates
+//! at most a small multiple of the input size, which the transport must limit. Payloads are slices
+//! of the input buffer and keep it alive. Indexes and terms are not validated here (see
+//! [`crate::wire`]).
 
 use std::sync::Arc;
 
@@ -26,14 +26,14 @@ use crate::state::{ConfState, HardState, Snapshot};
 
 /// Decodes a message from a peer.
 ///
-/// The payloads of its entries are slices of `bytes`, which stay in memory as long as any of them.
-/// The payload of an append is copied instead if it is the only one and has at most 256 bytes.
+/// The payloads of the entries are slices of `bytes` and keep the whole buffer alive. If an append
+/// has a single payload of at most 256 bytes, that payload is copied instead.
 ///
 /// # Errors
 ///
-/// [`Refusal::Malformed`] if the bytes are no message, or name a kind that does not exist or an
-/// address that no member can have; [`Refusal::LocalKind`] if the kind never travels;
-/// [`Refusal::BadReadRequest`] if a read request or its answer has not exactly one context.
+/// [`Refusal::Malformed`] if the bytes cannot be decoded, or have an unknown kind or an invalid
+/// node id; [`Refusal::LocalKind`] if the kind is local to a node; [`Refusal::BadReadRequest`] if a
+/// read request or response does not have exactly one context.
 ///
 /// ```
 /// use raftcore::wire;
@@ -53,25 +53,25 @@ pub fn decode(bytes: impl Into<Bytes>) -> Result<Message, Refusal> {
 ///
 /// # Errors
 ///
-/// If the bytes are no entry, or its kind does not exist.
+/// If the bytes are not a valid entry, or its kind is unknown.
 pub fn decode_entry(bytes: impl Into<Bytes>) -> Result<Entry, DecodeError> {
     schema::Entry::decode(&bytes.into())?.try_into()
 }
 
-/// Decodes a snapshot. No bytes are an empty snapshot.
+/// Decodes a snapshot. Empty input gives an empty snapshot.
 ///
 /// # Errors
 ///
-/// If the bytes are no snapshot. Its membership is not checked.
+/// If the bytes are not a valid snapshot encoding. The membership is not validated.
 pub fn decode_snapshot(bytes: impl Into<Bytes>) -> Result<Snapshot, DecodeError> {
     Ok(schema::Snapshot::decode(&bytes.into())?.into())
 }
 
-/// Decodes a hard state. No bytes are an empty hard state.
+/// Decodes a hard state. Empty input gives an empty hard state.
 ///
 /// # Errors
 ///
-/// If the bytes are no hard state, or the vote is for an id that no member can have.
+/// If the bytes are not a valid hard state, or the vote is for a reserved id.
 pub fn decode_hard_state(bytes: impl Into<Bytes>) -> Result<HardState, DecodeError> {
     schema::HardState::decode(&bytes.into())?.try_into()
 }
@@ -80,18 +80,18 @@ pub fn decode_hard_state(bytes: impl Into<Bytes>) -> Result<HardState, DecodeErr
 ///
 /// # Errors
 ///
-/// If the bytes are no membership. Whether a group could have it is not checked.
+/// If the bytes are not a valid `ConfState` encoding. The membership itself is not validated.
 pub fn decode_conf_state(bytes: impl Into<Bytes>) -> Result<ConfState, DecodeError> {
     Ok(schema::ConfState::decode(&bytes.into())?.into())
 }
 
-/// Decodes the membership change that an entry carries, or `None` for an entry without one.
-/// Node ids are given as they are written: zero is the application's veto of a step.
+/// Decodes the membership change in an entry, or returns `None` for a normal entry. Node ids are
+/// not validated: zero marks a step that the application vetoed.
 ///
 /// # Errors
 ///
-/// If the entry's data is no change of the entry's kind, or names an unknown kind of change or an
-/// unknown transition.
+/// If the data is not a valid change of the entry's kind, or has an unknown change kind or
+/// transition.
 pub fn decode_conf_change(entry: &Entry) -> Result<Option<AnyConfChange>, DecodeError> {
     Ok(match entry.kind {
         EntryKind::Normal => None,
@@ -104,8 +104,8 @@ pub fn decode_conf_change(entry: &Entry) -> Result<Option<AnyConfChange>, Decode
     })
 }
 
-/// The same as [`decode`], for a message that is already in the flat form. All fields that the kind
-/// does not use are ignored, whatever they hold.
+/// Like [`decode`], for a message that is already a `schema::Message`. Fields that the kind does
+/// not use are ignored.
 impl TryFrom<schema::Message> for Message {
     type Error = Refusal;
 
@@ -151,7 +151,7 @@ impl TryFrom<schema::Message> for Message {
                 index: position.index,
                 context: read_context(flat.entries)?,
             },
-            // All others are local.
+            // All other kinds are local to a node.
             _ => return Err(Refusal::LocalKind(kind)),
         };
         Ok(Self { to, from, term: Term(flat.term), body })
@@ -166,8 +166,7 @@ fn entries(flat: Vec<schema::Entry>) -> Result<Entries, DecodeError> {
     flat.into_iter().map(Entry::try_from).collect()
 }
 
-/// The context of a read is sent as the data of one entry. Without it the answer would belong to no
-/// read; two would be two reads in one message.
+/// Extracts a read's context, which is sent as the data of exactly one entry.
 fn read_context(mut entries: Vec<schema::Entry>) -> Result<Context, Refusal> {
     match (entries.pop(), entries.pop()) {
         (Some(entry), None) => Ok(entry.data.into()),

@@ -1,5 +1,5 @@
-//! From values to bytes, by way of the flat form. Nothing can fail here: every typed value has an
-//! encoding. Whether a transport takes one so long is not checked.
+//! Encodes typed values through the flat `schema` structs. Encoding cannot fail. The transport's
+//! size limit is not checked.
 
 use bytes::{Bytes, BytesMut};
 
@@ -22,8 +22,8 @@ pub fn encode(message: &Message) -> Bytes {
     }
 }
 
-/// Appends a message's encoding to a buffer, for example behind a length that the transport
-/// writes first (see [`encoded_len`]). The buffer grows by what is needed, at most once.
+/// Appends a message's encoding to a buffer, for example after the transport's length prefix (see
+/// [`encoded_len`]). The buffer is reallocated at most once.
 pub fn encode_into(message: &Message, out: &mut BytesMut) {
     out.reserve(encoded_len(message));
     match Common::of(message) {
@@ -53,7 +53,7 @@ pub fn encode_snapshot(snapshot: &Snapshot) -> Bytes {
     schema::Snapshot::from(snapshot).encode()
 }
 
-/// Encodes a hard state. An empty one is no bytes.
+/// Encodes a hard state. An empty hard state encodes to zero bytes.
 #[must_use]
 pub fn encode_hard_state(state: &HardState) -> Bytes {
     schema::HardState::from(state).encode()
@@ -65,8 +65,8 @@ pub fn encode_conf_state(state: &ConfState) -> Bytes {
     schema::ConfState::from(state).encode()
 }
 
-/// Encodes a membership change: the kind and the data of the entry that is to carry it. The order
-/// to leave a joint configuration, without a context, is no bytes: no size limit can refuse it.
+/// Encodes a membership change as the kind and data of an entry. A leave-joint change without a
+/// context encodes to zero bytes, so no size limit can drop it.
 #[must_use]
 pub fn encode_conf_change(change: &AnyConfChange) -> (EntryKind, Bytes) {
     match change {
@@ -79,7 +79,8 @@ pub fn encode_conf_change(change: &AnyConfChange) -> (EntryKind, Bytes) {
     }
 }
 
-/// The flat form, for callers that pass messages on field by field. Payloads are shared.
+/// Converts to the flat struct, for callers that pass messages field by field. Payloads are not
+/// copied.
 impl From<&Message> for schema::Message {
     fn from(message: &Message) -> Self {
         let mut flat = Self {
@@ -153,8 +154,8 @@ impl From<&ConfState> for schema::ConfState {
     }
 }
 
-/// The metadata and the membership in it are always present, if only as empty messages, which is
-/// what members of this protocol family expect.
+/// The metadata and its membership are always present, even if empty, because etcd's raft expects
+/// them.
 impl From<&Snapshot> for schema::Snapshot {
     fn from(snapshot: &Snapshot) -> Self {
         let metadata = schema::SnapshotMetadata {

@@ -1,7 +1,7 @@
-//! The fast path for appends, heartbeats and the answers to them, which are nearly all messages of
-//! a group. They are encoded and decoded without the flat form: that saves much of the work for a
-//! proposal. All other messages, and those that another program wrote in another way, take the
-//! general path in `encode` and `decode`.
+//! The fast path for appends, heartbeats and their responses, which are nearly all of a group's
+//! messages. It bypasses the flat `schema` structs, which saves much of the cost of a proposal. All
+//! other messages, and unusual encodings from other implementations, take the general path in
+//! `encode` and `decode`.
 
 use bytes::Bytes;
 
@@ -11,11 +11,11 @@ use crate::entry::{Entries, Entry, EntryKind};
 use crate::ids::{Index, NodeId, Position, Term};
 use crate::message::{Append, AppendResponse, Body, Heartbeat, Message, MessageKind};
 
-/// A payload that comes alone and is not longer than this is copied, which costs no more than to
-/// share it, and does not keep the whole input in memory.
+/// A single payload of up to this size is copied. That is as cheap as sharing it, and does not keep
+/// the whole input buffer alive.
 const MAX_COPIED_BYTES: usize = 256;
 
-/// A message that has no other fields.
+/// The fields of a message that the fast path can handle.
 pub(super) struct Common<'a> {
     message: &'a Message,
     position: Position,
@@ -63,7 +63,7 @@ impl Encode for Common<'_> {
     }
 }
 
-/// These bytes need the general path, which also says what is wrong with them.
+/// Signals that the input needs the general path, which also reports any decoding error.
 pub(super) struct Uncommon;
 
 impl From<Flaw> for Uncommon {

@@ -1,18 +1,17 @@
-//! The edge where bytes become messages: the only place where bytes are believed or refused.
+//! Encoding and decoding. This is the only module that parses bytes.
 //!
-//! Inside the crate every kind of message is a type of its own ([`crate::Message`]); on the wire
-//! all kinds share one flat form ([`schema`]). [`decode`](decode()) and [`encode`](encode()) turn
-//! one into the other, and the same is here for what a node keeps on disk: entries, snapshots,
-//! hard state, membership and its changes.
+//! Inside the crate each message kind has its own type ([`crate::Message`]). On the wire all kinds
+//! share one flat struct ([`schema`]). [`decode`](decode()) and [`encode`](encode()) convert
+//! messages, and similar functions convert the stored values: entries, snapshots, hard state,
+//! memberships and membership changes.
 //!
-//! The rules of protobuf are in `protobuf`, the numbers of the fields in `schema`. `encode` and
-//! `decode` turn types into the flat form and back; `fast` does without it for the messages that
-//! are sent all the time. A test compares all of it with a protobuf library, byte for byte and
-//! value for value.
+//! `protobuf` implements the protobuf encoding, and `schema` has the field numbers. `encode` and
+//! `decode` convert between typed values and the flat structs, and `fast` bypasses those for the
+//! most common messages. Tests compare both directions with a protobuf library.
 //!
-//! What is refused here is what has no meaning at all: undecodable bytes, unknown kinds,
-//! impossible addresses. Whether a message that has a meaning is *true* (gaps, terms, a membership
-//! that no group could have) is not decided here: that takes a node, after its term rule.
+//! This module rejects only malformed input: undecodable bytes, unknown kinds and invalid node ids.
+//! The node checks the content (gaps, terms, invalid memberships) after it has applied the term
+//! rule.
 
 mod decode;
 mod encode;

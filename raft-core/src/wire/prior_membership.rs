@@ -1,8 +1,8 @@
-//! The membership before a change, as an extra field in the change's entry. A member that joins
-//! learns the founders from it: see `founding`.
+//! An extra field in a membership change entry that holds the membership before the change. A
+//! joining member learns the founders from it: see `founding`.
 //!
-//! The field has the number 15 in both forms of a change. Readers that do not know it skip it. It
-//! names the position of its entry, so that it means nothing if a program proposes the same bytes
+//! The field has number 15 in both `ConfChange` and `ConfChangeV2`. Other implementations skip it.
+//! It includes the position of its entry, so it is ignored if a program proposes the same bytes
 //! again.
 
 use bytes::Bytes;
@@ -13,7 +13,7 @@ use crate::entry::Entry;
 use crate::ids::Position;
 use crate::membership::Membership;
 
-/// An encoded change, of which only the extra field is read or written.
+/// A view of an encoded change that reads or writes only the extra field.
 #[derive(Default)]
 struct Extension {
     prior: Option<SnapshotMetadata>,
@@ -21,23 +21,23 @@ struct Extension {
 
 fields!(Extension { 15 prior });
 
-/// The field without content: the request to the leader to fill it in.
+/// The encoded empty field, which asks the leader to fill it in.
 const REQUEST: [u8; 2] = [0x7a, 0x00];
 
-/// Adds the request for the field to an encoded change.
+/// Appends the empty field to an encoded change, so that the leader fills it in.
 pub(crate) fn with_request(change: &Bytes) -> Bytes {
     [change.as_ref(), &REQUEST].concat().into()
 }
 
-/// The encoded change without its request, if it has one.
+/// Returns the encoded change without the empty field, or `None` if it has no such field.
 pub(crate) fn without_request(change: &Bytes) -> Option<Bytes> {
     let rest = change.strip_suffix(&REQUEST)?;
-    // The same bytes can be the end of a context.
+    // Decode to be sure, because a change's context can end in the same two bytes.
     let is_field = Extension::decode(change).ok()?.prior? == SnapshotMetadata::default();
     is_field.then(|| change.slice(..rest.len()))
 }
 
-/// Adds the field to an encoded change that becomes the entry at this position.
+/// Appends the previous membership to the encoded change for the entry at this position.
 pub(crate) fn write(change: &Bytes, at: Position, prior: &Membership) -> Bytes {
     let conf_state = Some((&prior.to_conf_state()).into());
     let prior = Some(SnapshotMetadata { conf_state, index: at.index.0, term: at.term.0 });
@@ -46,7 +46,7 @@ pub(crate) fn write(change: &Bytes, at: Position, prior: &Membership) -> Bytes {
     data.into()
 }
 
-/// The membership before the change in this entry, if the entry has a valid one.
+/// Returns the previous membership from this entry, if it carries a valid one.
 pub(crate) fn read(entry: &Entry) -> Option<Membership> {
     if !entry.is_conf_change() {
         return None;

@@ -1,21 +1,20 @@
-//! The rules of protobuf: a key before each field, numbers in groups of seven bits, lengths before
-//! what is nested. Which fields there are is said in `schema`.
+//! A minimal protobuf encoder and decoder: field keys, varints and length-delimited values. The
+//! fields are defined in `schema`.
 //!
-//! Fields are written in the order of their numbers, and zeros not at all: one value has one
-//! encoding. They are read in any order, as other writers may have them: the last of those that may
-//! come once, numbers that are longer than they need be, packed numbers, and unknown fields, which
-//! are skipped.
+//! The encoder writes fields in numeric order and omits zeros, so each value has one encoding. The
+//! decoder accepts what other encoders may write: any field order, repeated scalar fields (the last
+//! one wins), overlong varints, packed integers, and unknown fields, which it skips.
 
 use bytes::{BufMut, Bytes};
 
 use crate::entry::field_bytes;
 use crate::error::{DecodeError, Refusal};
 
-/// How deep messages and groups may nest. No message here has groups, but whoever skips one has to
-/// find its end.
+/// The maximum nesting depth of messages and protobuf groups. No message here has groups, but
+/// skipping an unknown group means finding its end.
 const MAX_NESTING: u32 = 100;
 
-/// The types of field, which stand in the lowest three bits of a key.
+/// The protobuf wire types, which are the lowest three bits of a key.
 const NUMBER: u32 = 0;
 const EIGHT_BYTES: u32 = 1;
 const BLOCK: u32 = 2;
@@ -23,10 +22,10 @@ const GROUP: u32 = 3;
 const END_OF_GROUP: u32 = 4;
 const FOUR_BYTES: u32 = 5;
 
-/// In the place of a key: there are no more fields.
+/// A sentinel key that marks the end of the input.
 const END: u32 = u32::MAX;
 
-/// Why bytes are no message.
+/// The reason why the input is not valid protobuf.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub(crate) enum Flaw {
     #[error("a field reaches beyond the end")]
@@ -56,7 +55,7 @@ impl From<Flaw> for Refusal {
     }
 }
 
-/// What has fields that can be written.
+/// A struct that can be encoded as a protobuf message.
 pub(crate) trait Encode {
     fn write_fields(&self, out: &mut impl Output);
 
@@ -80,11 +79,11 @@ pub(crate) trait Encode {
     }
 }
 
-/// What has fields that can be read.
+/// A struct that can be decoded from a protobuf message.
 pub(crate) trait Decode: Default {
     const NUMBERS: &[u32];
 
-    /// Reads the fields that come next, as long as they come in the order of their numbers.
+    /// Reads the next fields for as long as they are in numeric order.
     fn read_fields(&mut self, input: &mut Reader<'_>) -> Result<(), Flaw>;
 
     fn decode(bytes: &Bytes) -> Result<Self, Flaw> {
@@ -93,8 +92,7 @@ pub(crate) trait Decode: Default {
         Ok(message)
     }
 
-    /// Reads all fields. A nested message that comes twice is one message: the second adds to the
-    /// first.
+    /// Reads all fields. If a nested message occurs twice, the second is merged into the first.
     fn merge(&mut self, mut input: Reader<'_>) -> Result<(), Flaw> {
         while !input.is_at_end() {
             let before = input.rest.len();
@@ -107,7 +105,7 @@ pub(crate) trait Decode: Default {
     }
 }
 
-/// Gives the fields of a struct their numbers.
+/// Implements `Encode` and `Decode` for a struct from its field numbers.
 macro_rules! fields {
     ($message:ident { $($number:literal $field:ident),* }) => {
         impl Encode for $message {
@@ -128,7 +126,7 @@ macro_rules! fields {
 }
 pub(crate) use fields;
 
-/// What a field can hold.
+/// A type that a protobuf field can hold.
 pub(crate) trait Field {
     fn write(&self, number: u32, out: &mut impl Output);
 
@@ -136,7 +134,8 @@ pub(crate) trait Field {
     fn read(&mut self, number: u32, input: &mut Reader<'_>) -> Result<(), Flaw>;
 }
 
-/// Numbers, each with what is made of 64 bits. An enum has 32: those above are not looked at.
+/// Implements `Field` for varint types, each with its conversion from `u64`. An enum keeps only the
+/// low 32 bits.
 macro_rules! number_fields {
     ($($kind:ty: $from:expr;)*) => {$(
         impl Field for $kind {
@@ -182,7 +181,7 @@ impl Field for Bytes {
     }
 }
 
-/// Each number has a key of its own; they are read in one block as well.
+/// Repeated integers are written unpacked. Both packed and unpacked ones are read.
 impl Field for Vec<u64> {
     fn write(&self, number: u32, out: &mut impl Output) {
         self.iter().for_each(|value| out.number(number, *value));
@@ -235,9 +234,9 @@ impl<M: Encode + Decode> Field for Vec<M> {
     }
 }
 
-/// Where fields are written to. A number takes their length.
+/// A sink for encoded fields. The implementation for an integer only sums up their length.
 pub(crate) trait Output {
-    /// A key, and the number that follows it.
+    /// Writes a key and the varint that follows it.
     fn pair(&mut self, key: u32, number: u64);
 
     fn bytes(&mut self, bytes: &[u8]);
@@ -247,13 +246,13 @@ pub(crate) trait Output {
         self.pair(number << 3 | NUMBER, value);
     }
 
-    /// What precedes bytes or a nested message of this length.
+    /// Writes the key and length prefix of a length-delimited field.
     #[inline]
     fn header(&mut self, number: u32, len: usize) {
         self.pair(number << 3 | BLOCK, len as u64);
     }
 
-    /// A nested message of this length.
+    /// Writes a nested message of this length.
     #[inline]
     fn nested(&mut self, number: u32, len: usize, write: impl FnOnce(&mut Self)) {
         self.header(number, len);
@@ -279,10 +278,10 @@ impl Output for usize {
     }
 }
 
-/// How many bytes of numbers are written to a buffer at once.
+/// The size of the stack buffer in which varints are collected before they are written.
 const BUFFER_BYTES: usize = 64;
 
-/// Writes to a buffer, numbers by way of the stack.
+/// Writes to a buffer, collecting varints on the stack first.
 struct Writer<'a, B> {
     numbers: [u8; BUFFER_BYTES],
     len: usize,
@@ -296,7 +295,7 @@ impl<B: BufMut> Writer<'_, B> {
         self.len = 0;
     }
 
-    /// Appends the first bytes of a word. What comes next overwrites the others.
+    /// Appends the first `len` bytes of a word. The next write overwrites its remaining bytes.
     #[inline]
     fn word(&mut self, word: u64, len: usize) {
         if let Some(place) = self.numbers.get_mut(self.len..).and_then(<[u8]>::first_chunk_mut) {
@@ -319,7 +318,7 @@ impl<B: BufMut> Writer<'_, B> {
 impl<B: BufMut> Output for Writer<'_, B> {
     #[inline(always)]
     fn pair(&mut self, key: u32, number: u64) {
-        // The longest pair, and the rest of its last word.
+        // Keep room for the longest key and varint, plus the unused bytes of the last word.
         if self.len > BUFFER_BYTES - 20 {
             self.flush();
         }
@@ -340,15 +339,15 @@ impl<B: BufMut> Output for Writer<'_, B> {
     }
 }
 
-/// Takes fields off the front of bytes.
+/// Reads protobuf fields from a byte slice.
 #[derive(Clone, Copy)]
 pub(crate) struct Reader<'a> {
     input: &'a Bytes,
-    /// Of the next field: its number and its type.
+    /// The key of the next field: its field number and wire type.
     key: u32,
-    /// What follows the key.
+    /// The input after that key.
     rest: &'a [u8],
-    /// How many levels there may be below this one.
+    /// The remaining nesting depth.
     nesting: u32,
 }
 
@@ -359,7 +358,7 @@ impl<'a> Reader<'a> {
         Ok(reader)
     }
 
-    /// For the fields in a part of the input.
+    /// Creates a reader for a nested message.
     #[inline]
     pub(crate) fn nested(&self, block: &'a [u8]) -> Result<Self, Flaw> {
         let mut inner = Self { rest: block, nesting: self.nesting.wrapping_sub(1), ..*self };
@@ -372,7 +371,7 @@ impl<'a> Reader<'a> {
         self.key == END
     }
 
-    /// A part of the input as a value of its own. Nothing keeps no buffer alive.
+    /// Returns a part of the input as `Bytes`. An empty part does not keep the input buffer alive.
     #[inline]
     pub(crate) fn share(&self, part: &[u8]) -> Bytes {
         if part.is_empty() {
@@ -382,14 +381,14 @@ impl<'a> Reader<'a> {
         self.input.slice(start..start.wrapping_add(part.len()))
     }
 
-    /// This field, if it is next.
+    /// Reads the field with this number if it is next; otherwise returns the default value.
     pub(crate) fn field<F: Field + Default>(&mut self, number: u32) -> Result<F, Flaw> {
         let mut field = F::default();
         field.read(number, self)?;
         Ok(field)
     }
 
-    /// This field, if it is next and has a number.
+    /// Reads the field with this number if it is next and is a varint.
     #[inline]
     fn number(&mut self, number: u32) -> Result<Option<u64>, Flaw> {
         if self.key != number << 3 | NUMBER {
@@ -400,7 +399,7 @@ impl<'a> Reader<'a> {
         Ok(Some(value))
     }
 
-    /// This field, if it is next and has a length.
+    /// Reads the field with this number if it is next and is length-delimited.
     #[inline]
     pub(crate) fn block(&mut self, number: u32) -> Result<Option<&'a [u8]>, Flaw> {
         if self.key != number << 3 | BLOCK {
@@ -421,7 +420,8 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// Steps over the next field. None of these is it, unless it has another type.
+    /// Skips the next field. If its number is in `known`, it has the wrong wire type, which is an
+    /// error.
     #[cold]
     fn skip_field(&mut self, known: &[u32]) -> Result<(), Flaw> {
         if known.contains(&(self.key >> 3)) {
@@ -463,7 +463,8 @@ fn long_key(mut bytes: &[u8]) -> Result<(u32, &[u8]), Flaw> {
     }
 }
 
-/// Seven bits a byte, the lowest first; all but the last have the highest bit set.
+/// Reads a varint: seven bits per byte, lowest first, with the high bit set in all bytes but the
+/// last.
 #[inline]
 fn take_number(bytes: &mut &[u8]) -> Result<u64, Flaw> {
     let (number, rest) = match **bytes {
@@ -478,7 +479,7 @@ fn take_number(bytes: &mut &[u8]) -> Result<u64, Flaw> {
 fn long_number(mut bytes: &[u8]) -> Result<(u64, &[u8]), Flaw> {
     let (mut number, mut shift) = (0, 0u32);
     while let [byte, ref rest @ ..] = *bytes {
-        // The tenth byte holds the last bit of 64.
+        // The tenth byte may hold only the 64th bit.
         if shift == 63 && byte > 1 {
             return Err(Flaw::LongNumber);
         }
@@ -499,7 +500,7 @@ fn take_block<'a>(bytes: &mut &'a [u8]) -> Result<&'a [u8], Flaw> {
 
 #[inline]
 fn take<'a>(bytes: &mut &'a [u8], len: u64) -> Result<&'a [u8], Flaw> {
-    // On 32 bits a length may be more than any address: then it is too long as well.
+    // On 32-bit systems a length may not fit in `usize`. It is then certainly beyond the input.
     let len = usize::try_from(len).unwrap_or(usize::MAX);
     let (taken, rest) = bytes.split_at_checked(len).ok_or(Flaw::CutShort)?;
     *bytes = rest;

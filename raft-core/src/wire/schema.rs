@@ -1,15 +1,15 @@
-//! The flat form of everything that is sent or stored: `proto/raft.proto` as structs.
+//! The flat form of everything that is sent or stored: the messages of `proto/raft.proto` as
+//! structs.
 //!
-//! Nothing is checked here and nothing means anything yet: numbers that name a kind are plain
-//! `i32`, ids are plain `u64`. An absent field reads as zero and zero is not written, so that both
-//! presence styles of the protocol family decode to the same value. Programs that pass messages on
-//! field by field use it too.
+//! Nothing is validated here: kinds are plain `i32` and ids are plain `u64`. An absent field reads
+//! as zero and zero is not written, so encodings with and without explicit zero fields decode to
+//! the same value. Programs that pass messages field by field use these structs too.
 
 use bytes::Bytes;
 
 use super::protobuf::{Decode, Encode, Field, Flaw, Output, Reader, fields};
 
-// The numbers of the fields.
+// The protobuf field numbers.
 fields!(Entry { 1 kind, 2 term, 3 index, 4 data });
 fields!(SnapshotMetadata { 1 conf_state, 2 index, 3 term });
 fields!(Snapshot { 1 data, 2 metadata });
@@ -26,22 +26,22 @@ fields!(ConfChangeV2 { 1 transition, 2 changes, 3 context });
 /// A log entry; see [`crate::Entry`].
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Entry {
-    /// The number of a [`crate::EntryKind`].
+    /// The numeric value of a [`crate::EntryKind`].
     pub kind: i32,
-    /// The term of the leader that created it.
+    /// The term of the leader that created the entry.
     pub term: u64,
-    /// Its place in the log.
+    /// The entry's index in the log.
     pub index: u64,
     /// The payload.
     pub data: Bytes,
 }
 
-/// Where a snapshot stands in the log, and who belonged to the group there.
+/// A snapshot's log position and the membership at that position.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct SnapshotMetadata {
-    /// The membership; absent means nobody.
+    /// The membership; `None` means that it is empty.
     pub conf_state: Option<ConfState>,
-    /// The last entry that the snapshot contains.
+    /// The index of the last entry that the snapshot contains.
     pub index: u64,
     /// The term of that entry.
     pub term: u64,
@@ -52,59 +52,60 @@ pub struct SnapshotMetadata {
 pub struct Snapshot {
     /// The application's state.
     pub data: Bytes,
-    /// What it is the state of.
+    /// The snapshot's position and membership.
     pub metadata: Option<SnapshotMetadata>,
 }
 
 impl Snapshot {
-    /// Whether it contains nothing. Old senders put such a snapshot into messages of every kind:
-    /// it means the same as none.
+    /// Whether the snapshot is empty. Older versions of etcd's raft put an empty snapshot into
+    /// every message; it means "no snapshot".
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.metadata.as_ref().is_none_or(|metadata| metadata.index == 0)
     }
 }
 
-/// A message of any kind, those to and from a node's own storage threads included. Which fields
-/// mean something depends on the kind: see `proto/raft.proto`.
+/// A message of any kind, including those to and from a node's storage threads. The kind determines
+/// which fields are used: see `proto/raft.proto`.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Message {
-    /// The number of a [`crate::MessageKind`].
+    /// The numeric value of a [`crate::MessageKind`].
     pub kind: i32,
     /// The receiver: a member or a storage thread.
     pub to: u64,
     /// The sender: a member or a storage thread.
     pub from: u64,
-    /// The sender's term; zero is none.
+    /// The sender's term; zero if the message has none.
     pub term: u64,
     /// The term of the entry at `index`.
     pub log_term: u64,
-    /// A position of the log.
+    /// A log index, whose meaning depends on the kind.
     pub index: u64,
-    /// Log entries, or the context of a read as the data of one.
+    /// Log entries. A read request or response has one entry, whose data is the read's context.
     pub entries: Vec<Entry>,
-    /// How far may be committed.
+    /// The index up to which the receiver may commit.
     pub commit: u64,
     /// A snapshot; an empty one counts as none ([`Snapshot::is_empty`]).
     pub snapshot: Option<Snapshot>,
-    /// Whether a request was refused.
+    /// Whether the request was rejected.
     pub reject: bool,
-    /// Where the logs may match, if an append was refused.
+    /// After a rejected append, the highest index at which the logs may match.
     pub reject_hint: u64,
-    /// What the receiver echoes, or the mark of a vote request.
+    /// A heartbeat's context, which the receiver echoes, or the transfer marker or commit point of
+    /// a vote message.
     pub context: Bytes,
-    /// The vote to store; zero is nobody.
+    /// The vote to store; zero means no vote.
     pub vote: u64,
-    /// What a storage thread delivers once its work is done.
+    /// The responses that a storage thread delivers once its work is done.
     pub responses: Vec<Self>,
 }
 
-/// What a node keeps stable; see [`crate::HardState`].
+/// A node's persistent state; see [`crate::HardState`].
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct HardState {
     /// The latest term seen.
     pub term: u64,
-    /// The vote in that term; zero is nobody.
+    /// The vote in that term; zero means no vote.
     pub vote: u64,
     /// The highest index known to be committed.
     pub commit: u64,
@@ -113,15 +114,15 @@ pub struct HardState {
 /// A membership; see [`crate::ConfState`].
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct ConfState {
-    /// The voters; of a joint configuration, the incoming ones.
+    /// The voters. In a joint configuration, the incoming voters.
     pub voters: Vec<u64>,
     /// The learners.
     pub learners: Vec<u64>,
-    /// Of a joint configuration, the outgoing voters.
+    /// The outgoing voters of a joint configuration.
     pub voters_outgoing: Vec<u64>,
     /// Outgoing voters that become learners.
     pub learners_next: Vec<u64>,
-    /// Whether the joint configuration is left by itself.
+    /// Whether the joint configuration is left automatically.
     pub auto_leave: bool,
 }
 
@@ -130,7 +131,7 @@ pub struct ConfState {
 pub struct ConfChange {
     /// For the application's own use.
     pub id: u64,
-    /// The number of a [`crate::ConfChangeKind`].
+    /// The numeric value of a [`crate::ConfChangeKind`].
     pub kind: i32,
     /// The member.
     pub node_id: u64,
@@ -141,7 +142,7 @@ pub struct ConfChange {
 /// One step of a [`ConfChangeV2`]; see [`crate::ConfChangeSingle`].
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct ConfChangeSingle {
-    /// The number of a [`crate::ConfChangeKind`].
+    /// The numeric value of a [`crate::ConfChangeKind`].
     pub kind: i32,
     /// The member.
     pub node_id: u64,
@@ -150,7 +151,7 @@ pub struct ConfChangeSingle {
 /// A change of any number of members; see [`crate::ConfChangeV2`].
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct ConfChangeV2 {
-    /// The number of a [`crate::Transition`].
+    /// The numeric value of a [`crate::Transition`].
     pub transition: i32,
     /// The steps, in order.
     pub changes: Vec<ConfChangeSingle>,

@@ -1,6 +1,6 @@
-//! The wire held against itself, what goes out comes back, and against a protobuf library, the
-//! `oracle`: the same bytes out, the same values in (`compare`). Bytes written by hand are in
-//! `golden`, noise and refusals in `hostile`, and `proto` holds the oracle to the `.proto` text.
+//! Round-trip tests of the encoding. `compare` checks it against a protobuf library (the `oracle`),
+//! `golden` against hand-written bytes, and `hostile` with invalid and random input. `proto` checks
+//! the oracle against the `.proto` file.
 
 mod compare;
 mod golden;
@@ -26,7 +26,7 @@ use crate::message::{
 };
 use crate::state::{ConfState, HardState, Snapshot};
 
-/// A seeded source of the protocol's values, with a taste for the edges of every varint length.
+/// A seeded generator of protocol values that favours the boundaries of each varint length.
 struct Values {
     random: Rng,
 }
@@ -116,7 +116,7 @@ impl Values {
         AppendResponse { index: Index(self.number()), rejection }
     }
 
-    /// One body of every kind that travels.
+    /// One message body of every kind that is sent between members.
     fn bodies(&mut self) -> Vec<Body> {
         let context = self.context();
         vec![
@@ -174,14 +174,14 @@ fn id(number: u64) -> NodeId {
     NodeId::new(number).unwrap()
 }
 
-/// Bytes written by hand: hexadecimal digits, and whatever else explains them after a `|`.
+/// Parses hand-written hexadecimal bytes. Text after a `|` is a comment.
 fn hex(lines: &str) -> Bytes {
     let digits = lines.lines().flat_map(|line| line.split('|').next().unwrap().split_whitespace());
     digits.map(|byte| u8::from_str_radix(byte, 16).unwrap()).collect()
 }
 
 #[test]
-fn every_kind_of_message_comes_back() {
+fn every_message_kind_round_trips() {
     let mut values = Values::new(1);
     for round in 0..500 {
         for message in values.messages() {
@@ -196,7 +196,7 @@ fn every_kind_of_message_comes_back() {
 }
 
 #[test]
-fn stored_values_come_back() {
+fn stored_values_round_trip() {
     let mut values = Values::new(2);
     for _ in 0..500 {
         let entry = values.entry();
@@ -219,7 +219,7 @@ fn stored_values_come_back() {
 }
 
 #[test]
-fn a_message_is_appended_behind_what_the_transport_wrote() {
+fn encode_into_keeps_the_existing_buffer_contents() {
     let message = Values::new(3).messages().swap_remove(1);
     let mut out = BytesMut::from(&b"length"[..]);
     encode_into(&message, &mut out);

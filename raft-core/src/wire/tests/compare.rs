@@ -1,5 +1,5 @@
-//! Our encoder and decoder beside a protobuf library's: byte for byte, and value for value, whether
-//! the bytes are honest, damaged, or put together by someone who knows protobuf better than Raft.
+//! Compares our encoder and decoder with a protobuf library (the oracle), on valid messages,
+//! corrupted messages, and valid protobuf with arbitrary fields.
 
 use std::fmt::Debug;
 
@@ -15,7 +15,7 @@ use crate::message::{Append, Body, Message};
 use crate::state::{ConfState, HardState, Snapshot};
 use crate::wire::*;
 
-/// The oracle's answer: its flat form, and from there as for any program that hands that in.
+/// Decodes with the oracle, then converts the flat struct to the typed value.
 fn theirs<O, F, T>(bytes: &Bytes) -> Result<T, DecodeError>
 where
     O: prost::Message + Default,
@@ -33,7 +33,8 @@ impl From<std::convert::Infallible> for DecodeError {
     }
 }
 
-/// The same value, or both refuse and for the same reason; in which words is our own business.
+/// Asserts that both decoders return the same value or the same kind of error. Error messages may
+/// differ.
 #[track_caller]
 fn check<T: PartialEq + Debug>(
     ours: Result<T, DecodeError>,
@@ -46,7 +47,8 @@ fn check<T: PartialEq + Debug>(
     }
 }
 
-/// Both read these bytes as everything that there is to read. Returns whether they are a message.
+/// Decodes the bytes as every type with both decoders and compares the results. Returns whether the
+/// bytes are a valid message.
 fn compare(bytes: &Bytes) -> bool {
     let flat = oracle::PeerMessage::decode(bytes.clone());
     let theirs_message = match flat {
@@ -89,7 +91,7 @@ fn compare(bytes: &Bytes) -> bool {
 }
 
 impl Values {
-    /// A number in as many bytes as it needs, or more, or too many.
+    /// Writes a varint that is minimal, overlong, or too long to be valid.
     fn varint(&mut self, out: &mut Vec<u8>) {
         let mut number = match self.random.u64(..4) {
             0 => self.random.u64(..4),
@@ -109,7 +111,8 @@ impl Values {
         }
     }
 
-    /// Fields in any order: known numbers and unknown ones, of the right type mostly.
+    /// Generates fields in random order, with known and unknown numbers and mostly the right wire
+    /// type.
     fn fields(&mut self, depth: u32) -> Vec<u8> {
         let mut out = Vec::new();
         for _ in 0..self.random.u64(..7) {
@@ -164,7 +167,7 @@ impl Values {
 }
 
 #[test]
-fn honest_and_damaged_bytes_mean_the_same_to_both() {
+fn valid_and_corrupted_messages_decode_like_the_protobuf_library() {
     let mut values = Values::new(7);
     let mut messages = 0;
     for _ in 0..300 {
@@ -174,7 +177,7 @@ fn honest_and_damaged_bytes_mean_the_same_to_both() {
             let mut damaged = bytes.to_vec();
             values.damage(&mut damaged);
             messages += u32::from(compare(&damaged.into()));
-            // What another program adds is skipped by both, or refused by both.
+            // Extra fields must be skipped by both decoders or rejected by both.
             let more = [&bytes[..], &values.fields(2)].concat();
             messages += u32::from(compare(&more.into()));
             let before = [&values.fields(1)[..], &bytes].concat();
@@ -185,13 +188,13 @@ fn honest_and_damaged_bytes_mean_the_same_to_both() {
 }
 
 #[test]
-fn fields_of_all_kinds_mean_the_same_to_both() {
+fn random_fields_decode_like_the_protobuf_library() {
     let mut values = Values::new(8);
     let mut messages = 0;
     for _ in 0..20_000 {
         let mut bytes = values.fields(3);
         if values.random.bool() {
-            // An envelope that is one, so that what follows counts.
+            // Prepend a valid kind, receiver and sender, so that the random fields get decoded.
             bytes.splice(..0, [0x08, 2 + values.random.u64(..17) as u8, 0x10, 2, 0x18, 1, 0x20, 3]);
         }
         messages += u32::from(compare(&bytes.into()));
@@ -200,7 +203,7 @@ fn fields_of_all_kinds_mean_the_same_to_both() {
 }
 
 #[test]
-fn stored_values_have_the_bytes_of_the_oracle() {
+fn stored_values_encode_like_the_protobuf_library() {
     let mut values = Values::new(9);
     for _ in 0..500 {
         let entry = values.entry();
@@ -230,10 +233,10 @@ fn stored_values_have_the_bytes_of_the_oracle() {
     }
 }
 
-/// Every place at which the encoder changes its way: the lengths of numbers, entries without data,
-/// and how much room is left behind a payload.
+/// Covers every boundary in the encoder: varint lengths, empty payloads, and the buffer space left
+/// after a payload.
 #[test]
-fn payloads_of_every_length_have_the_bytes_of_the_oracle() {
+fn payloads_of_every_length_encode_like_the_protobuf_library() {
     let mut values = Values::new(10);
     let lengths = (0..300).chain([16_383, 16_384, 70_000, 2_097_151, 2_097_152]);
     for len in lengths {
@@ -250,11 +253,11 @@ fn payloads_of_every_length_have_the_bytes_of_the_oracle() {
 }
 
 #[test]
-fn groups_may_nest_as_deep_for_both() {
+fn nesting_limit_matches_the_protobuf_library() {
     for depth in 95..105 {
         let group = [[0x7b].repeat(depth), [0x7c].repeat(depth)].concat();
         compare(&[&hex("08 08 10 02 18 01")[..], &group].concat().into());
-        // The same inside an entry, inside a snapshot, and inside its metadata.
+        // Repeat the test inside an entry, a snapshot, and the snapshot's metadata.
         let nested = |key: u8, inner: &[u8]| {
             let len = [inner.len() as u8 | 0x80, (inner.len() >> 7) as u8];
             [&[key], &len[..], inner].concat()

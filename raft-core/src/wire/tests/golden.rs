@@ -1,5 +1,5 @@
-//! Bytes written by hand, so that field numbers and both presence styles do not rest on our own
-//! encoder: what we write, and what etcd's raft up to 3.6 writes, which leaves no number out.
+//! Hand-written encodings, which check the field numbers independently of our encoder. They cover
+//! our output and that of etcd's raft up to 3.6, which also writes zero fields.
 
 use bytes::Bytes;
 
@@ -15,7 +15,7 @@ use crate::state::{ConfState, HardState, Snapshot};
 use crate::wire::*;
 
 #[test]
-fn an_append_has_these_bytes() {
+fn append_matches_golden_bytes() {
     let entry = |index, kind, data: &'static [u8]| Entry {
         term: Term(5),
         index: Index(index),
@@ -48,7 +48,7 @@ fn an_append_has_these_bytes() {
 }
 
 #[test]
-fn a_rejection_has_these_bytes() {
+fn rejection_matches_golden_bytes() {
     let rejection = Some(Rejection { hint: Index(7), hint_term: Term(2) });
     let body = Body::AppendResponse(AppendResponse { index: Index(9), rejection });
     let message = Message { to: id(1), from: id(0x80), term: Term(3), body };
@@ -58,7 +58,7 @@ fn a_rejection_has_these_bytes() {
 }
 
 #[test]
-fn a_read_request_has_these_bytes() {
+fn read_request_matches_golden_bytes() {
     let body = Body::ReadIndex { context: b"ctx".into() };
     let message = Message { to: id(1), from: id(2), term: Term(0), body };
     let bytes = hex("08 0f 10 01 18 02  3a 05 22 03 63 74 78");
@@ -71,7 +71,7 @@ fn a_read_request_has_these_bytes() {
 }
 
 #[test]
-fn a_vote_at_the_leaders_order_has_these_bytes() {
+fn transfer_vote_request_matches_golden_bytes() {
     let last = Position { term: Term(1), index: Index(2) };
     let body = Body::Vote(VoteRequest { last, transfer: true, ..VoteRequest::default() });
     let message = Message { to: id(1), from: id(2), term: Term(3), body };
@@ -82,7 +82,7 @@ fn a_vote_at_the_leaders_order_has_these_bytes() {
 }
 
 #[test]
-fn a_snapshot_has_these_bytes_packed_or_not() {
+fn snapshot_matches_golden_bytes_packed_and_unpacked() {
     let snapshot = Snapshot {
         position: Position { term: Term(2), index: Index(11) },
         conf_state: ConfState {
@@ -106,7 +106,7 @@ fn a_snapshot_has_these_bytes_packed_or_not() {
 }
 
 #[test]
-fn a_hard_state_has_these_bytes() {
+fn hard_state_matches_golden_bytes() {
     let state = HardState { term: Term(4), vote: None, commit: Index(9) };
     assert_eq!(encode_hard_state(&state), hex("08 04 18 09"));
     assert_eq!(decode_hard_state(hex("08 04 10 00 18 09")), Ok(state));
@@ -116,7 +116,7 @@ fn a_hard_state_has_these_bytes() {
 }
 
 #[test]
-fn membership_changes_have_these_bytes() {
+fn membership_changes_match_golden_bytes() {
     let check = |change: AnyConfChange, kind, bytes: &str, every_number: &str| {
         assert_eq!(encode_conf_change(&change), (kind, hex(bytes)));
         for data in [hex(bytes), hex(every_number)] {

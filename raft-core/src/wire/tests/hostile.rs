@@ -1,4 +1,5 @@
-//! What is refused, what is ignored, and noise: no input makes the decoder panic or swell.
+//! Tests with invalid and random input. No input may make the decoder panic or allocate
+//! excessively.
 
 use std::sync::Arc;
 
@@ -37,7 +38,7 @@ fn local_and_unknown_kinds_are_refused() {
 }
 
 #[test]
-fn addresses_that_no_member_can_have_are_refused() {
+fn zero_and_reserved_node_ids_are_refused() {
     for bad in [0, NodeId::APPEND_THREAD, NodeId::APPLY_THREAD] {
         let refusal = Refusal::Malformed(DecodeError::BadAddress(bad));
         for kind in [MessageKind::Append, MessageKind::Propose, MessageKind::ReadIndex] {
@@ -57,7 +58,7 @@ fn a_read_carries_exactly_one_context() {
 }
 
 #[test]
-fn unknown_numbers_inside_are_refused() {
+fn unknown_nested_enum_values_are_refused() {
     let entries = vec![schema::Entry { kind: 3, ..Default::default() }];
     let refusal = Refusal::Malformed(DecodeError::UnknownEntryKind(3));
     check_refused(schema::Message { entries, ..flat(MessageKind::Append) }, refusal);
@@ -73,7 +74,7 @@ fn unknown_numbers_inside_are_refused() {
 }
 
 #[test]
-fn what_a_kind_does_not_use_is_ignored() {
+fn fields_that_a_message_kind_does_not_use_are_ignored() {
     let heartbeat = schema::Message {
         entries: vec![schema::Entry { kind: 77, ..Default::default() }],
         snapshot: Some(schema::Snapshot::default()),
@@ -100,13 +101,13 @@ fn what_a_kind_does_not_use_is_ignored() {
 }
 
 #[test]
-fn a_snapshot_message_without_one_is_left_to_the_node() {
+fn snapshot_message_without_a_snapshot_still_decodes() {
     let empty = Body::Snapshot(Arc::new(Snapshot::default()));
     assert_eq!(Message::try_from(flat(MessageKind::Snapshot)).unwrap().body, empty);
 }
 
 #[test]
-fn a_message_cut_anywhere_is_another_message_or_none() {
+fn truncated_message_never_decodes_as_the_original() {
     let mut values = Values::new(4);
     for _ in 0..20 {
         for message in values.messages() {
@@ -118,7 +119,7 @@ fn a_message_cut_anywhere_is_another_message_or_none() {
     }
 }
 
-/// Feeds bytes to everything that decodes; what is believed must encode again.
+/// Passes the bytes to every decoder. Any value that decodes must encode again.
 fn feed(bytes: &Bytes) {
     if let Ok(message) = decode(bytes.clone()) {
         assert_eq!(decode(encode(&message)), Ok(message), "{bytes:?}");
@@ -142,7 +143,7 @@ fn feed(bytes: &Bytes) {
 }
 
 #[test]
-fn noise_never_panics() {
+fn random_bytes_never_panic_the_decoder() {
     let mut values = Values::new(5);
     for _ in 0..20_000 {
         let len = values.random.u64(..40);
@@ -170,8 +171,9 @@ fn damaged_messages_never_panic() {
 }
 
 #[test]
-fn a_length_that_is_a_lie_reserves_nothing() {
-    // Each claims 2^35 bytes of context, entry, snapshot, packed voters.
+fn oversized_length_prefix_allocates_nothing() {
+    // Each case claims a length of 2^35 bytes: for the context, an entry, the snapshot, or packed
+    // voters.
     for lie in ["62", "3a", "4a"] {
         let bytes = hex(&format!("08 08 10 02 18 01 {lie} 80 80 80 80 80 01 00"));
         assert!(matches!(decode(bytes), Err(Refusal::Malformed(DecodeError::Invalid(_)))));
@@ -180,7 +182,7 @@ fn a_length_that_is_a_lie_reserves_nothing() {
 }
 
 #[test]
-fn responses_of_a_peer_are_skipped_however_many_or_deep() {
+fn responses_field_from_a_peer_is_skipped_at_any_size_or_depth() {
     let message = hex("08 08 10 02 18 01");
     let plain = decode(message.clone()).unwrap();
     let many = [&message[..], &[0x72, 0].repeat(100_000)].concat();
@@ -188,7 +190,7 @@ fn responses_of_a_peer_are_skipped_however_many_or_deep() {
     let deep =
         (0..20).fold(Vec::new(), |inner, _| [&[0x72, inner.len() as u8], &inner[..]].concat());
     assert_eq!(decode([&message[..], &deep].concat()), Ok(plain));
-    // Groups are a way to nest without lengths: the depth is limited, not the stack's to bear.
+    // Protobuf groups nest without length prefixes. The depth limit must prevent a stack overflow.
     let groups = [&message[..], &[0x73].repeat(100_000)].concat();
     assert!(matches!(decode(groups), Err(Refusal::Malformed(_))));
 }

@@ -1,6 +1,6 @@
-//! The wire once more, by a protobuf library: what ours is compared with, and how tests forge what
-//! no sender of ours would write. Each field as in `schema`, with its number and type: a test holds
-//! these to the `.proto` text.
+//! The wire format implemented with a protobuf library. Tests compare our encoding with it, and use
+//! it to forge messages that our encoder would not write. The fields are those of `schema`, and a
+//! test checks them against the `.proto` file.
 #![allow(dead_code, reason = "several test programs include this, and use a part of it each")]
 
 use bytes::{Buf, BufMut, Bytes};
@@ -124,7 +124,7 @@ pub(crate) struct ConfChangeV2 {
     pub(crate) context: Bytes,
 }
 
-/// A message as a peer's bytes are read: `responses` are skipped like a field that nobody knows.
+/// A message as it is decoded from a peer: the `responses` field is skipped like an unknown field.
 #[derive(Default)]
 pub(crate) struct PeerMessage(Message);
 
@@ -162,12 +162,12 @@ impl From<PeerMessage> for schema::Message {
     }
 }
 
-/// A message in the flat form as bytes.
+/// Encodes a flat message with the protobuf library.
 pub(crate) fn encode(message: &schema::Message) -> Vec<u8> {
     prost::Message::encode_to_vec(&Message::from(message.clone()))
 }
 
-/// Both forms have the same fields, and this compiles only if they are all named.
+/// Converts between the `schema` and oracle structs. It compiles only if every field is listed.
 macro_rules! convert {
     ($from:ty, $to:ty, { $($plain:ident)* } { $($optional:ident)* } { $($repeated:ident)* }) => {
         impl From<$from> for $to {

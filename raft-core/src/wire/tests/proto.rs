@@ -1,5 +1,5 @@
-//! `proto/raft.proto` and `oracle.rs` are two texts of one schema: neither may change alone. What
-//! encodes and decodes is compared with the oracle in `compare`.
+//! Checks that `proto/raft.proto` and `oracle.rs` define the same schema. `compare` checks our
+//! encoder and decoder against the oracle.
 
 const PROTO: &str = include_str!("../../../proto/raft.proto");
 const ORACLE: &str = include_str!("oracle.rs");
@@ -7,7 +7,7 @@ const ORACLE: &str = include_str!("oracle.rs");
 /// Message, field number, and the field's type as prost names it.
 type Field = (String, u32, String);
 
-/// `optional uint64 term = 4;` within `message Message {`.
+/// Parses lines like `optional uint64 term = 4;` within `message Message {`.
 fn fields_of_the_proto() -> Vec<Field> {
     let mut message = "";
     let mut fields = Vec::new();
@@ -36,7 +36,7 @@ fn prost_type(label: &str, kind: &str) -> String {
     }
 }
 
-/// `#[prost(uint64, tag = "4")]` within `pub(crate) struct Message {`.
+/// Parses lines like `#[prost(uint64, tag = "4")]` within `pub(crate) struct Message {`.
 fn fields_of_the_oracle() -> Vec<Field> {
     let mut message = "";
     let mut fields = Vec::new();
@@ -54,7 +54,7 @@ fn fields_of_the_oracle() -> Vec<Field> {
 }
 
 #[test]
-fn the_oracle_says_what_the_proto_says() {
+fn oracle_fields_match_the_proto_file() {
     let (mut proto, mut oracle) = (fields_of_the_proto(), fields_of_the_oracle());
     proto.sort();
     oracle.sort();
@@ -63,7 +63,7 @@ fn the_oracle_says_what_the_proto_says() {
 }
 
 #[test]
-fn the_kinds_have_the_names_and_numbers_of_the_proto() {
+fn kind_names_and_numbers_match_the_proto_file() {
     for number in 0..crate::MessageKind::COUNT as i32 {
         let name = crate::MessageKind::from_number(number).unwrap().wire_name();
         assert!(PROTO.contains(&format!("  {name} = {number};")), "{name} = {number}");
