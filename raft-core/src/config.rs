@@ -19,8 +19,8 @@ pub enum ReadOnly {
     /// heartbeats that were sent less than an election timeout ago, and each of those members
     /// grants no vote for that long, even after a restart. Reads are linearizable as long as the
     /// tick lengths of any two members differ by at most 10 %; a paused process counts as a stopped
-    /// clock. Reads fall back to a heartbeat round when there is no lease, and for the rest of a
-    /// term in which the leader has started a leadership transfer. A lease needs an election
+    /// clock. Reads fall back to a heartbeat round when there is no lease, and for the rest of the
+    /// term once the leader has told a transfer target to campaign. A lease needs an election
     /// timeout of at least four ticks.
     LeaseBased = 1,
     /// The lease reads of etcd's raft: no heartbeat round as long as the node believes that it is

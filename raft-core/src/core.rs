@@ -184,7 +184,7 @@ impl<S: Storage> Core<S> {
     pub(crate) fn send(&mut self, to: NodeId, body: Body) {
         debug_assert!(
             !matches!(body, Body::Propose(_) | Body::ReadIndex { .. }),
-            "neither belongs to a term: whoever leads may answer"
+            "proposals and read requests must be sent without a term"
         );
         self.send_as(Message { to, from: self.id(), term: self.term, body });
     }
@@ -194,9 +194,9 @@ impl<S: Storage> Core<S> {
     /// Votes and acknowledgements wait until everything in that Ready is durable. If they were sent
     /// earlier, a crash could make this node vote twice in a term, or be counted for entries that
     /// it has lost (thesis, section 3.8).
-    #[inline(always)] // Callers know the kind of their message, so that only one arm is left.
+    #[inline(always)] // Callers pass a known message kind, so the `match` folds away.
     pub(crate) fn send_as(&mut self, message: Message) {
-        debug_assert!(message.to != self.id(), "`send_own` is for that");
+        debug_assert!(message.to != self.id(), "messages to this node must use `send_own`");
         self.metrics.count_sent(message.body.kind());
         let waits_for_sync = match message.body {
             Body::AppendResponse(_) | Body::VoteResponse(_) | Body::PreVoteResponse(_) => true,

@@ -98,7 +98,7 @@ impl<S: Storage> Raft<S> {
             return Ok(());
         }
         let obstacle = if !self.core.is_promotable() {
-            Some("this node is no voter, or a snapshot is pending")
+            Some("this node is not a voter, or a snapshot is pending")
         } else if self.core.founding.joiner().is_some_and(Joiner::is_unsure) {
             self.core.emit(|| Event::MembershipUnknown);
             return Ok(());
@@ -106,7 +106,7 @@ impl<S: Storage> Raft<S> {
             Some("this node's bootstrap does not match the log of its group")
         } else if campaign != Campaign::Transfer && self.core.is_bound_by_lease() {
             // Voting for itself would break this node's promise not to vote during the lease.
-            Some("the leader's lease has not run out")
+            Some("the leader's lease has not expired")
         } else if self.core.log.has_unapplied_conf_change()? {
             // The votes would be counted with an outdated configuration (thesis, section 4.1).
             Some("a committed membership change is not applied yet")

@@ -1,12 +1,12 @@
 //! Errors, grouped by which side caused them, because that decides what the caller does next:
 //!
-//! | error | whose fault | what to do |
+//! | error | cause | what to do |
 //! |---|---|---|
-//! | [`Error::Refused`] | a peer's, or the network's | drop the message, go on; look at the peer if it recurs |
-//! | [`Error::Dropped`] | nobody's | try again later, or at the leader |
-//! | [`Error::Misuse`] | the caller's | a bug in the calling program |
-//! | [`Error::Storage`] | the storage's | fix it and call again |
-//! | [`Error::Faulted`] | the storage's or ours | discard the node, restart it from what is stored |
+//! | [`Error::Refused`] | a peer or the network | drop the message; check the peer if it recurs |
+//! | [`Error::Dropped`] | a temporary condition | retry later, or at the leader |
+//! | [`Error::Misuse`] | the caller | fix the calling program |
+//! | [`Error::Storage`] | the storage | fix the storage and call again |
+//! | [`Error::Faulted`] | the storage or a bug in raftcore | create a new node from the stored state |
 //!
 //! A failed call leaves the node unchanged, unless the error is `Faulted`. Expected and actual
 //! values are fields, so that a program can act on them.
@@ -48,26 +48,26 @@ pub enum Refusal {
     #[error("{0}")]
     Malformed(DecodeError),
     /// This message kind is local to a node and must not come from the network.
-    #[error("{} never travels between members", .0.wire_name())]
+    #[error("{} is local to a node and must not be sent to a peer", .0.wire_name())]
     LocalKind(MessageKind),
     /// A response from a node that is not a member.
-    #[error("a response from {0}, which is no member")]
+    #[error("response from node {0}, which is not a member")]
     NotAMember(NodeId),
     /// A message that claims to come from the receiver itself.
-    #[error("{} claims to come from this node itself", .0.wire_name())]
+    #[error("{} has this node's own id as its sender", .0.wire_name())]
     FromSelf(MessageKind),
     /// A message addressed to another node.
-    #[error("it is addressed to {to}")]
+    #[error("the message is addressed to another node ({to})")]
     Misaddressed {
         /// The id that the message is addressed to.
         to: NodeId,
     },
     /// The message has no term. Only proposals, read requests, and a pre-vote rejection from a node
     /// that is still in term 0 may lack one.
-    #[error("{} without a term", .0.wire_name())]
+    #[error("{} must have a term", .0.wire_name())]
     MissingTerm(MessageKind),
     /// A proposal or read request that carries a term.
-    #[error("{} with term {term}, but its kind has none", .kind.wire_name())]
+    #[error("{} must not have a term, but has term {term}", .kind.wire_name())]
     UnexpectedTerm {
         /// The kind of the message.
         kind: MessageKind,
@@ -75,21 +75,25 @@ pub enum Refusal {
         term: Term,
     },
     /// A proposal without entries.
-    #[error("a proposal without entries")]
+    #[error("the proposal has no entries")]
     NoEntries,
     /// A proposed membership change that cannot be decoded, or that no node could apply.
     #[error("membership change: {0}")]
     BadConfChange(BadConfChange),
     /// The entries are not consecutive, or do not directly follow the append's previous index.
-    #[error("entry {got} where {expected} should be")]
+    #[error("gap in the entries: expected index {expected}, got {got}")]
     EntryGap {
         /// The expected index.
         expected: Index,
         /// The actual index.
         got: Index,
     },
-    /// An entry has a lower term than the entry before it.
-    #[error("entry {at} follows an entry of term {previous}")]
+    /// An entry has a lower term than the entry before it, or term zero.
+    #[error(
+        "entry {} has invalid term {}: the previous entry has term {previous}",
+        .at.index,
+        .at.term
+    )]
     TermRegression {
         /// The entry.
         at: Position,
@@ -97,7 +101,11 @@ pub enum Refusal {
         previous: Term,
     },
     /// An entry has a higher term than the message that carries it.
-    #[error("entry {at} in a message of term {message}")]
+    #[error(
+        "entry {} has term {}, which is above the message's term {message}",
+        .at.index,
+        .at.term
+    )]
     TermAboveMessage {
         /// The entry.
         at: Position,
@@ -105,7 +113,7 @@ pub enum Refusal {
         message: Term,
     },
     /// An entry conflicts with a committed entry of this node.
-    #[error("entry {at} contradicts the log, which is committed up to {commit}")]
+    #[error("entry {at} conflicts with a committed entry (commit index {commit})")]
     ConflictWithCommitted {
         /// The index of the conflict.
         at: Index,
@@ -116,8 +124,8 @@ pub enum Refusal {
     /// this member has lost its disk and must rejoin under a new id. The heartbeat still resets the
     /// election timer.
     #[error(
-        "heartbeat with commit {commit} beyond the last index {last}: \
-         has this member lost its disk? It must then rejoin under a new id"
+        "the heartbeat's commit index {commit} is beyond the last index {last}: if this member \
+         has lost its disk, it must rejoin under a new id"
     )]
     CommitBeyondLog {
         /// The heartbeat's commit index.
@@ -126,16 +134,16 @@ pub enum Refusal {
         last: Index,
     },
     /// An index is 2^63 or higher, which no real log reaches.
-    #[error("index {0} is beyond any log")]
+    #[error("index {0} is too large (the limit is 2^63 - 1)")]
     IndexLimit(Index),
     /// A term is 2^63 or higher, which no real group reaches.
-    #[error("term {0} is beyond any group")]
+    #[error("term {0} is too large (the limit is 2^63 - 1)")]
     TermLimit(Term),
     /// A snapshot message whose snapshot is empty.
-    #[error("a snapshot without content")]
+    #[error("the snapshot is empty")]
     EmptySnapshot,
-    /// A snapshot has a higher term than the message that carries it.
-    #[error("a snapshot at {at} in a message of term {message}")]
+    /// A snapshot has a higher term than the message that carries it, or term zero.
+    #[error("{}", describe_snapshot_term(.at.term, *.message))]
     SnapshotAboveMessage {
         /// The snapshot's position.
         at: Position,
@@ -144,10 +152,13 @@ pub enum Refusal {
     },
     /// A snapshot has an invalid membership. The membership is empty if the leader created the
     /// snapshot while it was still joining the group.
-    #[error("a snapshot with {0}: make a new snapshot on the leader, with its membership")]
+    #[error(
+        "the snapshot's membership is invalid ({0}): create a new snapshot on the leader and pass \
+         the membership"
+    )]
     BadMembership(ConfStateError),
     /// A member acknowledged an index beyond the leader's last index.
-    #[error("acknowledges {index}, but the last index is {last}")]
+    #[error("acknowledged index {index} is beyond the leader's last index {last}")]
     AcknowledgedBeyondLog {
         /// The acknowledged index.
         index: Index,
@@ -155,13 +166,13 @@ pub enum Refusal {
         last: Index,
     },
     /// A heartbeat response has a context that this leader did not send.
-    #[error("heartbeat response with a context that was never sent")]
+    #[error("the heartbeat response has a context that this leader never sent")]
     BadReadPosition,
     /// A read request that does not carry exactly one context, or names no sender.
-    #[error("read request without exactly one context")]
+    #[error("a read request must have exactly one context")]
     BadReadRequest,
     /// The limit of unconfirmed reads is reached (see `Config::max_pending_reads`).
-    #[error("{limit} reads wait for confirmation already")]
+    #[error("too many unconfirmed reads (max_pending_reads is {limit})")]
     TooManyReads {
         /// The limit.
         limit: usize,
@@ -174,6 +185,14 @@ pub enum Refusal {
          all founders in the same way with the same list, and do not bootstrap a member that joins"
     )]
     MixedFounding,
+}
+
+/// The message of [`Refusal::SnapshotAboveMessage`], which also covers a snapshot without a term.
+fn describe_snapshot_term(snapshot: Term, message: Term) -> String {
+    if snapshot == Term::ZERO {
+        return "the snapshot has no term".into();
+    }
+    format!("snapshot term {snapshot} is above the message's term {message}")
 }
 
 /// Defines [`RefusalKind`] from the variant names of [`Refusal`] and their numbers.
@@ -254,7 +273,7 @@ pub enum DecodeError {
     #[error("unknown membership transition {0}")]
     UnknownTransition(i32),
     /// The sender or receiver id is zero or reserved.
-    #[error("no member can have the address {0}")]
+    #[error("invalid node id {0}: it is zero or reserved")]
     BadAddress(u64),
     /// A field that this message kind requires is missing.
     #[error("the field {0} is missing")]
@@ -287,7 +306,7 @@ pub enum DropReason {
         to: NodeId,
     },
     /// Too many bytes are proposed and not yet applied (`Config::max_uncommitted_bytes`).
-    #[error("{waiting} bytes wait to be applied, the limit is {limit}")]
+    #[error("{waiting} proposed bytes are not applied yet, and max_uncommitted_bytes is {limit}")]
     TooMuchUncommitted {
         /// The payload bytes that are proposed and not yet applied.
         waiting: u64,
@@ -304,7 +323,7 @@ pub enum DropReason {
         leader: NodeId,
     },
     /// The limit of unconfirmed reads is reached (`Config::max_pending_reads`).
-    #[error("{limit} reads wait for confirmation already")]
+    #[error("too many unconfirmed reads (max_pending_reads is {limit})")]
     TooManyReads {
         /// The limit.
         limit: usize,
@@ -316,7 +335,7 @@ pub enum DropReason {
 #[non_exhaustive]
 pub enum ReplaceReason {
     /// The log may contain an earlier membership change that is not applied yet.
-    #[error("a change may be pending at index {at}, applied is {applied}")]
+    #[error("an earlier change may be pending at index {at} (applied index {applied})")]
     Pending {
         /// The highest index at which that change may be.
         at: Index,
@@ -339,13 +358,18 @@ pub enum Misuse {
     #[error("configuration: {0}")]
     Config(ConfigError),
     /// `ready` was called again before `advance`.
-    #[error("the last Ready was not advanced yet")]
+    #[error("the previous Ready is still outstanding: call advance first")]
     ReadyOutstanding,
     /// `advance` was called with a Ready other than the outstanding one.
-    #[error("this is not the Ready that is outstanding")]
+    #[error("advance was called with a Ready that is not the outstanding one")]
     StaleReady,
     /// `advance` was called before the Ready's entries were in the storage.
-    #[error("entry {expected} is not in the storage, which ends at {last}")]
+    #[error(
+        "entry {} of term {} is not in the storage (last index {last}): persist the Ready \
+         before advance",
+        .expected.index,
+        .expected.term
+    )]
     NotPersisted {
         /// The last entry of the Ready.
         expected: Position,
@@ -353,7 +377,12 @@ pub enum Misuse {
         last: Index,
     },
     /// `advance` was called before the Ready's snapshot was in the storage.
-    #[error("the snapshot at {expected} is not in the storage, whose first index is {first}")]
+    #[error(
+        "the snapshot at index {} of term {} is not in the storage (first index {first}): \
+         persist the Ready before advance",
+        .expected.index,
+        .expected.term
+    )]
     SnapshotNotPersisted {
         /// The snapshot's position.
         expected: Position,
@@ -362,28 +391,28 @@ pub enum Misuse {
     },
     /// The call does not match this node's `async_storage_writes` setting. With asynchronous
     /// storage writes, storage responses replace `advance`.
-    #[error("this call does not belong to the way this node persists")]
+    #[error("the call does not match this node's async_storage_writes setting")]
     AsyncStorageWrites,
     /// A storage response does not belong to a write of this node, or was already delivered.
-    #[error("this storage response is not one that the node waits for")]
+    #[error("the storage response is not from this node, or was already delivered")]
     UnknownStorageResponse,
     /// `bootstrap` was called with a storage that is not empty.
-    #[error("the storage is not empty")]
+    #[error("cannot bootstrap: the storage is not empty")]
     AlreadyBootstrapped,
     /// `recover_lost_quorum` was not the first call on the node.
-    #[error("this must be the first call on a new node")]
+    #[error("recover_lost_quorum must be the first call on a new node")]
     NotNew,
     /// `recover_lost_quorum` was called with a storage that has no membership.
-    #[error("the storage names no members of a group")]
+    #[error("cannot recover: the storage has no members")]
     NoGroup,
     /// `bootstrap` was called with an empty member list.
     #[error("a group needs at least one member")]
     NoPeers,
     /// `bootstrap` was called with a duplicate member id.
-    #[error("member {0} named twice")]
+    #[error("member {0} is listed twice")]
     DuplicatePeer(u64),
     /// The target of a leadership transfer is not a voter.
-    #[error("{0} is no voter")]
+    #[error("node {0} is not a voter")]
     UnknownPeer(u64),
     /// A membership change that cannot be applied.
     #[error("membership change: {0}")]
@@ -401,7 +430,7 @@ pub enum Misuse {
 #[non_exhaustive]
 pub enum ConfigError {
     /// The id is zero or reserved.
-    #[error("no member can have the id {0}")]
+    #[error("invalid node id {0}: it is zero or reserved")]
     BadId(u64),
     /// The heartbeat interval is zero.
     #[error("heartbeat_interval_ticks must be above zero")]
@@ -460,8 +489,8 @@ pub enum ConfigError {
     /// `membership_index` is outside the stored log, so the membership changes after it may be
     /// compacted.
     #[error(
-        "membership_index {index} is outside {first}..={last}: if the stored membership is the one \
-         after the applied entry, pass the applied index"
+        "membership_index {index} is outside {first}..={last}: if the stored membership is \
+         current as of the applied entry, pass the applied index"
     )]
     MembershipIndex {
         /// The index.
@@ -511,7 +540,7 @@ pub enum StorageError {
     #[error("the snapshot is not newer than the stored one")]
     SnapshotOutOfDate,
     /// Entries would leave a gap in the log.
-    #[error("entry {got} where {expected} should be")]
+    #[error("gap in the entries: expected index {expected}, got {got}")]
     Gap {
         /// The expected index.
         expected: Index,
@@ -522,7 +551,7 @@ pub enum StorageError {
     #[error("{0}")]
     Failed(#[source] Arc<dyn StdError + Send + Sync>),
     /// The storage returned a result that contradicts an earlier one.
-    #[error("its answers contradict each other at index {at}")]
+    #[error("inconsistent results at index {at}")]
     Inconsistent {
         /// The index of the inconsistency.
         at: Index,

@@ -244,57 +244,71 @@ impl Event {
     }
 }
 
-const MEMBERSHIP_UNKNOWN: &str = "does not know the members and cannot lead, because its log does \
-    not name the founders: propose an update of any member (not from Go, and not in encoded form), \
-    or restart it with the founders' list in its storage (membership_index 0), or, if it has \
-    compacted its log, replace it by a member that starts with that list";
+const MEMBERSHIP_UNKNOWN: &str = "this node does not know the members and cannot lead, because \
+    its log does not list the founders (the initial members). Propose an update of any member \
+    (not from Go, and not in encoded form), or restart it with the founders' list in its storage \
+    (membership_index 0), or, if it has compacted its log, replace it with a member that starts \
+    with that list";
 
 impl fmt::Display for Event {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::BecameFollower { term, leader: Some(leader) } => {
-                write!(f, "follows {leader} in term {term}")
+                write!(f, "became follower of node {leader} in term {term}")
             }
-            Self::BecameFollower { term, leader: None } => write!(f, "follows in term {term}"),
-            Self::BecamePreCandidate { term } => write!(f, "asks for pre-votes in term {term}"),
-            Self::BecameCandidate { term } => write!(f, "campaigns in term {term}"),
-            Self::BecameLeader { term } => write!(f, "leads in term {term}"),
+            Self::BecameFollower { term, leader: None } => {
+                write!(f, "became follower in term {term}")
+            }
+            Self::BecamePreCandidate { term } => write!(f, "became pre-candidate in term {term}"),
+            Self::BecameCandidate { term } => write!(f, "became candidate in term {term}"),
+            Self::BecameLeader { term } => write!(f, "became leader in term {term}"),
             Self::Voted { candidate, term, granted, pre_vote } => write!(
                 f,
-                "{} {candidate} a {} in term {term}",
-                if *granted { "gives" } else { "refuses" },
+                "{} the {} request of node {candidate} in term {term}",
+                if *granted { "granted" } else { "rejected" },
                 if *pre_vote { "pre-vote" } else { "vote" },
             ),
             Self::CannotCampaign { why } => write!(f, "cannot campaign: {why}"),
             Self::QuorumLost { term } => {
-                write!(f, "heard from no quorum and steps down in term {term}")
+                write!(f, "lost contact with the quorum and stepped down in term {term}")
             }
             Self::StorageHangs { term } => {
-                write!(f, "its storage hangs, so it gives up leadership in term {term}")
+                write!(f, "storage writes are stalled: giving up leadership in term {term}")
             }
             Self::MessageRefused { from, kind, refusal } => {
                 write!(f, "refused {} from {from}: {refusal}", kind.wire_name())
             }
             Self::ProposalDropped(reason) => write!(f, "dropped a proposal: {reason}"),
             Self::ConfChangeReplaced(reason) => {
-                write!(f, "replaced a membership change: {reason}")
+                write!(f, "replaced a membership change with an empty entry: {reason}")
             }
             Self::MembershipChanged { membership } => write!(f, "membership: {membership}"),
             Self::ConfChangeSkipped(error) => {
                 write!(f, "skipped a committed membership change: {error}")
             }
-            Self::SnapshotRestored(at) => write!(f, "restored the snapshot at {at}"),
-            Self::SnapshotWithoutThisNode(at) => {
-                write!(f, "ignored the snapshot at {at}: this node is no member in it")
+            Self::SnapshotRestored(at) => {
+                write!(f, "restored the snapshot at {}", describe_position(*at))
             }
-            Self::SnapshotSent { to, at } => write!(f, "sent the snapshot at {at} to {to}"),
+            Self::SnapshotWithoutThisNode(at) => {
+                write!(
+                    f,
+                    "ignored the snapshot at {}: its membership does not include this node",
+                    describe_position(*at)
+                )
+            }
+            Self::SnapshotSent { to, at } => {
+                write!(f, "sent the snapshot at {} to node {to}", describe_position(*at))
+            }
             Self::SnapshotMissing { to } => write_snapshot_missing(f, *to),
-            Self::SendSkipped { to, error } => write!(f, "skipped a message to {to}: {error}"),
-            Self::TransferStarted { to } => write!(f, "hands leadership over to {to}"),
-            Self::TransferAborted { to } => write!(f, "gave up handing leadership over to {to}"),
+            Self::SendSkipped { to, error } => write!(f, "skipped a message to node {to}: {error}"),
+            Self::TransferStarted { to } => write!(f, "transferring leadership to node {to}"),
+            Self::TransferAborted { to } => {
+                write!(f, "aborted the leadership transfer to node {to}")
+            }
             Self::CommitBeyondLog { commit, last } => write!(
                 f,
-                "the leader has committed {commit}, but this log ends at {last}: lost its disk?"
+                "the leader's commit index {commit} is beyond this node's last index {last}: this \
+                 member may have lost its disk"
             ),
             Self::MembershipFromLog { indexes, membership } => {
                 write_from_log(f, indexes, membership)
@@ -311,8 +325,8 @@ impl fmt::Display for Event {
             ),
             Self::MembershipAssumed { index } => write!(
                 f,
-                "takes the stored membership for the one after index {index}: store its index as \
-                 membership_index to be sure"
+                "assuming that the stored membership is current as of index {index}: store its \
+                 index as membership_index to be sure"
             ),
             Self::LogLacksFounders { to } => write_lacks_founders(f, *to),
             Self::MembershipUnknown => f.write_str(MEMBERSHIP_UNKNOWN),
@@ -344,6 +358,10 @@ impl RepeatFilter {
     }
 }
 
+fn describe_position(at: Position) -> String {
+    format!("index {} (term {})", at.index, at.term)
+}
+
 fn write_from_log(f: &mut fmt::Formatter<'_>, indexes: &[Index], membership: &str) -> fmt::Result {
     let indexes: Vec<String> = indexes.iter().map(Index::to_string).collect();
     write!(
@@ -363,19 +381,24 @@ fn write_difference(
 ) -> fmt::Result {
     write!(
         f,
-        "has {own} after the change at index {index}, but the leader had {leaders}: the group can \
-         split. Compare the membership of all members, and replace those that are wrong"
+        "this node has {own} after the change at index {index}, but the leader had {leaders}: the \
+         group can split. Compare the membership of all members, and replace those that are \
+         wrong"
     )
 }
 
 fn write_snapshot_missing(f: &mut fmt::Formatter<'_>, to: NodeId) -> fmt::Result {
-    write!(f, "{to} needs a snapshot, but the storage has none that it can use: make one")
+    write!(
+        f,
+        "node {to} needs a snapshot, but the storage has none that this member can use: create a \
+         new snapshot"
+    )
 }
 
 fn write_lacks_founders(f: &mut fmt::Formatter<'_>, to: NodeId) -> fmt::Result {
     write!(
         f,
-        "the log for {to} does not name the founders: make sure that this member was started with \
-         the founders' list in its storage"
+        "the log sent to node {to} does not list the founders: make sure that this member was \
+         started with the founders' list in its storage"
     )
 }

@@ -11,20 +11,20 @@ impl<S: Storage> Raft<S> {
         let core = &self.core;
         core.log.check()?;
         if core.log.last().term > core.term() && core.log.has_unstable() {
-            return Err("an entry is newer than the node's term");
+            return Err("an entry's term is above the node's term");
         }
         match &self.role {
             Role::Follower if core.leader() == Some(core.id()) => {
-                return Err("a follower follows itself");
+                return Err("a follower has itself as its leader");
             }
             Role::PreCandidate(_) | Role::Candidate(_) if core.leader().is_some() => {
-                return Err("a candidate knows a leader");
+                return Err("a candidate has a known leader");
             }
             Role::Candidate(_) if core.vote() != Some(core.id()) => {
-                return Err("a candidate voted for somebody else");
+                return Err("a candidate has not voted for itself");
             }
             Role::Leader(_) if core.leader() != Some(core.id()) => {
-                return Err("a leader follows somebody else");
+                return Err("a leader does not have itself as its known leader");
             }
             _ => {}
         }
@@ -36,19 +36,19 @@ impl<S: Storage> Raft<S> {
         let last = self.core.log.last_index();
         for (_, progress) in &leader.members {
             if progress.match_index() >= progress.next_index() {
-                return Err("match is not below next");
+                return Err("a member's match index is not below its next index");
             }
             if progress.match_index() > last {
-                return Err("a member matches more than the leader has");
+                return Err("a member's match index is beyond the leader's log");
             }
         }
         let tracked = leader.members.iter().map(|(id, _)| *id);
         if !tracked.eq(self.core.membership.members()) {
-            return Err("the leader tracks others than the members");
+            return Err("the leader's progress list differs from the membership");
         }
-        let to_stranger = |id: &NodeId| !self.core.membership.is_voter(*id);
-        if leader.transferee.as_ref().is_some_and(to_stranger) {
-            return Err("leadership is handed over to somebody who is no voter");
+        let is_not_voter = |id: &NodeId| !self.core.membership.is_voter(*id);
+        if leader.transferee.as_ref().is_some_and(is_not_voter) {
+            return Err("the target of the leadership transfer is not a voter");
         }
         Ok(())
     }

@@ -14,11 +14,11 @@
 //! let mut applied = Vec::new();
 //! let mut proposed = false;
 //! while let Some(ready) = node.ready()? {
-//!     // 1. Send `ready.messages`: they may leave before anything is on disk.
-//!     // 2. Write the snapshot, entries and hard state to your disk; here memory must do.
+//!     // 1. Send `ready.messages`: they need not wait for the disk.
+//!     // 2. Write the snapshot, entries and hard state to disk (here: to memory).
 //!     node.storage_mut().persist(&ready)?;
 //!     // 3. Send `ready.messages_after_sync`.
-//!     // 4. Apply what is committed.
+//!     // 4. Apply the committed entries.
 //!     for entry in ready.committed.iter() {
 //!         if entry.is_conf_change() {
 //!             node.apply_conf_change_entry(entry)?;
@@ -26,7 +26,7 @@
 //!             applied.push(entry.data.clone());
 //!         }
 //!     }
-//!     // 5. Go on.
+//!     // 5. Tell the node that the Ready is done.
 //!     node.advance(ready)?;
 //!     if !proposed && node.soft_state().leader == Some(node.id()) {
 //!         node.propose("hello")?;
@@ -58,7 +58,10 @@
         clippy::arithmetic_side_effects
     )
 )]
-#![cfg_attr(test, allow(clippy::too_many_lines, reason = "a test is read from top to bottom"))]
+#![cfg_attr(
+    test,
+    allow(clippy::too_many_lines, reason = "a test is easier to read as one function")
+)]
 
 mod config;
 mod context;

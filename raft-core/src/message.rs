@@ -224,7 +224,7 @@ macro_rules! message_kinds {
         /// All message kinds with their wire numbers, including local and storage thread messages.
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
         #[repr(i32)]
-        #[allow(missing_docs, reason = "the names are those of the wire; `Body` explains them")]
+        #[allow(missing_docs, reason = "`Body` documents the message kinds")]
         pub enum MessageKind { $($kind = $number,)* }
 
         impl MessageKind {

@@ -472,7 +472,7 @@ impl<S: Storage> Node<S> {
     /// # Errors
     /// [`Misuse::ReadyOutstanding`] when the previous Ready was not advanced; [`Error::Storage`]
     /// when committed entries could not be read.
-    #[inline(never)] // Inlined, it leaves too few registers to the caller's loop.
+    #[inline(never)] // Inlining would leave too few registers for the caller's loop.
     pub fn ready(&mut self) -> Result<Option<Ready>, Error> {
         if self.ready_state != ReadyState::Free {
             return self.hand_out_again();

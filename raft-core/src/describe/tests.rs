@@ -82,7 +82,7 @@ fn membership_changes_print_their_steps() {
     let v1 = Entry { kind: EntryKind::ConfChange, ..normal(1, 2, "") };
     check(&entry(&v1), "1/2 EntryConfChange v0");
     let broken = Entry { kind: EntryKind::ConfChange, ..normal(1, 2, "\x08") };
-    check(&entry(&broken), "1/2 EntryConfChange a field reaches beyond the end");
+    check(&entry(&broken), "1/2 EntryConfChange a field is truncated");
 
     let context = Bytes::from_static(b"c");
     let changes = steps(&[(AddVoter, 2), (AddLearner, 3)]);

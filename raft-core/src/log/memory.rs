@@ -23,7 +23,7 @@ use crate::wire::prior_membership;
 /// ```
 /// use raftcore::{ConfState, Config, MemoryStorage, Node};
 ///
-/// // A group of one that exists from the start.
+/// // A single-member group that needs no bootstrap.
 /// let storage = MemoryStorage::with_conf_state(ConfState::with_voters([1]));
 /// let mut node = Node::new(&Config::new(1, 42), storage)?;
 /// node.campaign()?;

@@ -233,8 +233,8 @@ impl<S: Storage> Log<S> {
     pub(crate) fn merge(&mut self, mut entries: Entries) {
         entries.drop_first(entries.iter().take_while(|e| self.matches(e.position())).count());
         let Some((first, last)) = entries.first().zip(entries.last()) else { return };
-        debug_assert!(first.index > self.committed, "what is committed is never overwritten");
-        debug_assert!(first.index <= self.last_index().next(), "a log has no gaps");
+        debug_assert!(first.index > self.committed, "a committed entry must not be overwritten");
+        debug_assert!(first.index <= self.last_index().next(), "the log must not have gaps");
         if first.index <= self.last_index() {
             self.terms.truncate_from(first.index);
             self.recent.truncate_from(first.index);
@@ -432,7 +432,7 @@ impl<S: Storage> Log<S> {
     /// Marks the log as applied up to `index`, and subtracts `bytes` from the outstanding size.
     #[inline(always)]
     pub(crate) fn applied_to(&mut self, index: Index, bytes: u64) {
-        debug_assert!(index <= self.committed, "only what is committed is applied");
+        debug_assert!(index <= self.committed, "only committed entries may be applied");
         self.applied = self.applied.max(index.min(self.committed));
         self.applying_bytes = self.applying_bytes.saturating_sub(bytes);
         if self.applying_paused || self.applying < self.applied {
@@ -510,10 +510,10 @@ impl<S: Storage> Log<S> {
     /// Checks the log's invariants, which must hold between any two calls.
     pub(crate) fn check(&self) -> Result<(), &'static str> {
         if self.applied > self.applying {
-            return Err("applied is beyond what was handed out");
+            return Err("the applied index is beyond the entries returned for applying");
         }
         if self.applying > self.committed {
-            return Err("something uncommitted was handed out to be applied");
+            return Err("an uncommitted entry was returned for applying");
         }
         if self.committed > self.last_index() {
             return Err("the commit index is beyond the log");
@@ -525,7 +525,7 @@ impl<S: Storage> Log<S> {
             return Err("entries that are not durable are not in memory");
         }
         if self.persisting < self.durable || self.persisting > self.last_index() {
-            return Err("entries are durable that were not handed out, or that the log lacks");
+            return Err("the durable, persisting and last indexes are out of order");
         }
         Ok(())
     }

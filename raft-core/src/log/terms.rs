@@ -101,7 +101,7 @@ impl TermRuns {
     /// Adds `count` entries of one term.
     #[inline]
     pub(super) fn push(&mut self, term: Term, count: u64) {
-        debug_assert!(term >= self.newest.term, "terms never fall along a log");
+        debug_assert!(term >= self.newest.term, "terms must not decrease along the log");
         if term != self.newest.term && count > 0 {
             self.earlier.push(self.newest);
             self.newest = Position { term, index: self.last.next() };

@@ -33,7 +33,7 @@ pub enum ChangeError {
     #[error("can't leave a non-joint config")]
     NotJoint,
     /// A step has a reserved node id.
-    #[error("no member can have the id {0}")]
+    #[error("invalid node id {0}: it is zero or reserved")]
     BadId(u64),
 }
 
@@ -262,7 +262,7 @@ mod tests {
             }
         }
         let text = ChangeError::BadId(u64::MAX).to_string();
-        assert_eq!(text, "no member can have the id 18446744073709551615");
+        assert_eq!(text, "invalid node id 18446744073709551615: it is zero or reserved");
     }
 
     #[test]

@@ -6,8 +6,7 @@ use super::configuration::{Lists, has};
 use crate::ids::NodeId;
 use crate::state::ConfState;
 
-/// The reason why a [`ConfState`] is invalid. The message is a noun phrase, for use after "a
-/// snapshot with".
+/// The reason why a [`ConfState`] is invalid.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ConfStateError {
@@ -15,28 +14,28 @@ pub enum ConfStateError {
     #[error("no voters")]
     NoVoters,
     /// A member id is zero or reserved.
-    #[error("a member {0}, an id that no member can have")]
+    #[error("member id {0} is zero or reserved")]
     BadId(u64),
     /// A list contains a member twice.
-    #[error("member {0} named twice")]
+    #[error("member {0} is listed twice")]
     NamedTwice(NodeId),
     /// `auto_leave` is set, but the configuration is not joint.
-    #[error("automatic leaving outside a joint configuration")]
+    #[error("auto_leave is set, but the configuration is not joint")]
     AutoLeaveNotJoint,
     /// `learners_next` is not empty, but the configuration is not joint.
-    #[error("member {0} as next learner outside a joint configuration")]
+    #[error("member {0} is in learners_next, but the configuration is not joint")]
     NextLearnerNotJoint(NodeId),
     /// A member of `learners_next` is not an outgoing voter.
-    #[error("member {0} as next learner but not as outgoing voter")]
+    #[error("member {0} is in learners_next, but is not an outgoing voter")]
     NextLearnerNotOutgoing(NodeId),
     /// A member of `learners_next` is also an incoming voter.
-    #[error("member {0} as next learner and as incoming voter")]
+    #[error("member {0} is in both learners_next and voters")]
     NextLearnerIsVoter(NodeId),
     /// A member of `learners_next` is already a learner.
-    #[error("member {0} as next learner and as learner")]
+    #[error("member {0} is in both learners_next and learners")]
     NextLearnerIsLearner(NodeId),
     /// A learner is also an incoming or outgoing voter.
-    #[error("member {0} as learner and as voter")]
+    #[error("member {0} is both a learner and a voter")]
     LearnerIsVoter(NodeId),
 }
 
@@ -143,34 +142,34 @@ mod tests {
     fn each_invalid_conf_state_has_a_distinct_error() {
         check_refused(|s| s.voters.clear(), "no voters");
         check_refused(|s| *s = ConfState { auto_leave: true, ..ConfState::default() }, "no voters");
-        check_refused(|s| s.voters.push(0), "a member 0, an id that no member can have");
+        check_refused(|s| s.voters.push(0), "member id 0 is zero or reserved");
         check_refused(
             |s| s.learners.push(NodeId::APPLY_THREAD),
-            "a member 18446744073709551614, an id that no member can have",
+            "member id 18446744073709551614 is zero or reserved",
         );
-        check_refused(|s| s.voters_outgoing.push(2), "member 2 named twice");
-        check_refused(|s| s.learners_next.push(4), "member 4 named twice");
+        check_refused(|s| s.voters_outgoing.push(2), "member 2 is listed twice");
+        check_refused(|s| s.learners_next.push(4), "member 4 is listed twice");
         check_refused(
             |s| *s = ConfState { auto_leave: true, ..ConfState::with_voters([1]) },
-            "automatic leaving outside a joint configuration",
+            "auto_leave is set, but the configuration is not joint",
         );
         check_refused(
             |s| *s = ConfState { learners_next: vec![2], ..ConfState::with_voters([1]) },
-            "member 2 as next learner outside a joint configuration",
+            "member 2 is in learners_next, but the configuration is not joint",
         );
         check_refused(
             |s| s.learners_next.push(7),
-            "member 7 as next learner but not as outgoing voter",
+            "member 7 is in learners_next, but is not an outgoing voter",
         );
+        check_refused(|s| s.learners_next.push(1), "member 1 is in both learners_next and voters");
         check_refused(
-            |s| s.learners_next.push(1),
-            "member 1 as next learner and as incoming voter",
+            |s| s.learners_next.push(9),
+            "member 9 is in both learners_next and learners",
         );
-        check_refused(|s| s.learners_next.push(9), "member 9 as next learner and as learner");
-        check_refused(|s| s.learners.push(3), "member 3 as learner and as voter");
+        check_refused(|s| s.learners.push(3), "member 3 is both a learner and a voter");
         check_refused(
             |s| *s = ConfState { learners: vec![4], learners_next: vec![], ..joint() },
-            "member 4 as learner and as voter",
+            "member 4 is both a learner and a voter",
         );
     }
 }

@@ -314,7 +314,9 @@ impl Progress {
                 }
                 self.paused = inflights.is_full(limits);
             }
-            State::Snapshot { .. } => debug_assert!(false, "an append while a snapshot is pending"),
+            State::Snapshot { .. } => {
+                debug_assert!(false, "an append was sent while a snapshot is pending")
+            }
         }
         self.debug_check();
     }

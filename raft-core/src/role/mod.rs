@@ -79,7 +79,7 @@ impl<S: Storage> Raft<S> {
     /// Becomes a pre-candidate. The term, the vote and the election timer are unchanged (thesis,
     /// section 9.6).
     pub(crate) fn become_pre_candidate(&mut self) {
-        debug_assert!(!self.role.is_leader(), "a leader does not campaign");
+        debug_assert!(!self.role.is_leader(), "a leader must not campaign");
         self.core.set_leader(None);
         self.set_role(Role::PreCandidate(Box::default()));
         let term = self.core.term();
@@ -88,7 +88,7 @@ impl<S: Storage> Raft<S> {
 
     /// Becomes a candidate in the next term and votes for itself (paper, section 5.2).
     pub(crate) fn become_candidate(&mut self) {
-        debug_assert!(!self.role.is_leader(), "a leader does not campaign");
+        debug_assert!(!self.role.is_leader(), "a leader must not campaign");
         let term = self.core.next_term();
         self.core.reset(term);
         self.core.vote_for(self.core.id());
@@ -100,7 +100,10 @@ impl<S: Storage> Raft<S> {
     /// Becomes the leader and appends an empty entry. Entries of earlier terms are committed
     /// through that entry, never by counting their replicas (paper, section 5.4.2).
     pub(crate) fn become_leader(&mut self) {
-        debug_assert!(matches!(self.role, Role::Candidate(_)), "only a candidate wins an election");
+        debug_assert!(
+            matches!(self.role, Role::Candidate(_)),
+            "only a candidate may become leader"
+        );
         let core = &mut self.core;
         let (term, id) = (core.term(), core.id());
         core.reset(term);

@@ -28,17 +28,17 @@ const END: u32 = u32::MAX;
 /// The reason why the input is not valid protobuf.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub(crate) enum Flaw {
-    #[error("a field reaches beyond the end")]
+    #[error("a field is truncated")]
     CutShort,
-    #[error("a number of more than 64 bits")]
+    #[error("a varint exceeds 64 bits")]
     LongNumber,
-    #[error("a key that no field can have")]
+    #[error("invalid field key")]
     BadKey,
-    #[error("field {0} has another type")]
+    #[error("field {0} has the wrong wire type")]
     WrongType(u32),
-    #[error("group {0} ends and never began")]
+    #[error("end of protobuf group {0} without a start")]
     LooseEnd(u32),
-    #[error("groups are nested more than {MAX_NESTING} deep")]
+    #[error("protobuf groups are nested more than {MAX_NESTING} deep")]
     TooDeep,
 }
 

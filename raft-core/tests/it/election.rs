@@ -235,7 +235,7 @@ fn a_pre_candidate_that_is_refused_does_not_raise_the_term() {
 fn a_learner_does_not_campaign() {
     let mut node = Member::of(2, with_learners(&[1], &[2]), |_| ());
     let why = why_not(&mut node, |node| node.campaign().unwrap());
-    assert_eq!(why, Some("this node is no voter, or a snapshot is pending"));
+    assert_eq!(why, Some("this node is not a voter, or a snapshot is pending"));
     node.tick_times(100);
     node.step(timeout_now(1, 2, 1)).unwrap();
     assert_eq!((node.role(), node.term()), (RoleKind::Follower, 1));

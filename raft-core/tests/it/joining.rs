@@ -188,7 +188,7 @@ fn a_founder_with_another_list_reports_it_at_the_next_change() {
     group.elect(2);
     change(&mut group, "u1");
     let errors: Vec<String> = errors.try_iter().map(|error| error.to_string()).collect();
-    let expected = "has voters=(1 3) after the change at index 4, but the leader had \
+    let expected = "this node has voters=(1 3) after the change at index 4, but the leader had \
         voters=(1 2 3): the group can split. Compare the membership of all members, and replace \
         those that are wrong";
     assert_eq!(errors, [expected]);
@@ -325,7 +325,11 @@ fn a_leader_that_has_joined_tells_the_next_joiners_that_the_log_lacks_a_founder(
     let errors = errors(&mut group[5]);
     change_encoded(&mut group, "v5 v6");
     assert_eq!((errors.try_recv(), &group.refused[..]), (Ok(Event::MembershipUnknown), &[][..]));
-    assert!(events.try_iter().any(|it| it.starts_with("the log for 5 does not name the founders")));
+    assert!(
+        events
+            .try_iter()
+            .any(|it| it.starts_with("the log sent to node 5 does not list the founders"))
+    );
     group.members.values_mut().for_each(Member::restart);
     assert!(!campaigns_apart(&mut group, &[5, 6]));
 }

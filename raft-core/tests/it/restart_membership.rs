@@ -321,7 +321,7 @@ fn a_change_that_every_node_skipped_does_not_refuse_the_restart() {
             .unwrap_or_else(|error| panic!("{changes:?}: {error}"));
         assert_eq!(node.status().membership.to_conf_state(), voters(members), "{changes:?}");
         let expected = format!(
-            "takes the stored membership for the one after index {last}: store its index as \
+            "assuming that the stored membership is current as of index {last}: store its index as \
              membership_index to be sure"
         );
         assert_eq!(warnings(&mut node), [expected]);

@@ -24,56 +24,69 @@ fn a_refusal_says_what_cannot_be_right_about_a_message() {
     let (heartbeat, storage) = (MessageKind::Heartbeat, MessageKind::StorageAppend);
     let index = Index(7);
     let cases = [
-        (Refusal::LocalKind(storage), "MsgStorageAppend never travels between members"),
-        (Refusal::NotAMember(id(4)), "a response from 4, which is no member"),
-        (Refusal::FromSelf(heartbeat), "MsgHeartbeat claims to come from this node itself"),
-        (Refusal::Misaddressed { to: id(4) }, "it is addressed to 4"),
-        (Refusal::MissingTerm(heartbeat), "MsgHeartbeat without a term"),
+        (
+            Refusal::LocalKind(storage),
+            "MsgStorageAppend is local to a node and must not be sent to a peer",
+        ),
+        (Refusal::NotAMember(id(4)), "response from node 4, which is not a member"),
+        (Refusal::FromSelf(heartbeat), "MsgHeartbeat has this node's own id as its sender"),
+        (Refusal::Misaddressed { to: id(4) }, "the message is addressed to another node (4)"),
+        (Refusal::MissingTerm(heartbeat), "MsgHeartbeat must have a term"),
         (
             Refusal::UnexpectedTerm { kind: MessageKind::Propose, term: Term(3) },
-            "MsgProp with term 3, but its kind has none",
+            "MsgProp must not have a term, but has term 3",
         ),
-        (Refusal::NoEntries, "a proposal without entries"),
-        (Refusal::EntryGap { expected: Index(5), got: index }, "entry 7 where 5 should be"),
+        (Refusal::NoEntries, "the proposal has no entries"),
+        (
+            Refusal::EntryGap { expected: Index(5), got: index },
+            "gap in the entries: expected index 5, got 7",
+        ),
         (
             Refusal::TermRegression { at: AT, previous: Term(3) },
-            "entry 2/7 follows an entry of term 3",
+            "entry 7 has invalid term 2: the previous entry has term 3",
         ),
         (
             Refusal::TermAboveMessage { at: AT, message: Term(1) },
-            "entry 2/7 in a message of term 1",
+            "entry 7 has term 2, which is above the message's term 1",
         ),
         (
             Refusal::ConflictWithCommitted { at: index, commit: Index(9) },
-            "entry 7 contradicts the log, which is committed up to 9",
+            "entry 7 conflicts with a committed entry (commit index 9)",
         ),
         (
             Refusal::CommitBeyondLog { commit: Index(9), last: index },
-            "heartbeat with commit 9 beyond the last index 7: \
-             has this member lost its disk? It must then rejoin under a new id",
+            "the heartbeat's commit index 9 is beyond the last index 7: if this member has lost \
+             its disk, it must rejoin under a new id",
         ),
-        (Refusal::IndexLimit(index), "index 7 is beyond any log"),
-        (Refusal::TermLimit(Term(3)), "term 3 is beyond any group"),
-        (Refusal::EmptySnapshot, "a snapshot without content"),
+        (Refusal::IndexLimit(index), "index 7 is too large (the limit is 2^63 - 1)"),
+        (Refusal::TermLimit(Term(3)), "term 3 is too large (the limit is 2^63 - 1)"),
+        (Refusal::EmptySnapshot, "the snapshot is empty"),
         (
             Refusal::SnapshotAboveMessage { at: AT, message: Term(1) },
-            "a snapshot at 2/7 in a message of term 1",
+            "snapshot term 2 is above the message's term 1",
         ),
         (
             Refusal::BadMembership(ConfStateError::NoVoters),
-            "a snapshot with no voters: make a new snapshot on the leader, with its membership",
+            "the snapshot's membership is invalid (no voters): create a new snapshot on the \
+             leader and pass the membership",
         ),
         (
             Refusal::AcknowledgedBeyondLog { index: Index(9), last: index },
-            "acknowledges 9, but the last index is 7",
+            "acknowledged index 9 is beyond the leader's last index 7",
         ),
-        (Refusal::BadReadPosition, "heartbeat response with a context that was never sent"),
-        (Refusal::BadReadRequest, "read request without exactly one context"),
-        (Refusal::TooManyReads { limit: 5 }, "5 reads wait for confirmation already"),
+        (
+            Refusal::BadReadPosition,
+            "the heartbeat response has a context that this leader never sent",
+        ),
+        (Refusal::BadReadRequest, "a read request must have exactly one context"),
+        (Refusal::TooManyReads { limit: 5 }, "too many unconfirmed reads (max_pending_reads is 5)"),
     ];
     // The tests below cover two more.
     assert_eq!(cases.len() + 2, RefusalKind::COUNT, "every kind of refusal is here");
     check("message refused", cases);
+    let at = Position { term: Term::ZERO, index };
+    let without_term = Refusal::SnapshotAboveMessage { at, message: Term(1) };
+    check("message refused", [(without_term, "the snapshot has no term")]);
 }
 
 #[test]
@@ -86,7 +99,7 @@ fn bytes_that_are_no_message_are_told_apart() {
             (DecodeError::UnknownEntryKind(9), "unknown entry kind 9"),
             (DecodeError::UnknownChangeKind(9), "unknown membership change kind 9"),
             (DecodeError::UnknownTransition(9), "unknown membership transition 9"),
-            (DecodeError::BadAddress(0), "no member can have the address 0"),
+            (DecodeError::BadAddress(0), "invalid node id 0: it is zero or reserved"),
             (DecodeError::MissingField("data"), "the field data is missing"),
         ],
     );
@@ -109,14 +122,17 @@ fn a_dropped_proposal_says_what_to_wait_for() {
             (DropReason::Transferring { to: id(2) }, "leadership is being transferred to 2"),
             (
                 DropReason::TooMuchUncommitted { waiting: 10, limit: 9 },
-                "10 bytes wait to be applied, the limit is 9",
+                "10 proposed bytes are not applied yet, and max_uncommitted_bytes is 9",
             ),
             (DropReason::NotAMember, "this node is no longer a member"),
             (
                 DropReason::ForwardingDisabled { leader: id(2) },
                 "forwarding is disabled; the leader is 2",
             ),
-            (DropReason::TooManyReads { limit: 5 }, "5 reads wait for confirmation already"),
+            (
+                DropReason::TooManyReads { limit: 5 },
+                "too many unconfirmed reads (max_pending_reads is 5)",
+            ),
         ],
     );
 }
@@ -127,25 +143,33 @@ fn misuse_says_what_the_caller_did() {
     check(
         "misuse",
         [
-            (Misuse::ReadyOutstanding, "the last Ready was not advanced yet"),
-            (Misuse::StaleReady, "this is not the Ready that is outstanding"),
+            (
+                Misuse::ReadyOutstanding,
+                "the previous Ready is still outstanding: call advance first",
+            ),
+            (Misuse::StaleReady, "advance was called with a Ready that is not the outstanding one"),
             (
                 Misuse::NotPersisted { expected: AT, last: Index(6) },
-                "entry 2/7 is not in the storage, which ends at 6",
+                "entry 7 of term 2 is not in the storage (last index 6): persist the Ready before \
+                 advance",
             ),
             (
                 Misuse::SnapshotNotPersisted { expected: AT, first: Index(1) },
-                "the snapshot at 2/7 is not in the storage, whose first index is 1",
+                "the snapshot at index 7 of term 2 is not in the storage (first index 1): persist \
+                 the Ready before advance",
             ),
-            (Misuse::AsyncStorageWrites, "this call does not belong to the way this node persists"),
+            (
+                Misuse::AsyncStorageWrites,
+                "the call does not match this node's async_storage_writes setting",
+            ),
             (
                 Misuse::UnknownStorageResponse,
-                "this storage response is not one that the node waits for",
+                "the storage response is not from this node, or was already delivered",
             ),
-            (Misuse::AlreadyBootstrapped, "the storage is not empty"),
+            (Misuse::AlreadyBootstrapped, "cannot bootstrap: the storage is not empty"),
             (Misuse::NoPeers, "a group needs at least one member"),
-            (Misuse::DuplicatePeer(3), "member 3 named twice"),
-            (Misuse::UnknownPeer(3), "3 is no voter"),
+            (Misuse::DuplicatePeer(3), "member 3 is listed twice"),
+            (Misuse::UnknownPeer(3), "node 3 is not a voter"),
             (Misuse::BadConfChange(removed), "membership change: removed all voters"),
             (Misuse::TooLarge { bytes: 9 }, "9 bytes do not fit into a message"),
         ],
@@ -155,7 +179,7 @@ fn misuse_says_what_the_caller_did() {
 #[test]
 fn a_configuration_is_refused_with_the_number_that_is_wrong() {
     let config = [
-        (ConfigError::BadId(0), "no member can have the id 0"),
+        (ConfigError::BadId(0), "invalid node id 0: it is zero or reserved"),
         (ConfigError::ZeroHeartbeat, "heartbeat_interval_ticks must be above zero"),
         (
             ConfigError::ElectionTooShort { election: 1, heartbeat: 2 },
@@ -170,7 +194,7 @@ fn a_configuration_is_refused_with_the_number_that_is_wrong() {
         (ConfigError::LeaseWithoutCheckQuorum, "lease-based reads need check_quorum"),
         (
             ConfigError::StoredMembership(ConfStateError::NamedTwice(id(3))),
-            "stored membership: member 3 named twice",
+            "stored membership: member 3 is listed twice",
         ),
         (
             ConfigError::StoredCommit { commit: Index(9), first: Index(1), last: Index(7) },
@@ -182,7 +206,7 @@ fn a_configuration_is_refused_with_the_number_that_is_wrong() {
         ),
         (
             ConfigError::MembershipIndex { index: Index(9), first: Index(1), last: Index(7) },
-            "membership_index 9 is outside 1..=7: if the stored membership is the one after the \
+            "membership_index 9 is outside 1..=7: if the stored membership is current as of the \
              applied entry, pass the applied index",
         ),
         (
@@ -210,12 +234,12 @@ fn a_storage_that_fails_is_quoted() {
             ),
             (StorageError::TemporarilyUnavailable, "the entries are temporarily unavailable"),
             (StorageError::SnapshotOutOfDate, "the snapshot is not newer than the stored one"),
-            (StorageError::Gap { expected: Index(5), got: Index(7) }, "entry 7 where 5 should be"),
-            (failed(), "disk on fire"),
             (
-                StorageError::Inconsistent { at: Index(7) },
-                "its answers contradict each other at index 7",
+                StorageError::Gap { expected: Index(5), got: Index(7) },
+                "gap in the entries: expected index 5, got 7",
             ),
+            (failed(), "disk on fire"),
+            (StorageError::Inconsistent { at: Index(7) }, "inconsistent results at index 7"),
         ],
     );
     let faults = [
@@ -273,13 +297,17 @@ fn an_event_of_every_day_is_a_line_for_information() {
     let vote = |granted, pre_vote| Event::Voted { candidate: to, term, granted, pre_vote };
     let pending = ReplaceReason::Pending { at: last, applied: Index(6) };
     check_events([
-        (Event::BecameFollower { term, leader: Some(to) }, Info, "follows 2 in term 3"),
-        (Event::BecameFollower { term, leader: None }, Info, "follows in term 3"),
-        (Event::BecamePreCandidate { term }, Info, "asks for pre-votes in term 3"),
-        (Event::BecameCandidate { term }, Info, "campaigns in term 3"),
-        (Event::BecameLeader { term }, Info, "leads in term 3"),
-        (vote(true, false), Debug, "gives 2 a vote in term 3"),
-        (vote(false, true), Debug, "refuses 2 a pre-vote in term 3"),
+        (
+            Event::BecameFollower { term, leader: Some(to) },
+            Info,
+            "became follower of node 2 in term 3",
+        ),
+        (Event::BecameFollower { term, leader: None }, Info, "became follower in term 3"),
+        (Event::BecamePreCandidate { term }, Info, "became pre-candidate in term 3"),
+        (Event::BecameCandidate { term }, Info, "became candidate in term 3"),
+        (Event::BecameLeader { term }, Info, "became leader in term 3"),
+        (vote(true, false), Debug, "granted the vote request of node 2 in term 3"),
+        (vote(false, true), Debug, "rejected the pre-vote request of node 2 in term 3"),
         (
             Event::ProposalDropped(DropReason::NoLeader),
             Debug,
@@ -288,27 +316,33 @@ fn an_event_of_every_day_is_a_line_for_information() {
         (
             Event::ConfChangeReplaced(pending),
             Info,
-            "replaced a membership change: a change may be pending at index 7, applied is 6",
+            "replaced a membership change with an empty entry: an earlier change may be pending \
+             at index 7 (applied index 6)",
         ),
         (
             Event::ConfChangeReplaced(ReplaceReason::AlreadyJoint),
             Info,
-            "replaced a membership change: the joint configuration must be left first",
+            "replaced a membership change with an empty entry: the joint configuration must be \
+             left first",
         ),
         (
             Event::ConfChangeReplaced(ReplaceReason::NotJoint),
             Info,
-            "replaced a membership change: the configuration is not joint",
+            "replaced a membership change with an empty entry: the configuration is not joint",
         ),
         (
             Event::MembershipChanged { membership: "voters=(1 2)".into() },
             Info,
             "membership: voters=(1 2)",
         ),
-        (Event::SnapshotRestored(AT), Info, "restored the snapshot at 2/7"),
-        (Event::SnapshotSent { to, at: AT }, Debug, "sent the snapshot at 2/7 to 2"),
-        (Event::TransferStarted { to }, Info, "hands leadership over to 2"),
-        (Event::TransferAborted { to }, Info, "gave up handing leadership over to 2"),
+        (Event::SnapshotRestored(AT), Info, "restored the snapshot at index 7 (term 2)"),
+        (
+            Event::SnapshotSent { to, at: AT },
+            Debug,
+            "sent the snapshot at index 7 (term 2) to node 2",
+        ),
+        (Event::TransferStarted { to }, Info, "transferring leadership to node 2"),
+        (Event::TransferAborted { to }, Info, "aborted the leadership transfer to node 2"),
     ]);
 }
 
@@ -319,17 +353,25 @@ fn an_event_that_somebody_should_look_at_is_a_warning_or_an_error() {
     let (commit, last) = (Index(9), Index(7));
     let (kind, refusal) = (MessageKind::Propose, Refusal::NoEntries);
     check_events([
-        (Event::CannotCampaign { why: "it is no voter" }, Warn, "cannot campaign: it is no voter"),
-        (Event::QuorumLost { term }, Warn, "heard from no quorum and steps down in term 3"),
+        (
+            Event::CannotCampaign { why: "it is not a voter" },
+            Warn,
+            "cannot campaign: it is not a voter",
+        ),
+        (
+            Event::QuorumLost { term },
+            Warn,
+            "lost contact with the quorum and stepped down in term 3",
+        ),
         (
             Event::StorageHangs { term },
             Warn,
-            "its storage hangs, so it gives up leadership in term 3",
+            "storage writes are stalled: giving up leadership in term 3",
         ),
         (
             Event::MessageRefused { from: to, kind, refusal },
             Warn,
-            "refused MsgProp from 2: a proposal without entries",
+            "refused MsgProp from 2: the proposal has no entries",
         ),
         (
             Event::ConfChangeSkipped(BadConfChange::Inapplicable(ChangeError::NotJoint)),
@@ -339,22 +381,24 @@ fn an_event_that_somebody_should_look_at_is_a_warning_or_an_error() {
         (
             Event::SnapshotWithoutThisNode(AT),
             Warn,
-            "ignored the snapshot at 2/7: this node is no member in it",
+            "ignored the snapshot at index 7 (term 2): its membership does not include this node",
         ),
         (
             Event::SnapshotMissing { to },
             Warn,
-            "2 needs a snapshot, but the storage has none that it can use: make one",
+            "node 2 needs a snapshot, but the storage has none that this member can use: create a \
+             new snapshot",
         ),
         (
             Event::SendSkipped { to, error: StorageError::Compacted },
             Error,
-            "skipped a message to 2: the entries were compacted",
+            "skipped a message to node 2: the entries were compacted",
         ),
         (
             Event::CommitBeyondLog { commit, last },
             Error,
-            "the leader has committed 9, but this log ends at 7: lost its disk?",
+            "the leader's commit index 9 is beyond this node's last index 7: this member may have \
+             lost its disk",
         ),
     ]);
 }

@@ -184,7 +184,7 @@ fn valid_and_corrupted_messages_decode_like_the_protobuf_library() {
             messages += u32::from(compare(&before.into()));
         }
     }
-    assert!(messages > 3000, "only {messages} were messages after all");
+    assert!(messages > 3000, "only {messages} inputs were valid messages");
 }
 
 #[test]
@@ -199,7 +199,7 @@ fn random_fields_decode_like_the_protobuf_library() {
         }
         messages += u32::from(compare(&bytes.into()));
     }
-    assert!(messages > 1000, "only {messages} were messages after all");
+    assert!(messages > 1000, "only {messages} inputs were valid messages");
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! The wire format implemented with a protobuf library. Tests compare our encoding with it, and use
 //! it to forge messages that our encoder would not write. The fields are those of `schema`, and a
 //! test checks them against the `.proto` file.
-#![allow(dead_code, reason = "several test programs include this, and use a part of it each")]
+#![allow(dead_code, reason = "several test programs include this file and each uses only a part")]
 
 use bytes::{Buf, BufMut, Bytes};
 use prost::encoding::{DecodeContext, WireType, skip_field};
