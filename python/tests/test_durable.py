@@ -55,7 +55,7 @@ def test_a_program_for_a_memory_storage_writes_the_parts_itself(storage, path):
     storage.append(entries(1, 8))
     storage.append(entries(5, 7, term=2))
     storage.set_hard_state(raft.HardState(2, 1, 5))
-    with pytest.raises(raft.StorageError, match="9 where 7 should be"):
+    with pytest.raises(raft.StorageError, match="expected index 7, got 9"):
         storage.append(entries(9, 10))
     storage.close()
     with raft.DurableStorage(path) as again:

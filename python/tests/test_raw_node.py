@@ -247,5 +247,5 @@ def test_the_logger_hears_of_it_after_the_lock_is_released(group, caplog):
             group.elect()
     finally:
         logger.removeHandler(handler)
-    assert "node 1: leads in term 1" in caplog.messages
+    assert "node 1: became leader in term 1" in caplog.messages
     assert raft.Role.LEADER in roles
