@@ -1,5 +1,5 @@
-//! Asynchronous storage writes: two threads of the application append and apply, and each response
-//! acknowledges only what it proves.
+//! Asynchronous storage writes: the application appends and applies in two threads, and each
+//! storage response acknowledges only the work that was completed.
 
 use raftcore::{
     ConfState, Config, Error, Index, LocalResponse, MemoryStorage, Misuse, Node, Reply, RoleKind,
@@ -16,7 +16,7 @@ fn with_threads(config: &mut Config) {
     config.async_storage_writes = true;
 }
 
-/// A member whose storage threads work only when they are told to.
+/// A member whose storage threads run only when the test calls them.
 fn member(own: u64, members: &[u64]) -> Member {
     let mut member = Member::with(own, members, with_threads);
     member.manual = true;
@@ -37,7 +37,7 @@ fn append_work(member: &Member) -> Vec<String> {
 }
 
 #[test]
-fn a_slow_disk_may_have_many_writes_before_it() {
+fn many_writes_can_queue_for_a_slow_disk() {
     let mut node = member(1, &[1, 2, 3]);
     for index in 1..=100 {
         let prev = (u64::from(index > 1), index - 1);
@@ -54,7 +54,7 @@ fn a_slow_disk_may_have_many_writes_before_it() {
 }
 
 #[test]
-fn what_is_being_applied_holds_back_more_than_the_limit() {
+fn unacknowledged_applies_count_against_the_size_limit() {
     let mut node = Member::with(1, &[1, 2, 3], |config| {
         with_threads(config);
         config.max_committed_bytes_per_ready = 5;
@@ -74,7 +74,7 @@ fn what_is_being_applied_holds_back_more_than_the_limit() {
 }
 
 #[test]
-fn an_acknowledgement_says_how_far_it_applied() {
+fn apply_response_reports_the_applied_index() {
     let mut leader = leader();
     leader.propose("a").unwrap();
     leader.drain();
@@ -90,7 +90,7 @@ fn an_acknowledgement_says_how_far_it_applied() {
 }
 
 #[test]
-fn an_append_carries_what_may_be_said_when_it_is_durable() {
+fn storage_append_carries_the_responses_that_wait_for_it() {
     let mut follower = member(1, &[1, 2, 3]);
     follower.step(append(2, 1, 1, (0, 0), &[(1, 1)], 0)).unwrap();
     assert!(follower.drain().is_empty(), "nothing may be said yet");
@@ -112,11 +112,11 @@ fn a_vote_waits_for_the_append_thread() {
 }
 
 #[test]
-fn a_claim_without_a_write_still_waits_for_the_writes_before_it() {
+fn acknowledgement_without_new_entries_waits_for_earlier_writes() {
     let mut follower = member(1, &[1, 2, 3]);
     follower.step(append(2, 1, 1, (0, 0), &[(1, 1)], 0)).unwrap();
     follower.drain();
-    // Nothing new to write, but the entry that it acknowledges is not on the disk yet.
+    // The append has nothing new to write, but the acknowledged entry is not durable yet.
     follower.step(append(2, 1, 1, (0, 0), &[(1, 1)], 0)).unwrap();
     assert!(follower.drain().is_empty());
     assert_eq!(follower.appends.len(), 2);
@@ -124,7 +124,7 @@ fn a_claim_without_a_write_still_waits_for_the_writes_before_it() {
 }
 
 #[test]
-fn entries_are_handed_out_once_however_many_readys_are_taken() {
+fn entries_appear_in_only_one_ready() {
     let mut follower = member(1, &[1, 2, 3]);
     for index in 0..3 {
         let prev = (index.min(1), index);
@@ -137,7 +137,7 @@ fn entries_are_handed_out_once_however_many_readys_are_taken() {
 }
 
 #[test]
-fn a_leader_counts_itself_only_after_its_thread_has_answered() {
+fn leader_counts_itself_only_after_the_append_thread_responds() {
     let mut leader = leader();
     leader.propose("x").unwrap();
     assert_eq!(leader.drain().len(), 2, "its appends need not wait");
@@ -148,7 +148,7 @@ fn a_leader_counts_itself_only_after_its_thread_has_answered() {
 }
 
 #[test]
-fn a_single_voter_does_not_count_itself_sooner_either() {
+fn single_voter_commits_only_after_the_append_thread_responds() {
     let mut node = member(1, &[1]);
     node.campaign().unwrap();
     node.drain();
@@ -169,11 +169,12 @@ fn a_single_voter_does_not_count_itself_sooner_either() {
 }
 
 #[test]
-fn entries_are_applied_only_when_they_are_stored_here() {
+fn entries_are_applied_only_when_locally_durable() {
     let mut follower = member(1, &[1, 2, 3]);
     follower.step(append(2, 1, 1, (0, 0), &[(1, 1), (1, 2)], 2)).unwrap();
     follower.drain();
-    // Committed, since others have them; but the apply thread must not overtake (mistake 42).
+    // The entries are committed through other members, but must not be applied before they are
+    // durable here (mutant 42).
     assert_eq!((follower.commit(), follower.applies.len()), (2, 0));
     follower.run_append();
     follower.drain();
@@ -184,7 +185,7 @@ fn entries_are_applied_only_when_they_are_stored_here() {
 }
 
 #[test]
-fn a_second_page_does_not_wait_for_the_first_while_there_is_room() {
+fn apply_batches_are_pipelined_up_to_the_size_limit() {
     let mut follower = member(1, &[1, 2, 3]);
     for index in 0..3 {
         let prev = (index.min(1), index);
@@ -204,10 +205,10 @@ fn a_second_page_does_not_wait_for_the_first_while_there_is_room() {
     assert_eq!(indexes, (1..=indexes.len() as u64).collect::<Vec<_>>());
 }
 
-// The ABA problem (mistake 8): entries are overwritten, and then return as they were.
+// The ABA problem (mutant 8): entries are overwritten and then restored by a later leader.
 
 #[test]
-fn a_tail_that_was_overwritten_is_not_acknowledged_by_the_write_before() {
+fn stale_write_response_does_not_mark_overwritten_entries_durable() {
     let mut node = member(2, &[1, 2, 3, 4, 5]);
     // A's entries in term 1, then C's over them in term 2, then A's again in term 3.
     node.step(append(1, 2, 1, (0, 0), &[(1, 1), (1, 2)], 0)).unwrap();
@@ -217,7 +218,7 @@ fn a_tail_that_was_overwritten_is_not_acknowledged_by_the_write_before() {
     node.step(append(1, 2, 3, (0, 0), &[(1, 1), (1, 2)], 0)).unwrap();
     node.drain();
     assert_eq!(node.appends.len(), 3);
-    // After the first and the second write, the disk does not have what the log has.
+    // After the first and the second write, the storage still differs from the in-memory log.
     for written in [[1, 1], [2, 2]] {
         node.run_append();
         assert_eq!(stored_terms(&node), written);
@@ -235,7 +236,7 @@ fn a_write_whose_end_was_overwritten_in_its_own_term_acknowledges_nothing() {
     // The write of the next term's hard state also acknowledges the end of the log at that time.
     node.step(heartbeat(3, 1, 2, 0)).unwrap();
     node.drain();
-    // Only then is the last entry of that term's leader stored and committed.
+    // The last entry of that term's leader is stored and committed only after that write.
     node.step(append(3, 1, 2, (1, 1), &[(2, 2)], 2)).unwrap();
     node.drain();
     assert_eq!(node.appends.len(), 3);
@@ -269,7 +270,7 @@ fn a_write_of_an_earlier_term_is_acknowledged_by_the_next_write() {
     node.drain();
     node.run_append();
     assert_eq!(unstable(&node), 1, "the answer is of an earlier term");
-    // The hard state of the new term is written after the entries, so its answer covers them.
+    // The hard state of the new term is written after the entries, so its response covers them too.
     let expected = "1->AppendThread MsgStorageAppend Term:2 Log:0/0 Responses:[\n  \
                     AppendThread->1 MsgStorageAppendResp Term:2 Log:1/1\n]";
     assert_eq!(append_work(&node), [expected]);
@@ -293,7 +294,7 @@ fn a_snapshot_is_acknowledged_whatever_the_term() {
 }
 
 #[test]
-fn the_own_acknowledgement_of_an_earlier_term_commits_nothing() {
+fn self_acknowledgement_from_an_earlier_term_commits_nothing() {
     let mut leader = leader();
     leader.propose("x").unwrap();
     leader.drain();
@@ -310,10 +311,10 @@ fn the_own_acknowledgement_of_an_earlier_term_commits_nothing() {
     assert_eq!(leader.commit(), 1);
 }
 
-// The responses of the storage threads.
+// Tests of storage responses.
 
 #[test]
-fn a_ready_that_is_lent_is_not_handed_out_again() {
+fn contents_of_a_lent_ready_are_not_returned_again() {
     let storage = MemoryStorage::with_conf_state(ConfState::with_voters([1]));
     let mut config = Config::new(1, 42);
     with_threads(&mut config);
@@ -326,7 +327,7 @@ fn a_ready_that_is_lent_is_not_handed_out_again() {
 }
 
 #[test]
-fn a_response_is_taken_once() {
+fn duplicate_storage_response_is_refused() {
     let mut node = member(1, &[1]);
     node.campaign().unwrap();
     node.drain();
@@ -343,7 +344,7 @@ fn a_response_is_taken_once() {
 }
 
 #[test]
-fn a_response_of_another_node_or_of_an_earlier_life_is_refused() {
+fn storage_response_from_another_node_or_before_a_restart_is_refused() {
     let response_of = |own: u64| -> LocalResponse {
         let mut node = member(own, &[own]);
         node.campaign().unwrap();
@@ -368,7 +369,7 @@ fn a_response_of_another_node_or_of_an_earlier_life_is_refused() {
 }
 
 #[test]
-fn the_two_ways_to_persist_do_not_mix() {
+fn calls_that_do_not_match_async_storage_writes_are_refused() {
     let mismatch: Result<(), Error> = Err(Misuse::AsyncStorageWrites.into());
     let mut threads = member(1, &[1]);
     threads.campaign().unwrap();
@@ -387,7 +388,7 @@ fn the_two_ways_to_persist_do_not_mix() {
 }
 
 #[test]
-fn a_peers_message_cannot_speak_for_a_storage_thread() {
+fn peer_cannot_forge_a_storage_thread_response() {
     let mut node = member(1, &[1, 2, 3]);
     node.step(append(2, 1, 1, (0, 0), &[(1, 1)], 1)).unwrap();
     node.drain();
@@ -404,7 +405,7 @@ fn a_peers_message_cannot_speak_for_a_storage_thread() {
     assert_eq!(fingerprint(&node), before);
 }
 
-// Crashes and whole groups.
+// Tests with crashes and with whole groups.
 
 #[test]
 fn a_crash_between_append_and_apply_applies_again_after_the_restart() {
@@ -423,7 +424,7 @@ fn a_crash_between_append_and_apply_applies_again_after_the_restart() {
 }
 
 #[test]
-fn a_crash_before_the_append_forgets_what_was_never_claimed() {
+fn crash_before_the_write_loses_only_unacknowledged_entries() {
     let mut node = member(1, &[1, 2, 3]);
     node.step(append(2, 1, 1, (0, 0), &[(1, 1), (1, 2)], 2)).unwrap();
     assert!(node.drain().is_empty());
@@ -432,7 +433,7 @@ fn a_crash_before_the_append_forgets_what_was_never_claimed() {
 }
 
 #[test]
-fn a_group_with_storage_threads_works_like_any_other() {
+fn group_with_storage_threads_replicates_normally() {
     let mut group = Group::with(3, with_threads);
     group.elect(1);
     for i in 0..20 {
@@ -448,7 +449,7 @@ fn a_group_with_storage_threads_works_like_any_other() {
 }
 
 #[test]
-fn a_member_with_storage_threads_is_brought_up_by_a_snapshot() {
+fn member_with_storage_threads_catches_up_from_a_snapshot() {
     let mut group = Group::with(3, with_threads);
     group.elect(1);
     group.isolate(3);
@@ -465,8 +466,8 @@ fn a_member_with_storage_threads_is_brought_up_by_a_snapshot() {
 }
 
 #[test]
-fn slow_disks_change_when_things_happen_and_not_what() {
-    // Node 3's threads work only every tenth time.
+fn group_with_a_slow_disk_still_agrees_on_the_log() {
+    // Node 3's storage threads run only in every tenth round.
     let mut group = Group::with(3, with_threads);
     group[3].manual = true;
     group.elect(1);
@@ -489,7 +490,7 @@ fn slow_disks_change_when_things_happen_and_not_what() {
 }
 
 #[test]
-fn all_that_is_said_to_the_threads_and_by_them_has_a_text() {
+fn storage_thread_messages_have_a_text_format() {
     let mut node = member(1, &[1, 2, 3]);
     node.step(vote(2, 1, 1, (0, 0))).unwrap();
     node.drain();
@@ -524,7 +525,7 @@ fn all_that_is_said_to_the_threads_and_by_them_has_a_text() {
 }
 
 #[test]
-fn a_leaders_own_acknowledgement_goes_by_the_append_thread() {
+fn leaders_self_acknowledgement_is_attached_to_the_storage_append() {
     let mut leader = leader();
     leader.propose("a").unwrap();
     leader.drain();

@@ -20,7 +20,7 @@ fn founder(own: u64, members: &[u64], change: impl FnOnce(&mut Config)) -> Membe
 }
 
 #[test]
-fn a_founders_first_ready_says_everything() {
+fn first_ready_after_bootstrap_has_the_committed_member_entries() {
     let mut node = founder(1, &[1, 2], |_| ());
     assert_eq!(node.members(), "voters=(1 2)");
     let ready = node.take_ready();
@@ -43,7 +43,7 @@ fn a_founders_first_ready_says_everything() {
 }
 
 #[test]
-fn founders_find_a_leader_at_once() {
+fn bootstrapped_group_elects_a_leader_immediately() {
     let mut group = Group::of((1..=3).map(|own| founder(own, &[1, 2, 3], |_| ())));
     // A node campaigns only when the application has applied these entries.
     group[1].campaign().unwrap();
@@ -57,7 +57,7 @@ fn founders_find_a_leader_at_once() {
 }
 
 #[test]
-fn a_founder_that_restarts_finds_its_group_in_its_log() {
+fn bootstrapped_node_recovers_the_membership_from_its_log() {
     let mut node = founder(1, &[1, 2, 3], |_| ());
     node.drain();
     node.restart();
@@ -67,7 +67,7 @@ fn a_founder_that_restarts_finds_its_group_in_its_log() {
 }
 
 #[test]
-fn a_group_of_one_leads_itself() {
+fn bootstrapped_single_node_becomes_leader() {
     for asynchronous in [false, true] {
         let mut node = founder(1, &[1], |c| c.async_storage_writes = asynchronous);
         node.drain();
@@ -78,7 +78,7 @@ fn a_group_of_one_leads_itself() {
 }
 
 #[test]
-fn who_may_not_found_a_group_is_told_why() {
+fn invalid_bootstrap_returns_a_specific_error() {
     let check = |node: &mut Member, ids: &[u64], misuse: Misuse| {
         let before = fingerprint(node);
         assert_eq!(node.bootstrap(&peers(ids)), Err(Error::Misuse(misuse)));
@@ -101,8 +101,8 @@ fn who_may_not_found_a_group_is_told_why() {
 }
 
 #[test]
-fn a_founder_need_not_be_in_its_own_list() {
-    // It accepts the log of the others, and does not campaign.
+fn bootstrap_list_need_not_include_the_node_itself() {
+    // The node accepts the leader's log, but does not campaign.
     let mut node = founder(9, &[1, 2, 3], |_| ());
     node.drain();
     node.tick_times(50);
@@ -111,13 +111,13 @@ fn a_founder_need_not_be_in_its_own_list() {
 }
 
 #[test]
-fn a_node_founded_from_a_snapshot_alone_leads_no_term_before_the_snapshots() {
+fn node_started_from_only_a_snapshot_never_leads_below_the_snapshot_term() {
     let mut storage = MemoryStorage::new();
     storage.apply_snapshot(crate::support::snapshot((5, 9), ConfState::with_voters([1]))).unwrap();
     let mut node = Member::on(1, storage, |_| ());
     assert_eq!(node.term(), 0);
     node.campaign().unwrap();
     node.drain();
-    // Otherwise its first entry would have a lower term than the snapshot.
+    // With a lower term, the leader's first entry would have a lower term than the snapshot.
     assert_eq!((node.role(), node.term(), node.last_index()), (RoleKind::Leader, 5, 10));
 }

@@ -1,4 +1,5 @@
-//! Appends that are built when the Ready is taken: one for each member, with everything new.
+//! Coalesced appends, which are built when the Ready is taken: one per member, with all new
+//! entries.
 
 use raftcore::{Body, Message, RoleKind};
 
@@ -33,7 +34,7 @@ fn proposals_between_two_readies_make_one_append_for_each_member() {
 }
 
 #[test]
-fn the_commit_index_rides_on_the_next_append() {
+fn commit_index_is_piggybacked_on_the_next_append() {
     let mut leader = leader();
     leader.propose("a").unwrap();
     leader.drain();
@@ -44,7 +45,7 @@ fn the_commit_index_rides_on_the_next_append() {
         format!("1->{to} MsgApp Term:1 Log:1/2 Commit:2 Entries:[1/3 EntryNormal \"b\"]")
     });
     assert_eq!(appends(&leader.drain()), expected);
-    // Without an append that can carry it, it has its own message.
+    // With no entries to send, the commit index goes in an empty append.
     leader.step(accepted(2, 1, 1, 3)).unwrap();
     leader.step(accepted(3, 1, 1, 3)).unwrap();
     let expected = [2, 3].map(|to| format!("1->{to} MsgApp Term:1 Log:1/3 Commit:3"));
@@ -52,7 +53,7 @@ fn the_commit_index_rides_on_the_next_append() {
 }
 
 #[test]
-fn what_does_not_fit_into_one_append_makes_several() {
+fn entries_above_the_size_limit_are_split_into_several_appends() {
     // Each entry is 16 bytes on the wire.
     let mut leader = Member::with(1, &[1, 2, 3], |config| config.max_message_bytes = 32);
     leader.lead_all();
@@ -66,7 +67,7 @@ fn what_does_not_fit_into_one_append_makes_several() {
 }
 
 #[test]
-fn a_leader_that_is_deposed_first_sends_nothing_more() {
+fn deposed_leader_drops_its_pending_appends() {
     let mut leader = leader();
     leader.propose("a").unwrap();
     leader.step(heartbeat(2, 1, 2, 0)).unwrap();
@@ -75,14 +76,14 @@ fn a_leader_that_is_deposed_first_sends_nothing_more() {
 }
 
 #[test]
-fn an_append_that_cannot_be_sent_is_no_ready() {
+fn append_that_cannot_be_built_produces_no_ready() {
     let mut leader = leader();
     leader.propose("a").unwrap();
     leader.drain();
     leader.acknowledge(2);
     leader.drain();
     leader.compact();
-    // Member 3 lacks what was compacted, and the snapshot cannot be read.
+    // Member 3 needs compacted entries, and the snapshot cannot be read.
     leader.report_unreachable(id(3)).unwrap();
     leader.storage().break_down(Call::Snapshot);
     leader.step(heartbeat_response(3, 1, 1, b"")).unwrap();
@@ -95,7 +96,7 @@ fn an_append_that_cannot_be_sent_is_no_ready() {
 }
 
 #[test]
-fn one_message_to_itself_acknowledges_all_that_was_proposed() {
+fn one_self_acknowledgement_covers_all_proposals() {
     let mut alone = Member::new(1, &[1]);
     alone.become_leader();
     alone.drain();
@@ -108,7 +109,7 @@ fn one_message_to_itself_acknowledges_all_that_was_proposed() {
 }
 
 #[test]
-fn a_write_acknowledges_nothing_that_came_after_it() {
+fn write_does_not_acknowledge_later_entries() {
     let mut alone = Member::new(1, &[1]);
     alone.become_leader();
     alone.drain();
@@ -120,7 +121,7 @@ fn a_write_acknowledges_nothing_that_came_after_it() {
 }
 
 #[test]
-fn a_follower_answers_each_append_with_entries() {
+fn follower_acknowledges_every_non_empty_append() {
     let mut follower = Member::new(2, &[1, 2, 3]);
     follower.step(append(1, 2, 1, (0, 0), &[(1, 1)], 0)).unwrap();
     follower.step(append(1, 2, 1, (1, 1), &[(1, 2)], 1)).unwrap();
@@ -131,7 +132,7 @@ fn a_follower_answers_each_append_with_entries() {
 }
 
 #[test]
-fn a_commit_index_alone_is_not_answered() {
+fn commit_only_append_gets_no_response() {
     let check = |coalesces, answers: &[&str]| {
         let mut follower = Member::with(2, &[1, 2, 3], |c| c.coalesce_appends = coalesces);
         follower.step(append(1, 2, 1, (0, 0), &[(1, 1)], 0)).unwrap();
@@ -145,7 +146,7 @@ fn a_commit_index_alone_is_not_answered() {
 }
 
 #[test]
-fn a_leader_that_missed_the_acknowledgement_is_answered_when_it_asks_again() {
+fn repeated_commit_only_append_gets_a_response() {
     let mut follower = Member::new(2, &[1, 2, 3]);
     let mut answer = |message: Message| {
         follower.step(message).unwrap();
@@ -158,14 +159,14 @@ fn a_leader_that_missed_the_acknowledgement_is_answered_when_it_asks_again() {
 }
 
 #[test]
-fn what_this_leader_was_not_told_is_acknowledged() {
-    // Sent to an earlier leader.
+fn entries_not_yet_acknowledged_to_this_leader_get_a_response() {
+    // The entries were acknowledged only to an earlier leader.
     let mut follower = Member::new(2, &[1, 2, 3]);
     follower.step(append(1, 2, 1, (0, 0), &[(1, 1), (1, 2)], 1)).unwrap();
     follower.drain();
     follower.step(append(3, 2, 2, (1, 2), &[], 2)).unwrap();
     assert_eq!(texts(&follower.drain()), ["2->3 MsgAppResp Term:2 Log:0/2"]);
-    // Perhaps sent before a restart.
+    // The entries may have been acknowledged before a restart, but the node does not remember that.
     let mut follower = Member::with_log(2, &[1, 2, 3], &[1, 1], 1);
     follower.step(append(1, 2, 1, (1, 2), &[], 2)).unwrap();
     assert_eq!(texts(&follower.drain()), [acknowledged(1, 2)]);

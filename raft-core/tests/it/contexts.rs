@@ -18,7 +18,7 @@ fn is_in_place(context: &Context) -> bool {
 }
 
 #[test]
-fn a_context_is_what_it_was_made_of_whatever_that_was() {
+fn context_keeps_its_bytes_for_every_source_type() {
     for len in 0..=40 {
         let expected = of_len(len);
         let made = [
@@ -44,7 +44,7 @@ fn a_context_is_what_it_was_made_of_whatever_that_was() {
 }
 
 #[test]
-fn a_long_one_is_shared() {
+fn long_context_is_shared_not_copied() {
     let bytes = Bytes::from(vec![7; 100]);
     let context = Context::from(bytes.clone());
     assert_eq!(context.as_ptr(), bytes.as_ptr());
@@ -53,7 +53,7 @@ fn a_long_one_is_shared() {
 }
 
 #[test]
-fn contexts_differ_and_are_ordered_as_their_bytes() {
+fn contexts_compare_like_their_bytes() {
     let mut contexts = [&[2][..], &[], &[1, 2], &[1], &[1, 0]].map(Context::from);
     contexts.sort();
     assert_eq!(contexts, [&[][..], &[1], &[1, 0], &[1, 2], &[2]]);
@@ -67,7 +67,7 @@ fn hash_of(hashed: &(impl Hash + ?Sized)) -> u64 {
 }
 
 #[test]
-fn a_map_with_contexts_for_keys_can_be_asked_for_bytes() {
+fn map_with_context_keys_supports_lookup_by_bytes() {
     let long = of_len(30);
     let map = BTreeMap::from([(Context::from("short"), 1), (Context::from(&long[..]), 2)]);
     assert_eq!((map.get(&b"short"[..]), map.get(&long[..])), (Some(&1), Some(&2)));
@@ -77,7 +77,7 @@ fn a_map_with_contexts_for_keys_can_be_asked_for_bytes() {
 }
 
 #[test]
-fn a_context_shows_its_bytes() {
+fn context_debug_output_shows_its_bytes() {
     assert_eq!(format!("{:?}", Context::from(b"a\0\xff")), r#"b"a\x00\xff""#);
 }
 

@@ -12,7 +12,7 @@ fn with_pre_vote(config: &mut Config) {
     config.pre_vote = true;
 }
 
-/// Why a node did not campaign, if it reported a reason.
+/// The reason that the node reported for not campaigning, if any.
 fn why_not(member: &mut Member, act: impl FnOnce(&mut Member)) -> Option<&'static str> {
     let (send, receive) = std::sync::mpsc::channel();
     member.set_observer(Some(Box::new(move |event| {
@@ -29,7 +29,7 @@ fn why_not(member: &mut Member, act: impl FnOnce(&mut Member)) -> Option<&'stati
 fn members_that_share_a_seed_and_start_together_elect_a_leader() {
     for pre_vote in [false, true] {
         let mut group = Group::with(3, |config| (config.seed, config.pre_vote) = (7, pre_vote));
-        // In rounds, so that all members campaign before the first request arrives.
+        // Tick all members in lockstep, so that all campaign before the first vote request arrives.
         for _ in 0..200 {
             group.members.values_mut().for_each(|member| member.tick().unwrap());
             for _ in 0..4 {
@@ -44,7 +44,7 @@ fn members_that_share_a_seed_and_start_together_elect_a_leader() {
 }
 
 #[test]
-fn a_member_that_campaigns_more_often_and_cannot_win_does_not_keep_the_others_from_it() {
+fn frequent_losing_candidate_does_not_block_other_candidates() {
     // The clock of 3, whose log is shorter, runs three times as fast as the others'.
     let member = |id, terms: &[u64]| Member::with_log(id, &[1, 2, 3], terms, 0);
     let mut group = Group::of([member(1, &[1, 1]), member(2, &[1, 1]), member(3, &[1])]);
@@ -55,7 +55,7 @@ fn a_member_that_campaigns_more_often_and_cannot_win_does_not_keep_the_others_fr
     assert!(group.leader().is_some());
 }
 
-// Pre-vote (thesis, section 9.6).
+// Tests of pre-vote (thesis, section 9.6).
 
 #[test]
 fn a_pre_vote_asks_for_the_next_term_and_changes_nothing() {
@@ -69,14 +69,14 @@ fn a_pre_vote_asks_for_the_next_term_and_changes_nothing() {
 }
 
 #[test]
-fn a_granted_pre_vote_leaves_no_trace_on_the_voter() {
+fn granting_a_pre_vote_does_not_change_the_voters_state() {
     let mut node = Member::with_log(1, &[1, 2, 3], &[1], 0);
     node.tick_times(5);
     let before = fingerprint(&node);
     node.step(pre_vote(2, 1, 2, (1, 1))).unwrap();
     assert_eq!(texts(&node.drain()), ["1->2 MsgPreVoteResp Term:2 Log:0/0"]);
     assert_eq!(fingerprint(&node), before);
-    // Its clock does not change either: it campaigns when it would have.
+    // The pre-vote does not reset the election timer either.
     let left = node.randomized_election_timeout() - 5;
     node.tick_times(left);
     assert_eq!(node.role(), RoleKind::Candidate);
@@ -112,7 +112,7 @@ fn a_majority_of_pre_votes_begins_the_election() {
 }
 
 #[test]
-fn a_majority_against_ends_the_attempt_in_the_old_term() {
+fn lost_pre_vote_returns_to_follower_in_the_same_term() {
     let mut node = Member::with_log_and(1, &[1, 2, 3], &[1], 0, with_pre_vote);
     node.campaign().unwrap();
     node.drain();
@@ -122,7 +122,7 @@ fn a_majority_against_ends_the_attempt_in_the_old_term() {
 }
 
 #[test]
-fn a_refusal_from_a_higher_term_is_followed() {
+fn pre_vote_rejection_with_a_higher_term_raises_the_term() {
     let mut node = Member::with_log_and(1, &[1, 2, 3], &[1], 0, with_pre_vote);
     node.campaign().unwrap();
     node.drain();
@@ -131,13 +131,13 @@ fn a_refusal_from_a_higher_term_is_followed() {
 }
 
 #[test]
-fn pre_votes_are_no_votes() {
+fn pre_vote_responses_do_not_count_as_votes() {
     let mut node = Member::with(1, &[1, 2, 3], with_pre_vote);
     node.campaign().unwrap();
     node.drain();
     node.step(pre_vote_response(2, 1, 1, true)).unwrap();
     node.drain();
-    // Answers to an earlier request (mistake 28).
+    // These are responses to an earlier pre-vote request (mutant 28).
     node.step(pre_vote_response(3, 1, 1, true)).unwrap();
     node.step(pre_vote_response(2, 1, 1, true)).unwrap();
     assert_eq!(node.role(), RoleKind::Candidate);
@@ -146,7 +146,7 @@ fn pre_votes_are_no_votes() {
 }
 
 #[test]
-fn votes_are_no_pre_votes() {
+fn vote_responses_do_not_count_as_pre_votes() {
     let mut node = Member::with_log_and(1, &[1, 2, 3], &[1], 0, with_pre_vote);
     node.campaign().unwrap();
     node.drain();
@@ -158,12 +158,12 @@ fn votes_are_no_pre_votes() {
 fn a_pre_vote_of_an_earlier_term_is_answered_with_a_rejection() {
     let mut node = Member::with_log(1, &[1, 2, 3], &[1, 5], 0);
     node.step(pre_vote(2, 1, 3, (1, 9))).unwrap();
-    // Without an answer, the sender would stay in its term forever (mistake 29).
+    // Without a response, the sender would stay in its stale term forever (mutant 29).
     assert_eq!(texts(&node.drain()), ["1->2 MsgPreVoteResp Term:5 Log:0/0 Rejected (Hint: 0)"]);
 }
 
 #[test]
-fn a_longer_log_of_an_earlier_term_still_finds_a_leader() {
+fn member_with_a_longer_log_but_lower_term_is_still_elected() {
     // Node 2 campaigned without pre-vote and is at a higher term with the shorter log.
     let all = [1, 2];
     let longer = Member::with_log_and(1, &all, &[1, 1, 1], 0, with_pre_vote);
@@ -192,8 +192,8 @@ fn a_member_that_was_cut_off_does_not_disturb_the_group_with_pre_vote() {
 }
 
 #[test]
-fn a_pre_vote_refused_by_a_node_without_a_term_counts() {
-    // Both were founded from a snapshot without a hard state: their term is 0.
+fn pre_vote_rejection_with_term_zero_is_counted() {
+    // Both nodes start from a snapshot without a hard state, so their term is 0.
     let found = |id: u64, index: u64| {
         let mut storage = raftcore::MemoryStorage::new();
         storage.apply_snapshot(snapshot((1, index), voters(&[1, 2, 3]))).unwrap();
@@ -218,7 +218,7 @@ fn a_pre_candidate_that_is_refused_does_not_raise_the_term() {
     let mut group = Group::with(3, with_pre_vote);
     group.cut(1, 3);
     group.elect(1);
-    // Node 2 knows the leader of this term, and node 3 asks about the same one.
+    // Node 2 knows the leader of this term, and node 3 requests a pre-vote for the same term.
     group[3].campaign().unwrap();
     group.settle();
     assert_eq!(group[3].role(), RoleKind::Follower);
@@ -229,7 +229,7 @@ fn a_pre_candidate_that_is_refused_does_not_raise_the_term() {
     assert_eq!((group[1].role(), group[1].term()), (RoleKind::Leader, term));
 }
 
-// Who may campaign.
+// Tests of which nodes may campaign.
 
 #[test]
 fn a_learner_does_not_campaign() {
@@ -243,7 +243,7 @@ fn a_learner_does_not_campaign() {
 }
 
 #[test]
-fn who_is_no_member_does_not_campaign() {
+fn non_member_does_not_campaign() {
     let mut node = Member::new(4, &[1, 2, 3]);
     node.tick_times(100);
     node.campaign().unwrap();
@@ -263,14 +263,14 @@ fn a_node_with_a_snapshot_that_is_not_stored_does_not_campaign() {
 }
 
 #[test]
-fn a_committed_change_that_is_not_applied_forbids_to_campaign() {
+fn unapplied_committed_conf_change_blocks_a_campaign() {
     let forms = [one("v4"), many(Transition::Auto, "v4"), many(Transition::Auto, "")];
     for change in &forms {
         let mut node = Member::new(1, &[1, 2, 3]);
         node.step(append_one(2, 1, (0, 0), conf_entry(1, 1, change), 1)).unwrap();
         let why = why_not(&mut node, |node| node.campaign().unwrap());
         assert_eq!(why, Some("a committed membership change is not applied yet"), "{change:?}");
-        // This is the same for a transfer (mistake 22).
+        // A leadership transfer is blocked in the same way (mutant 22).
         node.step(timeout_now(2, 1, 1)).unwrap();
         node.tick_times(50);
         assert_eq!((node.role(), node.term()), (RoleKind::Follower, 1), "{change:?}");
@@ -281,7 +281,7 @@ fn a_committed_change_that_is_not_applied_forbids_to_campaign() {
 }
 
 #[test]
-fn a_change_that_is_not_committed_does_not_forbid_to_campaign() {
+fn uncommitted_conf_change_does_not_block_a_campaign() {
     let mut node = Member::new(1, &[1, 2, 3]);
     node.step(append_one(2, 1, (0, 0), conf_entry(1, 1, &one("v4")), 0)).unwrap();
     node.drain();
@@ -290,8 +290,9 @@ fn a_change_that_is_not_committed_does_not_forbid_to_campaign() {
 }
 
 #[test]
-fn the_search_for_a_change_reads_page_by_page() {
-    // Fifty committed entries, the last of them a change, and room for one at a time.
+fn scan_for_unapplied_conf_changes_reads_the_log_in_pages() {
+    // Fifty committed entries, of which the last is a membership change. Each read returns one
+    // entry.
     let mut storage = Member::storage_with(&[1, 2, 3], &[1; 49], 49);
     storage.append(&vec![conf_entry(1, 50, &one("v4"))].into_iter().collect()).unwrap();
     let committed = |commit| HardState { term: Term(1), vote: None, commit: Index(commit) };
@@ -315,7 +316,7 @@ fn a_removed_member_does_not_campaign() {
 }
 
 #[test]
-fn a_leader_that_is_told_to_campaign_goes_on_leading() {
+fn campaign_on_a_leader_does_nothing() {
     for pre_vote in [false, true] {
         let mut leader = Member::with(1, &[1, 2, 3], |c| c.pre_vote = pre_vote);
         leader.lead_all();
@@ -340,14 +341,14 @@ fn a_single_voter_leads_at_once_and_again_after_a_restart() {
     }
 }
 
-// Which votes count.
+// Tests of which votes count.
 
 #[test]
 fn a_vote_is_stored_before_it_is_sent() {
     let mut node = Member::with_log(1, &[1, 2, 3], &[1], 0);
     node.step(vote(2, 1, 1, (1, 1))).unwrap();
     let ready = node.take_ready();
-    // Only the vote has changed, and it has to be synced all the same (mistakes 2 and 45).
+    // Only the vote has changed, and it has to be synced all the same (mutants 2 and 45).
     assert!(ready.must_sync);
     let stored = HardState { term: Term(1), vote: Some(id(2)), commit: Index(0) };
     assert_eq!(ready.hard_state, Some(stored));
@@ -356,7 +357,7 @@ fn a_vote_is_stored_before_it_is_sent() {
 }
 
 #[test]
-fn a_request_for_votes_waits_for_the_disk_unless_it_is_told_not_to() {
+fn vote_request_waits_for_the_sync_unless_configured_otherwise() {
     let requests = |messages: &[raftcore::Message]| {
         messages.iter().filter(|m| m.body.kind() == MessageKind::Vote).count()
     };
@@ -403,7 +404,7 @@ fn a_candidate_counts_itself_when_its_vote_is_stored() {
 }
 
 #[test]
-fn a_candidates_own_vote_is_void_once_it_has_lost() {
+fn self_vote_is_ignored_after_the_election_is_lost() {
     for pre_vote in [false, true] {
         let mut node = Member::with(1, &[1, 2, 3], |c| c.pre_vote = pre_vote);
         node.campaign().unwrap();
@@ -415,11 +416,11 @@ fn a_candidates_own_vote_is_void_once_it_has_lost() {
 }
 
 #[test]
-fn the_own_pre_vote_does_not_count_in_the_election() {
+fn self_pre_vote_does_not_count_in_the_real_election() {
     let mut node = Member::with(1, &[1, 2, 3], with_pre_vote);
     node.campaign().unwrap();
     let ready = node.take_ready();
-    // The others' answers arrived before the own disk had finished.
+    // The peers' responses arrive before this node's own write has completed.
     node.step(pre_vote_response(2, 1, 1, true)).unwrap();
     node.step(pre_vote_response(3, 1, 1, true)).unwrap();
     assert_eq!(node.role(), RoleKind::Candidate);
@@ -431,7 +432,7 @@ fn the_own_pre_vote_does_not_count_in_the_election() {
 }
 
 #[test]
-fn a_vote_counts_once_and_the_first_answer_stands() {
+fn only_the_first_vote_response_of_a_member_counts() {
     let mut node = Member::new(1, &[1, 2, 3, 4, 5]);
     node.campaign().unwrap();
     node.drain();
@@ -457,8 +458,9 @@ fn a_learner_votes_when_it_is_asked_but_is_not_counted() {
 }
 
 #[test]
-fn a_learner_that_was_promoted_without_knowing_elects_a_leader() {
-    // Nodes 1 and 2 know that 3 votes now; 1 is dead and 2 needs 3.
+fn learner_unaware_of_its_promotion_still_grants_the_deciding_vote() {
+    // Nodes 1 and 2 know that node 3 was promoted to voter. Node 1 is down, so node 2 needs node
+    // 3's vote.
     let knows = |id| Member::with_log(id, &[1, 2, 3], &[1, 1], 2);
     let unaware = Member::on(3, Member::storage_with(&[], &[1], 1), |_| ());
     let mut storage = unaware.storage().inner.clone();
@@ -480,7 +482,8 @@ fn the_vote_of_a_removed_member_does_not_count() {
     node.drain();
     node.step(vote_response(2, 1, 1, true)).unwrap();
     node.apply_conf_change(&change_v2(Transition::Auto, "r2")).unwrap();
-    // Of 1, 3, 4, 5 three are needed: 1 and 3 and not 2 (mistake 20).
+    // The voters 1, 3, 4 and 5 need three votes. The vote of the removed node 2 does not count
+    // (mutant 20).
     node.step(vote_response(3, 1, 1, true)).unwrap();
     assert_eq!(node.role(), RoleKind::Candidate);
     node.step(vote_response(4, 1, 1, true)).unwrap();
@@ -488,7 +491,7 @@ fn the_vote_of_a_removed_member_does_not_count() {
 }
 
 #[test]
-fn a_newer_log_on_a_majority_outvotes_older_candidates_until_it_wins() {
+fn candidates_with_stale_logs_lose_until_an_up_to_date_one_wins() {
     // Node 1 won term 2 and wrote an entry; 2 to 4 voted in term 3 for 5, which wrote none.
     let all: Vec<u64> = (1..=5).collect();
     let logs: [&[u64]; 5] = [&[1], &[1], &[2], &[], &[]];
@@ -503,7 +506,7 @@ fn a_newer_log_on_a_majority_outvotes_older_candidates_until_it_wins() {
 }
 
 #[test]
-fn an_append_in_a_newer_term_after_a_vote_is_followed() {
+fn voter_follows_an_append_from_a_newer_term() {
     let mut node = Member::with_log(1, &[1, 2, 3], &[1], 0);
     node.step(vote(2, 1, 2, (1, 1))).unwrap();
     node.step(append(3, 1, 3, (1, 1), &[(3, 2)], 0)).unwrap();
@@ -512,7 +515,7 @@ fn an_append_in_a_newer_term_after_a_vote_is_followed() {
 }
 
 #[test]
-fn a_timeout_that_is_fixed_holds_to_the_tick() {
+fn fixed_election_timeout_fires_at_the_exact_tick() {
     let mut node = Member::new(1, &[1, 2, 3]);
     node.set_randomized_election_timeout(25);
     assert_eq!(node.randomized_election_timeout(), 25);
@@ -523,7 +526,7 @@ fn a_timeout_that_is_fixed_holds_to_the_tick() {
 }
 
 #[test]
-fn a_pre_vote_for_the_present_term_is_answered_like_a_vote() {
+fn pre_vote_for_the_current_term_follows_the_rules_for_a_vote() {
     let check = |what: &str, node: &mut Member, granted: bool| {
         node.drain();
         let (send, receive) = std::sync::mpsc::channel();

@@ -1,4 +1,4 @@
-//! Programs copy from the examples, so these must be correct.
+//! Tests of the example programs, which users copy.
 
 use cluster::{Cluster, id};
 
@@ -8,7 +8,7 @@ mod cluster;
 
 /// Otherwise a delayed response to the first read would answer the second with an old index.
 #[test]
-fn a_restarted_member_uses_no_read_context_again() {
+fn restarted_member_does_not_reuse_read_contexts() {
     let mut cluster = Cluster::found(&[1, 2, 3]).unwrap();
     cluster.elect().unwrap();
     let before = cluster.member(id(1)).ask().unwrap();

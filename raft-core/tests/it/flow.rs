@@ -65,7 +65,7 @@ fn joined(limit: u64) -> usize {
 }
 
 #[test]
-fn an_append_joins_what_is_stored_and_what_is_not_up_to_its_size() {
+fn append_combines_stored_and_unstable_entries_up_to_the_size_limit() {
     let entry = Entry { data: payload(100).into(), ..entry(1, 2) };
     let size = Entries::from(vec![entry]).encoded_bytes();
     for (limit, expected) in [
@@ -85,7 +85,7 @@ fn an_append_joins_what_is_stored_and_what_is_not_up_to_its_size() {
 }
 
 #[test]
-fn the_status_tells_a_full_window() {
+fn status_reports_a_full_inflight_window() {
     let mut leader = leader_with(|c| c.max_inflight_messages = 2);
     for full in [false, true] {
         leader.propose(payload(1)).unwrap();
@@ -113,20 +113,20 @@ fn the_basic_status_is_the_status_without_the_members() {
 // Probing.
 
 #[test]
-fn a_probe_is_one_append_until_it_is_answered() {
+fn probe_state_sends_one_append_until_a_response_arrives() {
     let mut leader = Member::with(1, &[1, 2, 3], |config| config.coalesce_appends = false);
     leader.become_leader();
     for _ in 0..3 {
         leader.propose("x").unwrap();
     }
     assert!(appended(&leader.drain(), 2).is_empty(), "the first probe was sent with the election");
-    // Each answered heartbeat allows one more.
+    // Each heartbeat response allows one more probe.
     for _ in 0..3 {
         leader.step(heartbeat_response(2, 1, 1, b"")).unwrap();
         leader.propose("x").unwrap();
         assert_eq!(appended(&leader.drain(), 2).len(), 1);
     }
-    // After the answer, the leader sends without waiting.
+    // After the acknowledgement, the leader pipelines appends.
     leader.step(accepted(2, 1, 1, 1)).unwrap();
     leader.propose("x").unwrap();
     leader.propose("x").unwrap();
@@ -147,7 +147,7 @@ fn an_empty_probe_does_not_pause_the_flow() {
 }
 
 #[test]
-fn a_member_that_was_not_reached_is_probed() {
+fn unreachable_member_is_probed() {
     let mut leader = leader_with(|_| ());
     leader.propose("x").unwrap();
     leader.drain();
@@ -161,7 +161,7 @@ fn a_member_that_was_not_reached_is_probed() {
 }
 
 #[test]
-fn a_report_on_a_follower_does_nothing() {
+fn delivery_reports_are_ignored_on_a_follower() {
     let mut follower = Member::new(1, &[1, 2, 3]);
     follower.report_unreachable(id(2)).unwrap();
     assert!(!follower.has_ready());
@@ -180,7 +180,7 @@ fn appends_stream_until_the_window_is_full() {
     // An acknowledgement of the first two frees the window; the pending entries go in one message.
     leader.step(accepted(2, 1, 1, 3)).unwrap();
     assert_eq!(appended(&leader.drain(), 2), [(5, 7)]);
-    // A repeated one frees nothing.
+    // A duplicate acknowledgement frees no room in the window.
     leader.propose("x").unwrap();
     leader.propose("x").unwrap();
     leader.drain();
@@ -189,7 +189,7 @@ fn appends_stream_until_the_window_is_full() {
 }
 
 #[test]
-fn out_of_a_full_window_goes_one_empty_append_for_each_heartbeat() {
+fn full_window_allows_one_empty_append_per_heartbeat() {
     let mut leader = leader_with(|c| c.max_inflight_messages = 1);
     leader.propose("x").unwrap();
     leader.propose("x").unwrap();
@@ -214,7 +214,7 @@ fn no_entry_is_read_for_a_full_window() {
         leader.acknowledge(3);
         leader.drain();
     }
-    // What member 2 lacks is applied, so only the storage has it.
+    // The entries that member 2 lacks are applied, so only the storage has them.
     leader.storage().break_down(Call::Entries);
     leader.step(heartbeat_response(2, 1, 1, b"")).unwrap();
     assert_eq!(appended(&leader.drain(), 2), [(0, 0)]);
@@ -222,7 +222,7 @@ fn no_entry_is_read_for_a_full_window() {
 }
 
 #[test]
-fn the_window_counts_bytes_too() {
+fn inflight_window_is_also_limited_by_bytes() {
     let mut leader = leader_with(|c| {
         c.max_inflight_bytes = 100;
         c.max_message_bytes = 100;
@@ -237,12 +237,12 @@ fn the_window_counts_bytes_too() {
 }
 
 #[test]
-fn the_bytes_in_flight_are_given_back() {
+fn acknowledgements_release_inflight_bytes() {
     let mut leader = leader_with(|c| {
         c.max_inflight_bytes = 100;
         c.max_message_bytes = 100;
     });
-    // A leak would fill the window permanently (mistake 44).
+    // A leak would fill the window permanently (mutant 44).
     for round in 0..200 {
         for bytes in [1, 40, 70] {
             leader.propose(payload(bytes)).unwrap();
@@ -264,7 +264,7 @@ fn the_bytes_in_flight_are_given_back() {
 }
 
 #[test]
-fn a_member_that_starts_over_has_an_empty_window() {
+fn inflight_window_is_empty_after_a_new_probe() {
     let mut leader = leader_with(|c| c.max_inflight_messages = 2);
     leader.propose("x").unwrap();
     leader.propose("x").unwrap();
@@ -278,8 +278,8 @@ fn a_member_that_starts_over_has_an_empty_window() {
 // Sizes.
 
 #[test]
-fn an_append_is_at_most_as_large_as_allowed() {
-    // Each entry is 16 bytes on the wire: 10 of payload, the rest for its fields.
+fn appends_respect_max_message_bytes() {
+    // Each entry is 16 bytes on the wire: 10 of payload and 6 of header.
     let check = |limit: u64, expect: &[(u64, u64)]| {
         let mut leader = Member::with(1, &[1, 2, 3], |c| c.max_message_bytes = limit);
         leader.become_leader();
@@ -316,7 +316,7 @@ fn committed_entries_come_in_pages_without_a_gap() {
             node.handle(ready);
             pages += 1;
         }
-        // Every entry once, in order (mistake 43).
+        // Every entry is applied once, in order (mutant 43).
         let indexes: Vec<u64> = node.applied.iter().map(|entry| entry.index.0).collect();
         assert_eq!(indexes, (4..=30).collect::<Vec<_>>(), "limit {limit}");
         assert!(limit == 1000 || pages > 1);
@@ -324,7 +324,7 @@ fn committed_entries_come_in_pages_without_a_gap() {
 }
 
 #[test]
-fn pages_that_reach_over_the_stored_log_into_the_tail_have_no_gap() {
+fn committed_pages_spanning_stored_and_unstable_entries_have_no_gap() {
     for limit in 1..80 {
         let mut node = Member::with_log_and(1, &[1, 2, 3], &[1; 5], 0, |c| {
             c.max_committed_bytes_per_ready = limit;
@@ -362,7 +362,7 @@ fn a_page_does_not_skip_a_large_entry_for_a_small_one_behind_it() {
 }
 
 #[test]
-fn the_commit_size_limit_holds_over_all_that_is_not_acknowledged() {
+fn committed_size_limit_covers_all_unacknowledged_batches() {
     let mut node = Member::with_log_and(1, &[1, 2, 3], &[1; 9], 0, |c| {
         c.async_storage_writes = true;
         c.max_committed_bytes_per_ready = 30;
@@ -383,10 +383,10 @@ fn the_commit_size_limit_holds_over_all_that_is_not_acknowledged() {
     assert_eq!(node.applies[0].entries.first().unwrap().index.0, 4);
 }
 
-// How much a leader accepts.
+// Tests of the limit for uncommitted proposals.
 
 #[test]
-fn proposals_are_limited_by_their_payloads_until_they_are_applied() {
+fn unapplied_payloads_count_against_max_uncommitted_bytes() {
     let mut leader = leader_with(|c| c.max_uncommitted_bytes = 100);
     leader.propose(payload(60)).unwrap();
     leader.propose(payload(40)).unwrap();
@@ -404,7 +404,7 @@ fn proposals_are_limited_by_their_payloads_until_they_are_applied() {
 }
 
 #[test]
-fn one_proposal_of_any_size_is_taken_when_nothing_waits() {
+fn oversized_proposal_is_accepted_when_nothing_is_uncommitted() {
     let mut leader = leader_with(|c| c.max_uncommitted_bytes = 100);
     leader.propose(payload(5000)).unwrap();
     assert!(leader.propose("x").is_err());
@@ -416,14 +416,14 @@ fn one_proposal_of_any_size_is_taken_when_nothing_waits() {
 }
 
 #[test]
-fn the_count_of_uncommitted_bytes_ends_with_the_leadership() {
+fn uncommitted_bytes_are_reset_when_the_leader_steps_down() {
     let mut leader = leader_with(|c| c.max_uncommitted_bytes = 100);
     leader.propose(payload(100)).unwrap();
     leader.drain();
     leader.step(message(2, 1, 2, Body::TimeoutNow)).unwrap();
     leader.drain();
     leader.lead_all();
-    // Mistake 54: the count would stay from the earlier term, or fall below zero.
+    // The count must not carry over from the earlier term or underflow (mutant 54).
     assert_eq!(leader.status().uncommitted_bytes, 0);
     leader.propose(payload(100)).unwrap();
     assert_eq!(leader.status().uncommitted_bytes, 100);
@@ -434,7 +434,7 @@ fn the_count_of_uncommitted_bytes_ends_with_the_leadership() {
 }
 
 #[test]
-fn a_new_leader_counts_what_it_inherits_until_it_is_applied() {
+fn new_leader_counts_inherited_entries_as_uncommitted_bytes() {
     for restarts in [false, true] {
         // Two members have stored the entry of the lost leader. Neither knows whether it is
         // committed.
@@ -473,7 +473,7 @@ fn an_election_reads_no_more_of_the_log_than_the_limit_allows() {
 }
 
 #[test]
-fn what_was_committed_before_an_election_is_not_counted() {
+fn entries_committed_before_an_election_are_not_uncommitted_bytes() {
     let mut node = Member::with_log_and(1, &[1, 2, 3], &[1, 1, 1], 2, |c| {
         c.max_uncommitted_bytes = 100;
     });
@@ -486,12 +486,12 @@ fn what_was_committed_before_an_election_is_not_counted() {
 }
 
 #[test]
-fn what_another_leader_overwrote_counts_for_nothing_later() {
+fn overwritten_entries_do_not_count_as_uncommitted_bytes() {
     let mut leader = leader_with(|c| c.max_uncommitted_bytes = 100);
     leader.propose(payload(100)).unwrap();
     leader.drain();
     let (term, last) = (leader.term(), leader.last_index());
-    // Its entry was overwritten, so no applied entry will ever reduce the count.
+    // The proposed entry was overwritten, so applying entries will never reduce the count.
     leader.step(append(2, 1, term + 1, (term, last - 1), &[(term + 1, last)], last)).unwrap();
     leader.drain();
     leader.lead_all();
@@ -512,7 +512,7 @@ fn proposals_of_a_group_without_a_quorum_do_not_grow_without_bound() {
     assert_eq!((group[1].role(), group[1].status().uncommitted_bytes), (RoleKind::Leader, 0));
 }
 
-// The commit index in messages.
+// Tests of sending the commit index.
 
 #[test]
 fn a_commit_index_that_was_sent_is_not_sent_again() {
@@ -525,33 +525,33 @@ fn a_commit_index_that_was_sent_is_not_sent_again() {
     leader.step(accepted(2, 1, 1, 3)).unwrap();
     let sent = leader.drain();
     assert_eq!(appended(&sent, 3), [(0, 0)], "news of the commit index goes to all");
-    // An append has already sent 3 to node 3.
+    // An append has already sent commit index 3 to node 3.
     leader.step(accepted(3, 1, 1, 2)).unwrap();
     leader.step(accepted(3, 1, 1, 3)).unwrap();
     assert!(leader.drain().is_empty());
 }
 
 #[test]
-fn a_member_that_could_not_hear_of_the_commit_index_is_told_when_it_answers() {
+fn paused_member_gets_the_commit_index_after_it_responds() {
     let mut leader = leader_with(|c| c.max_inflight_messages = 1);
     leader.propose("a").unwrap();
     leader.drain();
     leader.step(accepted(2, 1, 1, 2)).unwrap();
-    // Its window was full when the entry was committed.
+    // Node 3's window was full when the entry was committed.
     assert!(appended(&leader.drain(), 3).is_empty());
     leader.step(accepted(3, 1, 1, 2)).unwrap();
     assert_eq!(texts(&leader.drain()), ["1->3 MsgApp Term:1 Log:1/2 Commit:2"]);
 }
 
 #[test]
-fn a_heartbeat_lowers_what_was_told() {
+fn heartbeat_lowers_sent_commit_so_the_commit_index_is_resent() {
     let mut leader = leader_with(|_| ());
     leader.propose("a").unwrap();
     leader.drain();
     leader.step(accepted(2, 1, 1, 2)).unwrap();
     leader.drain();
-    // Node 3 was sent 2. The heartbeat says 1, because no more is known to match: the earlier
-    // message may be lost, so the answer is followed by the commit index again.
+    // Node 3 was sent commit index 2, but the heartbeat carries 1, its match index. The earlier
+    // message may be lost, so the leader resends the commit index after the heartbeat response.
     leader.tick_times(1);
     leader.drain();
     leader.step(accepted(3, 1, 1, 2)).unwrap();
@@ -566,33 +566,33 @@ fn leader_of_five() -> Member {
 }
 
 #[test]
-fn into_a_full_window_goes_no_entry_however_new() {
+fn full_window_blocks_even_newly_proposed_entries() {
     let mut leader = leader_of_five();
     leader.propose("a").unwrap();
     assert_eq!(appended(&leader.drain(), 2), [(2, 2)]);
-    // With the answer to a heartbeat comes a proposal, for which the next Ready is made.
+    // A heartbeat response and a proposal arrive before the same Ready.
     leader.step(heartbeat_response(2, 1, 1, b"")).unwrap();
     leader.propose("b").unwrap();
     assert_eq!(appended(&leader.drain(), 2), [(0, 0)]);
-    // Then an answer alone, while the entry waits.
+    // Then only a heartbeat response arrives, while the entry waits for room in the window.
     leader.step(heartbeat_response(2, 1, 1, b"")).unwrap();
     assert_eq!(appended(&leader.drain(), 2), [(0, 0)]);
 }
 
 #[test]
-fn a_window_that_opens_lets_all_through_that_waited() {
+fn freed_window_sends_all_waiting_entries() {
     let mut leader = leader_of_five();
     for payload in ["a", "b", "c"] {
         leader.propose(payload).unwrap();
         leader.drain();
     }
-    // One answer of five commits nothing: only the pending entry is sent.
+    // One acknowledgement in a group of five commits nothing, so only the waiting entry is sent.
     leader.step(accepted(2, 1, 1, 2)).unwrap();
     assert_eq!(appended(&leader.drain(), 2), [(3, 4)]);
 }
 
 #[test]
-fn an_answer_after_which_nothing_is_to_be_said_makes_no_ready() {
+fn response_that_needs_no_reaction_produces_no_ready() {
     let mut leader = leader_of_five();
     leader.step(heartbeat_response(2, 1, 1, b"")).unwrap();
     assert!(!leader.has_ready(), "it lacks nothing");
@@ -603,7 +603,7 @@ fn an_answer_after_which_nothing_is_to_be_said_makes_no_ready() {
 }
 
 #[test]
-fn members_that_lack_the_same_get_what_their_windows_have_room_for() {
+fn each_member_gets_entries_according_to_its_own_window() {
     let mut leader = Member::with(1, &[1, 2, 3], |c| c.max_inflight_messages = 1);
     leader.lead_all();
     for payload in ["a", "b"] {

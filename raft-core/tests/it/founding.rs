@@ -1,4 +1,5 @@
-//! Founders that are bootstrapped together with founders that have their members from the storage.
+//! Groups that wrongly mix bootstrapped founders with founders that take their membership from the
+//! storage.
 
 use raftcore::{Error, MemoryStorage, Peer, Refusal, RoleKind, wire};
 
@@ -13,7 +14,8 @@ fn bootstrapped(member: u64, storage: MemoryStorage, founders: &[u64]) -> Member
     member
 }
 
-/// Founders 1 and 2 with stored lists commit so many writes in term 1. Founder 3 is bootstrapped.
+/// Founders 1 and 2 start from a stored membership and commit `writes` entries in term 1. Founder 3
+/// is bootstrapped.
 fn mixed(writes: usize) -> Group {
     let mut group = Group::of([1, 2].map(|member| Member::new(member, &[1, 2, 3])));
     group.elect(1);
@@ -29,7 +31,7 @@ fn assert_refuses(group: &Group) {
 }
 
 #[test]
-fn a_bootstrapped_founder_refuses_a_leader_of_term_one_and_all_later_ones() {
+fn bootstrapped_node_refuses_a_term_one_leader_and_all_later_leaders() {
     for writes in 0..5 {
         let mut group = mixed(writes);
         group.run(2);
@@ -64,7 +66,7 @@ fn a_bootstrapped_founder_that_has_refused_a_leader_does_not_campaign() {
 }
 
 #[test]
-fn a_joiner_that_is_bootstrapped_refuses_the_leader() {
+fn wrongly_bootstrapped_joiner_refuses_the_leader() {
     for list in [&[3][..], &[1, 2, 3]] {
         let mut group = Group::of([1, 2].map(|n| bootstrapped(n, MemoryStorage::new(), &[1, 2])));
         group.elect(1);
@@ -76,7 +78,7 @@ fn a_joiner_that_is_bootstrapped_refuses_the_leader() {
 }
 
 #[test]
-fn the_refusal_of_a_mixed_founding_names_the_cure() {
+fn bootstrap_mismatch_error_names_the_remedy() {
     let expected = "this node's bootstrap does not match the leader's log: delete this node's \
         storage. Start all founders in the same way with the same list, and do not bootstrap a \
         member that joins";
@@ -92,7 +94,7 @@ fn a_bootstrap_after_a_vote_keeps_the_term_and_the_vote() {
 }
 
 #[test]
-fn the_changes_of_a_bootstrapped_group_have_no_extra_field() {
+fn conf_changes_of_a_bootstrapped_group_omit_the_prior_membership() {
     let mut group = Group::of([1, 2].map(|n| bootstrapped(n, MemoryStorage::new(), &[1, 2])));
     group.elect(1);
     group[2].restart();
@@ -105,7 +107,7 @@ fn the_changes_of_a_bootstrapped_group_have_no_extra_field() {
 }
 
 #[test]
-fn a_bootstrap_on_a_longer_stored_list_tells_a_joiner_the_whole_list() {
+fn joiner_learns_stored_members_missing_from_the_bootstrap_list() {
     let storage = MemoryStorage::with_conf_state(voters(&[1, 2]));
     let mut group = Group::of([1, 2].map(|n| bootstrapped(n, storage.clone(), &[1])));
     group.join(Member::on(3, MemoryStorage::new(), |_| ()));

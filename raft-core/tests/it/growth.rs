@@ -1,5 +1,5 @@
-//! The cost grows with the work: ten times as many entries take about ten times as long, not a
-//! hundred times. To measure another operation, write a test that calls [`assert_linear`].
+//! Checks that costs grow linearly: ten times as many entries must take about ten times as long,
+//! not a hundred times. To measure another operation, write a test that calls [`assert_linear`].
 
 #![expect(clippy::disallowed_types, reason = "it measures CPU time")]
 
@@ -19,7 +19,7 @@ const MOST: f64 = 30.0;
 /// The CPU time of this thread in nanoseconds, or the wall-clock time where the system does not
 /// report it.
 fn now(start: Instant) -> f64 {
-    // Linux updates the number when it schedules a thread.
+    // Linux updates a thread's CPU time when it reschedules the thread.
     std::thread::yield_now();
     let stat = std::fs::read_to_string("/proc/thread-self/schedstat").unwrap_or_default();
     let nanoseconds = stat.split(' ').next().and_then(|first| first.parse().ok());
@@ -63,7 +63,7 @@ fn stored(count: u64) -> MemoryStorage {
     storage
 }
 
-/// Small messages and pages, so that there are many.
+/// Small size limits, so that there are many messages and apply batches.
 fn config(id: u64) -> Config {
     let mut config = Config::new(id, id);
     config.max_message_bytes = 300;
@@ -144,7 +144,7 @@ fn the_catch_up_of_a_follower_is_linear() {
 
 #[test]
 fn compacting_little_by_little_is_linear() {
-    // One batch, which each compaction shortens.
+    // The log is one batch, which each compaction shortens.
     let log = |count| {
         let mut storage = MemoryStorage::new();
         storage.append(&(1..=count).map(entry).collect::<Entries>()).unwrap();
@@ -217,7 +217,7 @@ fn confirming_a_read_is_linear_in_the_number_of_members() {
 }
 
 #[test]
-fn collecting_a_log_by_append_is_linear_while_parts_of_it_are_in_use() {
+fn entries_append_is_linear_while_slices_are_shared() {
     assert_linear(2000, std::convert::identity, |count| {
         let mut log = Entries::new();
         for index in 1..=count {

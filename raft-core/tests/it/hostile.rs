@@ -1,8 +1,8 @@
-//! Messages that no correct member sends; some of them stop other implementations. Each is refused
-//! with a precise error, changes nothing, and is counted by its reason.
+//! Messages that no correct member sends; some of them crash other implementations. Each is refused
+//! with a specific error, changes nothing, and is counted by its reason.
 //!
-//! The rule for terms comes first: a message of a higher term ends the receiver's term, and one of
-//! a lower term is ignored, whatever else they contain.
+//! The term rule applies first: whatever its content, a message with a higher term raises the
+//! receiver's term, and a message with a lower term is ignored.
 
 use std::sync::Arc;
 
@@ -44,7 +44,8 @@ fn leader() -> Member {
     node
 }
 
-/// The message is refused as expected, typed and as bytes, and does not change the node.
+/// Asserts that the message is refused with this error, both typed and encoded, and does not change
+/// the node.
 #[track_caller]
 fn check(node: &mut Member, message: Message, expected: Refusal) {
     let kind = expected.kind();
@@ -57,7 +58,7 @@ fn check(node: &mut Member, message: Message, expected: Refusal) {
     assert_eq!(fingerprint(node), before, "{case}");
 }
 
-/// As [`check`], for what can exist only as bytes.
+/// Like [`check`], for a message that can exist only in encoded form.
 #[track_caller]
 fn check_bytes(node: &mut Member, flat: wire::schema::Message, expected: Refusal) {
     let kind = expected.kind();
@@ -67,8 +68,8 @@ fn check_bytes(node: &mut Member, flat: wire::schema::Message, expected: Refusal
     assert_eq!(fingerprint(node), before, "{flat:?}");
 }
 
-/// The same content in an earlier term is ignored. In a later term it ends the present one, and is
-/// refused with the same kind of error.
+/// Asserts that the message is ignored with an earlier term. With a later term it must raise the
+/// node's term and be refused with this kind of error.
 #[track_caller]
 fn check_term_rule(make: impl Fn(u64) -> Message, kind: raftcore::RefusalKind) {
     for mut node in [follower(), candidate(), leader()] {
@@ -95,10 +96,10 @@ fn append_of(term: u64, prev: (u64, u64), new: Vec<Entry>) -> Message {
 
 const NEAR_THE_END: [u64; 4] = [u64::MAX, u64::MAX - 1, u64::MAX / 2 + 2, 1 << 63];
 
-// Kinds and addresses.
+// Tests of message kinds and node ids.
 
 #[test]
-fn an_unknown_or_negative_kind() {
+fn unknown_or_negative_message_kind_is_refused() {
     for mut node in [follower(), candidate(), leader()] {
         for kind in [-1, i32::MIN, 24, 1000, i32::MAX] {
             let refusal = Refusal::Malformed(DecodeError::UnknownMessageKind(kind));
@@ -108,14 +109,14 @@ fn an_unknown_or_negative_kind() {
 }
 
 #[test]
-fn a_kind_that_never_travels() {
+fn local_message_kind_from_a_peer_is_refused() {
     for mut node in [follower(), candidate(), leader()] {
         let all = (0..MessageKind::COUNT as i32).filter_map(MessageKind::from_number);
         let local: Vec<MessageKind> = all.filter(|kind| kind.is_local()).collect();
         assert_eq!(local.len(), 10);
         for kind in local {
             check_bytes(&mut node, flat(kind as i32), Refusal::LocalKind(kind));
-            // Nor from a sender with the id of a storage thread.
+            // The message is also refused if its sender has the id of a storage thread.
             let thread = wire::schema::Message { from: u64::MAX, ..flat(kind as i32) };
             check_bytes(&mut node, thread, Refusal::LocalKind(kind));
         }
@@ -123,7 +124,7 @@ fn a_kind_that_never_travels() {
 }
 
 #[test]
-fn bytes_that_are_no_message() {
+fn undecodable_message_is_refused() {
     let mut node = follower();
     let before = fingerprint(&node);
     let whole = wire::encode(&append(2, 1, 3, (3, 4), &[(3, 5)], 0));
@@ -141,7 +142,7 @@ fn bytes_that_are_no_message() {
 }
 
 #[test]
-fn an_address_that_nobody_has() {
+fn zero_or_reserved_node_id_is_refused() {
     for bad in [0, u64::MAX, u64::MAX - 1] {
         let mut node = leader();
         let refusal = Refusal::Malformed(DecodeError::BadAddress(bad));
@@ -155,14 +156,14 @@ fn an_address_that_nobody_has() {
 }
 
 #[test]
-fn a_message_for_somebody_else() {
+fn misaddressed_message_is_refused() {
     for mut node in [follower(), candidate(), leader()] {
         check(&mut node, heartbeat(2, 3, 3, 0), Refusal::Misaddressed { to: id(3) });
     }
 }
 
 #[test]
-fn an_answer_from_somebody_who_is_no_member() {
+fn response_from_a_non_member_is_refused() {
     for mut node in [follower(), candidate(), leader()] {
         let refusal = Refusal::NotAMember(id(9));
         for term in [2, 3, 99] {
@@ -177,7 +178,7 @@ fn an_answer_from_somebody_who_is_no_member() {
 }
 
 #[test]
-fn a_message_that_claims_to_come_from_the_receiver() {
+fn message_with_the_receivers_id_as_sender_is_refused() {
     for mut node in [follower(), candidate(), leader()] {
         for term in [3, 9] {
             let forged = [
@@ -211,7 +212,7 @@ fn a_message_that_claims_to_come_from_the_receiver() {
 // Terms.
 
 #[test]
-fn a_message_without_a_term() {
+fn message_without_a_term_is_refused() {
     for mut node in [follower(), candidate(), leader()] {
         let read_response = Body::ReadIndexResponse { index: Index(1), context: Context::new() };
         let forged = [
@@ -237,7 +238,7 @@ fn a_message_without_a_term() {
 }
 
 #[test]
-fn a_refused_pre_vote_is_the_one_answer_that_needs_no_term() {
+fn only_a_pre_vote_rejection_may_respond_without_a_term() {
     let mut node = Member::with(1, &[1, 2, 3], |c| c.pre_vote = true);
     node.campaign().unwrap();
     node.drain();
@@ -252,7 +253,7 @@ fn a_refused_pre_vote_is_the_one_answer_that_needs_no_term() {
 }
 
 #[test]
-fn a_proposal_or_read_with_a_term() {
+fn proposal_or_read_with_a_term_is_refused() {
     for mut node in [follower(), candidate(), leader()] {
         for term in [1, 3, 9] {
             for forged in [proposal(2, 1, &["x"]), read_request(2, 1, "a")] {
@@ -265,7 +266,7 @@ fn a_proposal_or_read_with_a_term() {
 }
 
 #[test]
-fn a_term_near_the_64_bit_limit() {
+fn term_near_the_64_bit_limit_is_refused() {
     for term in NEAR_THE_END {
         for mut node in [follower(), candidate(), leader()] {
             let forged = [
@@ -286,7 +287,7 @@ fn a_term_near_the_64_bit_limit() {
 // Heartbeats.
 
 #[test]
-fn a_heartbeat_that_commits_beyond_the_log() {
+fn heartbeat_with_commit_index_beyond_the_log_is_refused() {
     let mut node = follower();
     let refusal = Refusal::CommitBeyondLog { commit: Index(5), last: Index(4) };
     check(&mut node, heartbeat(2, 1, 3, 5), refusal);
@@ -296,8 +297,8 @@ fn a_heartbeat_that_commits_beyond_the_log() {
 }
 
 #[test]
-fn a_heartbeat_that_is_refused_still_counts_as_a_message_of_the_leader() {
-    // The valid case: this member lost its disk. It must not campaign again and again.
+fn refused_heartbeat_still_resets_the_election_timer() {
+    // This can really happen if the member lost its disk. It must not campaign again and again.
     let mut node = follower();
     for _ in 0..10 {
         node.tick_times(9);
@@ -315,7 +316,7 @@ fn a_heartbeat_that_is_refused_still_counts_as_a_message_of_the_leader() {
 }
 
 #[test]
-fn a_commit_index_near_the_64_bit_limit() {
+fn commit_index_near_the_64_bit_limit_is_refused() {
     for index in NEAR_THE_END {
         let mut node = follower();
         check(&mut node, heartbeat(2, 1, 3, index), Refusal::IndexLimit(Index(index)));
@@ -325,7 +326,7 @@ fn a_commit_index_near_the_64_bit_limit() {
 }
 
 #[test]
-fn the_last_index_and_the_last_term_are_the_end() {
+fn index_and_term_limits_are_exact() {
     const LAST: u64 = u64::MAX / 2;
     let mut node = Member::new(1, &[1, 2, 3]);
     node.step(install(2, 1, 1, snapshot((1, LAST), voters(&[1, 2, 3])))).unwrap();
@@ -342,7 +343,7 @@ fn the_last_index_and_the_last_term_are_the_end() {
 }
 
 #[test]
-fn a_node_that_has_seen_no_term_takes_nothing_without_one() {
+fn node_in_term_zero_refuses_messages_without_a_term() {
     let mut node = Member::new(1, &[1, 2, 3]);
     let (append, beat) = (append(2, 1, 0, (0, 0), &[], 0), heartbeat(2, 1, 0, 0));
     check(&mut node, append, Refusal::MissingTerm(MessageKind::Append));
@@ -350,7 +351,7 @@ fn a_node_that_has_seen_no_term_takes_nothing_without_one() {
 }
 
 #[test]
-fn what_only_another_leader_of_its_term_could_send_is_nothing_to_a_leader() {
+fn leader_ignores_leader_messages_of_its_own_term() {
     let mut leader = leader();
     let before = fingerprint(&leader);
     for index in NEAR_THE_END {
@@ -362,7 +363,7 @@ fn what_only_another_leader_of_its_term_could_send_is_nothing_to_a_leader() {
 }
 
 #[test]
-fn a_heartbeat_response_with_a_context_that_was_never_sent() {
+fn heartbeat_response_with_an_unknown_context_is_refused() {
     let mut node = leader();
     for context in [&b"x"[..], b"1234567", b"123456789", &[0; 8], &[255; 8]] {
         check(&mut node, heartbeat_response(2, 1, 3, context), Refusal::BadReadPosition);
@@ -370,13 +371,13 @@ fn a_heartbeat_response_with_a_context_that_was_never_sent() {
     check(&mut node, echo(2, 1, 3, 1), Refusal::BadReadPosition);
     node.read_index("a").unwrap();
     node.drain();
-    // A position with a tick count, although there are no leases.
+    // The context has a tick count, although leases are off.
     let with_tick = [&1u64.to_le_bytes()[..], &[0; 8]].concat();
     check(&mut node, heartbeat_response(2, 1, 3, &with_tick), Refusal::BadReadPosition);
     check(&mut node, echo(2, 1, 3, 2), Refusal::BadReadPosition);
     node.step(echo(2, 1, 3, 1)).unwrap();
     node.drain();
-    // A position that was confirmed can arrive again, late.
+    // A late duplicate of an already confirmed read position is valid.
     node.step(echo(3, 1, 3, 1)).unwrap();
     assert_eq!(node.reads.len(), 1);
     check(&mut node, echo(2, 1, 3, 2), Refusal::BadReadPosition);
@@ -402,7 +403,7 @@ fn an_invalid_context_is_ignored_in_another_term_or_role() {
 // Appends.
 
 #[test]
-fn entries_that_leave_a_gap_or_start_elsewhere() {
+fn append_with_non_consecutive_entries_is_refused() {
     let gap = |expected, got| Refusal::EntryGap { expected: Index(expected), got: Index(got) };
     for mut node in [follower(), candidate()] {
         let new = |positions: &[(u64, u64)]| append(2, 1, 3, (1, 2), positions, 0);
@@ -421,7 +422,7 @@ fn entries_that_leave_a_gap_or_start_elsewhere() {
 }
 
 #[test]
-fn entries_whose_terms_fall() {
+fn append_with_decreasing_terms_is_refused() {
     let falls = |got: (u64, u64), previous| Refusal::TermRegression {
         at: at(got.0, got.1),
         previous: Term(previous),
@@ -435,7 +436,7 @@ fn entries_whose_terms_fall() {
 }
 
 #[test]
-fn entries_newer_than_the_message_that_carries_them() {
+fn entry_term_above_the_message_term_is_refused() {
     let above =
         |got: (u64, u64)| Refusal::TermAboveMessage { at: at(got.0, got.1), message: Term(3) };
     let mut node = follower();
@@ -447,7 +448,7 @@ fn entries_newer_than_the_message_that_carries_them() {
 }
 
 #[test]
-fn entries_that_contradict_what_is_committed() {
+fn append_that_conflicts_with_committed_entries_is_refused() {
     let conflict = |index| Refusal::ConflictWithCommitted { at: Index(index), commit: Index(3) };
     let mut node = follower();
     check(&mut node, append(2, 1, 3, (1, 1), &[(3, 2)], 0), conflict(2));
@@ -460,7 +461,7 @@ fn entries_that_contradict_what_is_committed() {
         assert_eq!(node.step(make(9)), Err(conflict(2).into()));
         assert_eq!((node.role(), node.term(), node.leader()), (RoleKind::Follower, 9, Some(2)));
     }
-    // Equal entries are answered as usual. Compacted ones cannot be compared.
+    // Matching entries are acknowledged as usual. Compacted entries cannot be compared.
     let mut node = follower();
     node.step(append(2, 1, 3, (1, 1), &[(1, 2), (3, 3)], 0)).unwrap();
     assert_eq!(texts(&node.drain()), ["1->2 MsgAppResp Term:3 Log:0/3"]);
@@ -470,7 +471,7 @@ fn entries_that_contradict_what_is_committed() {
 }
 
 #[test]
-fn positions_near_the_64_bit_limit() {
+fn log_index_near_the_64_bit_limit_is_refused() {
     for index in NEAR_THE_END {
         let mut node = follower();
         let refusal = Refusal::IndexLimit(Index(index));
@@ -494,14 +495,14 @@ fn positions_near_the_64_bit_limit() {
 }
 
 #[test]
-fn a_commit_index_of_an_append_is_clamped_as_usual() {
+fn commit_index_of_an_append_is_clamped_to_its_last_entry() {
     let mut node = follower();
     node.step(append(2, 1, 3, (3, 4), &[(3, 5)], 1_000_000)).unwrap();
     assert_eq!(node.commit(), 5);
 }
 
 #[test]
-fn an_entry_of_an_unknown_kind() {
+fn entry_of_an_unknown_kind_is_refused() {
     let mut node = follower();
     let strange = wire::schema::Entry { kind: 3, term: 3, index: 5, ..Default::default() };
     let forged = wire::schema::Message {
@@ -513,17 +514,17 @@ fn an_entry_of_an_unknown_kind() {
     check_bytes(&mut node, forged, Refusal::Malformed(DecodeError::UnknownEntryKind(3)));
 }
 
-// Responses to a leader.
+// Tests of responses that a leader receives.
 
 #[test]
-fn an_acknowledgement_of_what_the_leader_never_had() {
+fn acknowledgement_beyond_the_leaders_log_is_refused() {
     for index in [5, 6, u64::MAX] {
         let mut node = leader();
         let refusal = Refusal::AcknowledgedBeyondLog { index: Index(index), last: Index(4) };
         check(&mut node, accepted(2, 1, 3, index), refusal.clone());
         check(&mut node, rejected(2, 1, 3, index, (1, 1)), refusal);
     }
-    // In an earlier term it is ignored, in a later one it only ends the present term.
+    // With an earlier term the response is ignored. With a later term it only deposes the leader.
     let mut node = leader();
     let before = fingerprint(&node);
     node.step(accepted(2, 1, 2, 50)).unwrap();
@@ -538,7 +539,7 @@ fn an_acknowledgement_of_what_the_leader_never_had() {
 }
 
 #[test]
-fn a_hint_that_no_log_can_give_is_harmless() {
+fn impossible_rejection_hint_is_harmless() {
     for hint in [(u64::MAX, 0), (u64::MAX, u64::MAX), (0, u64::MAX), (4, 0)] {
         let mut node = leader();
         node.report_unreachable(id(2)).unwrap();
@@ -550,7 +551,7 @@ fn a_hint_that_no_log_can_give_is_harmless() {
 }
 
 #[test]
-fn contradictory_answers_do_no_harm() {
+fn contradictory_append_responses_are_harmless() {
     let mut node = leader();
     for answer in [
         rejected(2, 1, 3, 0, (u64::MAX, 3)),
@@ -573,7 +574,7 @@ fn contradictory_answers_do_no_harm() {
 // Snapshots.
 
 #[test]
-fn a_snapshot_with_an_impossible_membership() {
+fn snapshot_with_an_invalid_membership_is_refused() {
     let of = |voters: &[u64]| crate::support::voters(voters);
     let cases: Vec<(ConfState, ConfStateError)> = vec![
         (ConfState::default(), ConfStateError::NoVoters),
@@ -618,7 +619,7 @@ fn a_snapshot_with_an_impossible_membership() {
 }
 
 #[test]
-fn a_snapshot_without_content_or_of_an_impossible_term() {
+fn snapshot_that_is_empty_or_has_an_invalid_term_is_refused() {
     for mut node in [follower(), candidate()] {
         check(&mut node, install(2, 1, 3, Snapshot::default()), Refusal::EmptySnapshot);
         check(&mut node, install(2, 1, 3, snapshot((1, 0), voters(&[1]))), Refusal::EmptySnapshot);
@@ -632,17 +633,17 @@ fn a_snapshot_without_content_or_of_an_impossible_term() {
     check_term_rule(make, raftcore::RefusalKind::EmptySnapshot);
 }
 
-// Proposals and reads.
+// Tests of proposals and reads.
 
 #[test]
-fn a_proposal_without_entries() {
+fn forwarded_proposal_without_entries_is_refused() {
     for mut node in [follower(), candidate(), leader()] {
         check(&mut node, proposal(2, 1, &[]), Refusal::NoEntries);
     }
 }
 
 #[test]
-fn a_read_without_exactly_one_context() {
+fn read_without_exactly_one_context_is_refused() {
     for mut node in [follower(), candidate(), leader()] {
         for kind in [MessageKind::ReadIndex, MessageKind::ReadIndexResponse] {
             let term = if kind == MessageKind::ReadIndex { 0 } else { 3 };
@@ -655,7 +656,7 @@ fn a_read_without_exactly_one_context() {
     }
 }
 
-// All kinds again, with random valid-looking numbers.
+// Steps messages of all kinds with random, plausible field values.
 
 #[test]
 fn no_message_of_any_kind_with_extreme_numbers_harms_a_node() {
@@ -691,7 +692,7 @@ fn no_message_of_any_kind_with_extreme_numbers_harms_a_node() {
 }
 
 #[test]
-fn random_bytes_stop_no_node() {
+fn random_bytes_never_fault_a_node() {
     let mut random = fastrand::Rng::with_seed(77);
     let mut member = Member::new(1, &[1, 2, 3]);
     for _ in 0..20_000 {
@@ -702,10 +703,10 @@ fn random_bytes_stop_no_node() {
     assert!(member.metrics().received(MessageKind::Append) < 20_000);
 }
 
-/// A false leader can overwrite entries while they are being written, and then restore them. They
-/// are durable when that write is finished, because they are not written again.
+/// A faulty leader can overwrite entries while they are being written, and then send them again.
+/// The first write must then mark them durable, because they are not written again.
 #[test]
-fn entries_that_come_back_while_they_are_written_are_durable() {
+fn entries_truncated_and_received_again_during_a_write_become_durable() {
     let mut node = follower();
     node.step(append(2, 1, 9, (3, 4), &[(3, 5), (3, 6)], 3)).unwrap();
     let ready = node.take_ready();

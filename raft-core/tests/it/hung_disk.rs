@@ -21,7 +21,7 @@ fn transferee(leader: &Member) -> Option<u64> {
 }
 
 #[test]
-fn a_leader_whose_disk_hangs_hands_over() {
+fn leader_with_a_hung_disk_transfers_leadership() {
     for check_quorum in [false, true] {
         let with_threads = |config: &mut Config| {
             config.async_storage_writes = true;
@@ -41,7 +41,7 @@ fn a_leader_whose_disk_hangs_hands_over() {
 }
 
 #[test]
-fn the_voter_with_most_of_the_log_takes_over_or_the_leader_steps_down() {
+fn hung_leader_transfers_to_the_most_up_to_date_voter_or_steps_down() {
     let mut leader = hung_leader(&[1, 2, 3]);
     leader.acknowledge(3);
     leader.tick_times(ELECTION_TIMEOUT);
@@ -53,7 +53,7 @@ fn the_voter_with_most_of_the_log_takes_over_or_the_leader_steps_down() {
 }
 
 #[test]
-fn a_disk_that_is_slow_but_writes_is_no_reason() {
+fn leader_with_a_slow_but_working_disk_stays_leader() {
     let mut leader = hung_leader(&[1, 2, 3]);
     for _ in 0..5 {
         leader.propose("more").unwrap();
@@ -65,7 +65,7 @@ fn a_disk_that_is_slow_but_writes_is_no_reason() {
 }
 
 #[test]
-fn a_leader_that_nobody_can_replace_waits_for_its_disk() {
+fn only_voter_with_a_hung_disk_stays_leader() {
     let mut leader = hung_leader(&[1]);
     leader.tick_times(5 * ELECTION_TIMEOUT);
     assert_eq!(leader.role(), RoleKind::Leader);

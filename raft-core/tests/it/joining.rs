@@ -1,5 +1,5 @@
-//! A member that joins a group whose founders have their members from the storage. No entry names
-//! the founders, so the member must learn them, or must not campaign.
+//! A member joins a group whose founders take their membership from the storage. No entry lists the
+//! founders, so the member must either learn them or not campaign.
 
 use std::sync::mpsc::{Receiver, channel};
 
@@ -64,7 +64,7 @@ fn errors(member: &mut Member) -> Receiver<Event> {
     errors
 }
 
-/// Whether one of these members campaigns when they hear nobody else.
+/// Whether any of these members campaigns while they are partitioned from the rest.
 fn campaigns_apart(group: &mut Group, apart: &[u64]) -> bool {
     group.members.retain(|member, _| apart.contains(member));
     group.run(50);
@@ -113,7 +113,7 @@ fn joiners_of_a_joint_change_elect_a_leader_when_the_founders_have_left() {
 }
 
 #[test]
-fn a_change_that_a_follower_proposes_tells_the_joiner_too() {
+fn joiner_learns_the_members_from_a_change_proposed_by_a_follower() {
     let mut group = founders();
     start(&mut group, 4);
     change_at(&mut group, 2, &one("v4"));
@@ -151,7 +151,7 @@ fn a_joiner_that_vetoes_the_first_change_learns_the_members_from_the_next() {
 }
 
 #[test]
-fn a_snapshot_without_given_members_takes_the_founders_from_the_log() {
+fn snapshot_without_explicit_membership_gets_the_founders_from_the_log() {
     let mut group = founders();
     start(&mut group, 4);
     change(&mut group, "v4");
@@ -160,7 +160,7 @@ fn a_snapshot_without_given_members_takes_the_founders_from_the_log() {
 }
 
 #[test]
-fn a_change_by_a_compacted_leader_tells_a_joiner_that_gets_the_log_from_another() {
+fn joiner_learns_the_members_from_a_change_by_an_earlier_compacted_leader() {
     let mut group = founders();
     group[1].compact();
     change(&mut group, "v4");
@@ -171,7 +171,7 @@ fn a_change_by_a_compacted_leader_tells_a_joiner_that_gets_the_log_from_another(
 }
 
 #[test]
-fn a_joiner_with_the_wrong_list_takes_the_members_of_the_leader() {
+fn joiner_with_a_wrong_member_list_adopts_the_leaders_membership() {
     for list in [&[1, 2, 3][..], &[1, 2, 3, 4], &[1, 4], &[1, 2, 3, 4, 5]] {
         let mut group = founders();
         group.join(Member::new(4, list));
@@ -181,7 +181,7 @@ fn a_joiner_with_the_wrong_list_takes_the_members_of_the_leader() {
 }
 
 #[test]
-fn a_founder_with_another_list_reports_it_at_the_next_change() {
+fn founder_with_a_different_member_list_warns_at_the_next_change() {
     let mut group = founders();
     group.join(Member::new(3, &[1, 3]));
     let errors = errors(&mut group[3]);
@@ -195,7 +195,7 @@ fn a_founder_with_another_list_reports_it_at_the_next_change() {
 }
 
 #[test]
-fn a_member_that_replays_its_log_on_a_later_membership_reports_nothing() {
+fn replaying_the_log_over_a_newer_stored_membership_emits_no_error() {
     let mut group = founders();
     change(&mut group, "l4 l5");
     let later = group[2].status().membership.to_conf_state();
@@ -207,7 +207,7 @@ fn a_member_that_replays_its_log_on_a_later_membership_reports_nothing() {
 }
 
 #[test]
-fn the_order_to_leave_a_joint_configuration_stays_empty() {
+fn leave_joint_entry_carries_no_prior_membership() {
     let mut group = founders();
     change_at(&mut group, 1, &many(Transition::JointExplicit, "l4"));
     change_at(&mut group, 2, &ConfChangeV2::leave_joint().into());
@@ -215,7 +215,7 @@ fn the_order_to_leave_a_joint_configuration_stays_empty() {
 }
 
 #[test]
-fn the_prior_membership_of_an_entry_that_is_proposed_again_does_not_count() {
+fn prior_membership_in_a_reproposed_entry_is_ignored() {
     let mut other = Group::of([Member::new(7, &[7])]);
     other.elect(7);
     change_at(&mut other, 7, &one("l4"));
@@ -229,7 +229,7 @@ fn the_prior_membership_of_an_entry_that_is_proposed_again_does_not_count() {
 
 // Changes in encoded form, and logs of earlier releases.
 
-/// Members 4 and 5 have joined by changes in encoded form.
+/// A group that members 4 and 5 joined through encoded changes, so they do not know the founders.
 fn with_unknowing_joiners() -> Group {
     let mut group = founders();
     for joiner in [4, 5] {
@@ -241,7 +241,7 @@ fn with_unknowing_joiners() -> Group {
 
 #[test]
 fn a_change_in_encoded_form_keeps_its_bytes_at_the_leader_and_at_a_follower() {
-    // The context ends like the request for the prior membership.
+    // The context ends with the same bytes as the request for the prior membership.
     let change = ConfChangeV2 { context: b"\x7a\x00"[..].into(), ..one("l4").into() };
     let (kind, data) = wire::encode_conf_change(&change.into());
     for member in [1, 2] {
@@ -302,7 +302,7 @@ fn a_joiner_that_cannot_know_the_founders_stores_no_members_in_a_snapshot() {
 }
 
 #[test]
-fn a_joiner_that_cannot_know_the_founders_is_cured_by_an_update_or_by_their_list() {
+fn joiner_learns_unknown_founders_from_an_update_or_a_stored_list() {
     let mut group = with_unknowing_joiners();
     group[4].storage_mut().inner.set_conf_state(voters(&[1, 2, 3]));
     group[4].restart();
@@ -343,7 +343,7 @@ fn restart_without_vote(member: &mut Member) {
 }
 
 #[test]
-fn a_joiner_of_an_earlier_release_gives_up_its_members_when_it_hears_a_founder() {
+fn upgraded_joiner_drops_its_partial_membership_when_a_founder_leads() {
     let mut group = with_unknowing_joiners();
     for joiner in [4, 5] {
         restart_without_vote(&mut group[joiner]);
@@ -357,7 +357,7 @@ fn a_joiner_of_an_earlier_release_gives_up_its_members_when_it_hears_a_founder()
 }
 
 #[test]
-fn joiners_of_an_earlier_release_do_not_campaign_before_they_hear_a_founder() {
+fn upgraded_joiners_do_not_campaign_before_contact_with_a_founder() {
     let mut group = with_unknowing_joiners();
     group.members.values_mut().for_each(restart_without_vote);
     let errors = errors(&mut group[5]);
@@ -366,7 +366,7 @@ fn joiners_of_an_earlier_release_do_not_campaign_before_they_hear_a_founder() {
 }
 
 #[test]
-fn a_restart_in_small_pages_returns_no_part_of_the_members() {
+fn replay_in_small_pages_never_returns_a_partial_membership() {
     let mut group = with_unknowing_joiners();
     group.elect(2);
     group[5].config.max_committed_bytes_per_ready = 1;
@@ -378,7 +378,7 @@ fn a_restart_in_small_pages_returns_no_part_of_the_members() {
 }
 
 #[test]
-fn changes_that_are_applied_again_are_not_taken_for_the_founders() {
+fn reapplied_changes_are_not_mistaken_for_the_founders() {
     let mut group = with_unknowing_joiners();
     for step in ["v4", "v5"] {
         group[5].apply_conf_change(&one(step).into()).unwrap();
@@ -387,7 +387,7 @@ fn changes_that_are_applied_again_are_not_taken_for_the_founders() {
 }
 
 #[test]
-fn a_snapshot_of_a_state_from_before_the_cure_has_no_members() {
+fn snapshot_from_before_the_joiner_learned_the_members_has_no_membership() {
     let mut group = with_unknowing_joiners();
     change(&mut group, "u1");
     let storage = &mut group[4].storage_mut().inner;
@@ -396,7 +396,8 @@ fn a_snapshot_of_a_state_from_before_the_cure_has_no_members() {
     assert_eq!(cured.conf_state, voters(&[1, 2, 3, 4, 5]));
 }
 
-/// The founders are added again, and member 4 joins and leads.
+/// A group whose founders were explicitly added again, and which member 4 then joined and now
+/// leads.
 fn added_again_and_led_by_a_joiner() -> Group {
     let mut group = founders();
     start(&mut group, 4);
@@ -406,7 +407,7 @@ fn added_again_and_led_by_a_joiner() -> Group {
 }
 
 #[test]
-fn a_joiner_has_the_founders_that_were_added_again_before_it_applies_its_leader() {
+fn joiner_knows_readded_founders_before_it_applies_the_change_adding_its_leader() {
     let mut group = added_again_and_led_by_a_joiner();
     group.join(Member::on(5, MemoryStorage::new(), |c| c.max_committed_bytes_per_ready = 1));
     let (send, memberships) = channel();
@@ -447,7 +448,7 @@ fn joiners_elect_a_leader_while_a_founder_that_was_added_again_is_down() {
 }
 
 #[test]
-fn a_founder_that_has_added_itself_again_leads_after_a_restart_without_its_list() {
+fn readded_founder_can_lead_after_a_restart_without_a_stored_membership() {
     for applied in [0, 2] {
         let mut group = Group::of([Member::on(1, MemoryStorage::new(), |_| ())]);
         group[1].apply_conf_change(&one("v1").into()).unwrap();
@@ -459,7 +460,7 @@ fn a_founder_that_has_added_itself_again_leads_after_a_restart_without_its_list(
 }
 
 #[test]
-fn a_learner_that_joined_before_the_founders_were_added_again_leads_after_them() {
+fn learner_that_joined_before_the_founders_were_readded_can_later_lead() {
     let mut group = founders();
     start(&mut group, 4);
     change_encoded(&mut group, "l4 v1 v2 v3 v4 r3 r2 r1");
@@ -538,7 +539,7 @@ fn recover(group: &mut Group, survivor: u64) {
 }
 
 #[test]
-fn any_survivor_is_recovered_and_known_to_the_next_joiner() {
+fn lost_quorum_recovery_works_on_any_survivor_and_informs_the_next_joiner() {
     for change in [change, change_encoded] {
         for (steps, survivor) in [("u1", 2), ("v4", 2), ("v4", 4), ("l4", 4), ("v5 v4", 4)] {
             let mut group = founders();
@@ -569,7 +570,7 @@ fn a_second_recovery_on_the_stored_result_of_the_first_does_nothing() {
 }
 
 #[test]
-fn a_recovery_at_entry_one_is_not_taken_for_a_bootstrap() {
+fn recovery_entry_at_index_one_is_not_mistaken_for_a_bootstrap() {
     let mut group = Group::new(3);
     recover(&mut group, 1);
     start(&mut group, 4);

@@ -19,10 +19,10 @@ fn with_check_quorum(config: &mut Config) {
 /// One election timeout of a leader's own clock.
 const TIMEOUT: u32 = 10;
 
-// A leader without a quorum.
+// Tests of check-quorum.
 
 #[test]
-fn a_leader_that_hears_from_a_quorum_goes_on_leading() {
+fn leader_with_an_active_quorum_stays_leader() {
     let mut leader = Member::with(1, &[1, 2, 3, 4, 5], with_check_quorum);
     leader.lead_all();
     let signs = [
@@ -41,7 +41,7 @@ fn a_leader_that_hears_from_a_quorum_goes_on_leading() {
 }
 
 #[test]
-fn a_leader_that_hears_from_no_quorum_steps_down_in_its_term() {
+fn leader_without_an_active_quorum_steps_down_in_the_same_term() {
     let mut leader = Member::with(1, &[1, 2, 3, 4, 5], with_check_quorum);
     leader.lead_all();
     leader.tick_times(TIMEOUT);
@@ -63,7 +63,7 @@ fn a_leader_without_check_quorum_leads_forever_without_a_quorum() {
 }
 
 #[test]
-fn learners_are_no_quorum() {
+fn learners_do_not_count_for_check_quorum() {
     let mut leader = Member::of(1, with_learners(&[1, 2, 3], &[4, 5]), with_check_quorum);
     leader.lead_all();
     leader.tick_times(TIMEOUT);
@@ -74,7 +74,7 @@ fn learners_are_no_quorum() {
 }
 
 #[test]
-fn both_halves_of_a_joint_configuration_have_to_be_heard() {
+fn check_quorum_needs_both_halves_of_a_joint_configuration() {
     let check = |heard: &[u64], expect: RoleKind| {
         let mut leader = Member::of(1, joint(&[1, 2, 3], &[1, 4, 5]), with_check_quorum);
         leader.lead_all();
@@ -150,7 +150,7 @@ fn without_a_leader_or_without_check_quorum_there_is_no_lease() {
 }
 
 #[test]
-fn a_vote_by_order_of_the_leader_passes_the_lease() {
+fn transfer_vote_request_overrides_the_lease() {
     let mut node = Member::with(1, &[1, 2, 3], with_check_quorum);
     node.step(heartbeat(2, 1, 1, 0)).unwrap();
     node.drain();
@@ -170,7 +170,7 @@ fn a_group_with_check_quorum_replaces_a_dead_leader() {
 }
 
 #[test]
-fn a_new_candidate_wins_once_the_others_have_let_the_lease_pass() {
+fn candidate_wins_once_the_voters_leases_have_expired() {
     let mut group = Group::with(3, with_check_quorum);
     group[2].set_randomized_election_timeout(TIMEOUT + 1);
     group.elect(1);
@@ -188,7 +188,7 @@ fn a_new_candidate_wins_once_the_others_have_let_the_lease_pass() {
 // A node with a higher term answers a stale leader, so that the leader learns the term.
 
 #[test]
-fn a_stale_leader_is_answered_where_votes_could_not_depose_it() {
+fn stale_leader_gets_a_response_with_check_quorum_or_pre_vote() {
     let stale = [append(2, 1, 1, (0, 0), &[], 0), heartbeat(2, 1, 1, 0)];
     for (check_quorum, pre_vote) in [(true, false), (false, true), (true, true)] {
         for message in &stale {
@@ -226,7 +226,8 @@ fn a_stuck_candidate_learns_the_later_term_from_a_response() {
     }
     let stuck = group[3].term();
     group.heal();
-    // Node 3's requests are ignored while node 1 is trusted, but it answers node 1's heartbeat.
+    // Node 3's vote requests are ignored during node 1's lease, but node 3 responds to node 1's
+    // heartbeat.
     group.tick(1, 1);
     assert_eq!((group[1].role(), group[1].term()), (RoleKind::Follower, stuck));
     group.run(60);
@@ -251,7 +252,7 @@ fn a_follower_that_forgets_its_leader_votes_at_once() {
 }
 
 #[test]
-fn a_leader_that_is_forgotten_is_news_unless_it_is_heard_again() {
+fn forget_leader_changes_the_soft_state_unless_the_leader_reappears() {
     let mut node = Member::new(1, &[1, 2, 3]);
     node.step(heartbeat(2, 1, 1, 0)).unwrap();
     node.drain();
@@ -272,7 +273,7 @@ fn a_leader_that_is_forgotten_is_news_unless_it_is_heard_again() {
 }
 
 #[test]
-fn others_than_followers_forget_nothing() {
+fn forget_leader_does_nothing_on_leaders_and_candidates() {
     let mut leader = Member::with(1, &[1, 2, 3], with_check_quorum);
     leader.lead_all();
     let mut candidate = Member::new(1, &[1, 2, 3]);
@@ -286,7 +287,7 @@ fn others_than_followers_forget_nothing() {
 }
 
 #[test]
-fn where_reads_rely_on_the_lease_no_leader_is_forgotten() {
+fn forget_leader_does_nothing_with_lease_reads() {
     for read_only in [ReadOnly::LeaseBased, ReadOnly::LeaseUnverified] {
         let mut node = Member::with(1, &[1, 2, 3], |c| {
             c.check_quorum = true;
@@ -298,7 +299,7 @@ fn where_reads_rely_on_the_lease_no_leader_is_forgotten() {
     }
 }
 
-// Reads by a counted lease.
+// Tests of lease-based reads.
 
 fn with_lease(config: &mut Config) {
     config.check_quorum = true;
@@ -333,12 +334,12 @@ fn answers_at_once(leader: &mut Member) -> bool {
 }
 
 #[test]
-fn a_lease_begins_with_a_quorums_answer_and_counts_from_the_question() {
+fn lease_needs_a_quorum_response_and_counts_from_the_heartbeat() {
     let (mut leader, asked) = leader_with_lease();
     assert!(!answers_at_once(&mut leader), "elected, but nobody has promised anything");
     leader.step(answer(2, &asked)).unwrap();
     assert!(answers_at_once(&mut leader));
-    // Ten ticks, less a tenth for clocks that differ, less two for the rounding to ticks.
+    // The lease lasts ten ticks, minus one for clock drift and two for rounding to ticks.
     leader.tick_times(7);
     assert!(answers_at_once(&mut leader));
     leader.tick_times(1);
@@ -349,7 +350,7 @@ fn a_lease_begins_with_a_quorums_answer_and_counts_from_the_question() {
 }
 
 #[test]
-fn a_read_without_a_lease_takes_a_round() {
+fn read_without_a_lease_needs_a_heartbeat_round() {
     let (mut leader, _) = leader_with_lease();
     leader.read_index("a").unwrap();
     let sent = leader.drain();
@@ -376,7 +377,7 @@ fn a_lease_needs_a_quorum_of_voters_of_both_halves() {
 }
 
 #[test]
-fn a_lease_is_of_those_who_vote_now() {
+fn lease_counts_only_current_voters() {
     let (mut leader, asked) = leader_with_lease();
     leader.step(answer(2, &asked)).unwrap();
     assert!(answers_at_once(&mut leader));
@@ -392,7 +393,7 @@ fn a_lease_is_of_those_who_vote_now() {
 }
 
 #[test]
-fn a_member_that_is_made_again_has_promised_nothing() {
+fn removed_and_readded_member_does_not_count_for_the_lease() {
     let (mut leader, asked) = leader_with_lease();
     leader.step(answer(2, &asked)).unwrap();
     leader.apply_conf_change(&change_v2(Transition::Auto, "r2")).unwrap();
@@ -403,7 +404,7 @@ fn a_member_that_is_made_again_has_promised_nothing() {
 }
 
 #[test]
-fn a_learner_that_is_made_again_as_a_voter_has_promised_nothing() {
+fn learner_removed_and_readded_as_voter_does_not_count_for_the_lease() {
     let mut leader = Member::of(1, with_learners(&[1, 2, 3], &[4]), with_lease);
     leader.lead_all();
     leader.tick_times(1);
@@ -417,7 +418,7 @@ fn a_learner_that_is_made_again_as_a_voter_has_promised_nothing() {
 }
 
 #[test]
-fn a_heartbeat_of_a_leader_with_leases_is_echoed_whole() {
+fn lease_heartbeat_context_must_be_echoed_in_full() {
     let (mut leader, _) = leader_with_lease();
     leader.read_index("waits").unwrap();
     let sent = leader.drain();
@@ -438,7 +439,7 @@ fn a_heartbeat_of_a_leader_with_leases_is_echoed_whole() {
 }
 
 #[test]
-fn a_leader_that_is_removed_and_added_again_promises_again() {
+fn removed_and_readded_leader_still_counts_for_its_own_lease() {
     let (mut leader, asked) = leader_with(|config| {
         with_lease(config);
         config.step_down_on_removal = false;
@@ -451,7 +452,7 @@ fn a_leader_that_is_removed_and_added_again_promises_again() {
 }
 
 #[test]
-fn a_joint_configuration_of_one_voter_needs_no_other_promise() {
+fn joint_configuration_of_one_voter_always_has_the_lease() {
     let mut leader = Member::of(1, joint(&[1], &[1]), with_lease);
     leader.lead_all();
     assert!(answers_at_once(&mut leader));
@@ -460,11 +461,11 @@ fn a_joint_configuration_of_one_voter_needs_no_other_promise() {
 }
 
 #[test]
-fn a_leadership_that_was_ever_handed_over_has_no_lease() {
+fn leadership_transfer_disables_the_lease_for_the_term() {
     let (mut leader, asked) = leader_with_lease();
     leader.step(answer(2, &asked)).unwrap();
     leader.transfer_leader(crate::support::id(2)).unwrap();
-    // The target may win an election in spite of all promises, at any time in this term.
+    // The transfer target may win an election despite the lease, at any time in this term.
     leader.tick_times(10);
     let sent = leader.drain();
     let asked = sent.iter().rev().find(|m| m.body.kind() == MessageKind::Heartbeat).unwrap();
@@ -474,7 +475,7 @@ fn a_leadership_that_was_ever_handed_over_has_no_lease() {
 }
 
 #[test]
-fn a_member_keeps_its_promise_over_a_restart() {
+fn restarted_member_does_not_vote_until_the_lease_has_expired() {
     let mut node = Member::with(1, &[1, 2, 3], with_lease);
     node.step(heartbeat(2, 1, 1, 0)).unwrap();
     node.drain();
@@ -493,11 +494,10 @@ fn a_member_keeps_its_promise_over_a_restart() {
 }
 
 #[test]
-fn a_promise_holds_in_a_term_that_began_otherwise() {
+fn lease_blocks_votes_even_after_another_message_raised_the_term() {
     let mut node = Member::with(1, &[1, 2, 3], with_lease);
     node.step(heartbeat(2, 1, 1, 0)).unwrap();
-    // A late message of a term that another member began: it requests no vote, so the lease does
-    // not matter.
+    // A late message raises the term. It is not a vote request, so the lease does not block it.
     node.step(pre_vote_response(3, 1, 6, false)).unwrap();
     node.drain();
     assert_eq!((node.term(), node.leader()), (6, None));
@@ -510,8 +510,9 @@ fn a_promise_holds_in_a_term_that_began_otherwise() {
 }
 
 #[test]
-fn a_promise_leaves_when_its_term_is_durable() {
-    // A new member without stored state could not know after a crash that it made a promise.
+fn lease_heartbeat_response_waits_until_its_term_is_durable() {
+    // The term must be stored first: after a crash, a member without stored state would not know
+    // that it must honour a lease.
     let mut node = Member::with(1, &[1, 2, 3], with_lease);
     node.step(heartbeat(2, 1, 1, 0)).unwrap();
     let ready = node.take_ready();
@@ -520,7 +521,7 @@ fn a_promise_leaves_when_its_term_is_durable() {
 }
 
 #[test]
-fn a_promise_waits_for_the_sync_in_any_company() {
+fn lease_heartbeat_response_always_waits_for_the_sync() {
     let mut node = Member::with(1, &[1, 2, 3], with_lease);
     node.step(heartbeat(2, 1, 1, 0)).unwrap();
     node.propose("passed on at once").unwrap();
@@ -530,7 +531,7 @@ fn a_promise_waits_for_the_sync_in_any_company() {
 }
 
 #[test]
-fn a_group_with_leases_reads_without_a_round_and_survives_its_leader() {
+fn lease_reads_need_no_heartbeat_round_and_survive_a_leader_failure() {
     let mut group = Group::with(3, with_lease);
     group.run_to_leader();
     let leader = group.leader().unwrap();
@@ -546,21 +547,21 @@ fn a_group_with_leases_reads_without_a_round_and_survives_its_leader() {
     assert_eq!(group[leader].reads.len(), 1);
 }
 
-// Ticks that only pass time.
+// Tests of `tick_quiesced`.
 
 #[test]
-fn a_lease_runs_out_while_a_group_is_at_rest() {
+fn lease_expires_during_quiesced_ticks() {
     let (mut leader, asked) = leader_with_lease();
     leader.step(answer(2, &asked)).unwrap();
     (0..7).for_each(|_| leader.tick_quiesced());
     assert!(answers_at_once(&mut leader));
-    // The promises of the others end by their own clocks, even if this node does nothing.
+    // The followers' promises expire by their own clocks, even while the leader is quiesced.
     leader.tick_quiesced();
     assert!(!answers_at_once(&mut leader));
 }
 
 #[test]
-fn a_group_at_rest_finds_its_timeouts_due_when_it_wakes() {
+fn timeouts_are_due_after_quiesced_ticks() {
     let mut node = Member::new(1, &[1, 2, 3]);
     for _ in 0..100 {
         node.tick_quiesced();

@@ -23,7 +23,7 @@ fn stored(members: ConfState, tail: &[Entry]) -> MemoryStorage {
     storage
 }
 
-/// Recovers node 1, and checks that it leads a group of its own and commits.
+/// Recovers node 1, and checks that it becomes the leader of a single-member group and commits.
 fn check(what: &str, mut node: Member) {
     let before: Vec<Entry> = log(&node.node.storage().inner).iter().cloned().collect();
     node.recover_lost_quorum().unwrap_or_else(|error| panic!("{what}: {error}"));
@@ -94,14 +94,15 @@ fn every_survivor_becomes_the_only_member() {
 }
 
 #[test]
-fn changes_that_the_application_rejects_do_not_matter() {
+fn recovery_succeeds_when_the_application_rejects_pending_changes() {
     for (what, members, tail) in situations() {
         let mut node = Member::on(1, stored(members, &tail), |_| ());
         let before: Vec<Entry> = log(&node.node.storage().inner).iter().cloned().collect();
         node.recover_lost_quorum().unwrap();
         while let Some(ready) = node.ready().unwrap() {
             node.node.storage_mut().inner.persist(&ready).unwrap();
-            // It applies the entries that this call appended, and none of the uncommitted ones.
+            // The application applies the recovery's changes, and vetoes the changes that were
+            // uncommitted.
             for entry in ready.committed.iter().filter(|entry| entry.term > Term(2)) {
                 node.apply_conf_change_entry(entry).unwrap();
             }
@@ -112,7 +113,7 @@ fn changes_that_the_application_rejects_do_not_matter() {
 }
 
 #[test]
-fn a_crash_between_any_two_writes_can_be_repeated() {
+fn recovery_can_be_repeated_after_a_crash_at_any_write() {
     for (what, members, tail) in situations() {
         let mut node = Member::on(1, stored(members, &tail), |_| ());
         node.recover_lost_quorum().unwrap();
@@ -130,7 +131,7 @@ fn a_crash_between_any_two_writes_can_be_repeated() {
 }
 
 #[test]
-fn nothing_remains_to_be_done_on_the_only_member() {
+fn recovery_does_nothing_on_the_only_member() {
     let mut node = Member::on(1, stored(voters(&[1]), &[]), |_| ());
     let before = fingerprint(&node);
     node.recover_lost_quorum().unwrap();
@@ -150,7 +151,7 @@ fn a_founder_that_restarts_keeps_the_context_of_its_own_entry() {
 }
 
 #[test]
-fn who_is_removed_cannot_win_an_election_of_the_recovered_node() {
+fn removed_member_cannot_take_over_the_recovered_node() {
     let mut group = Group::new(3);
     group.elect(2);
     group.propose(2, "old");
@@ -159,13 +160,13 @@ fn who_is_removed_cannot_win_an_election_of_the_recovered_node() {
     group[1].drain();
     group[1].tick_times(20);
     group[1].drain();
-    // The old leader still sends.
+    // The old leader is still sending appends.
     group[1].step(append(2, 1, 1, (1, 2), &[(1, 3)], 3)).unwrap();
     assert_eq!((group[1].role(), group[1].members().as_str()), (RoleKind::Leader, "voters=(1)"));
 }
 
 #[test]
-fn a_wrong_call_is_refused_and_changes_nothing() {
+fn invalid_recovery_call_is_refused_and_changes_nothing() {
     let refused = |node: &mut Member, misuse: Misuse| {
         let before = fingerprint(node);
         assert_eq!(node.recover_lost_quorum(), Err(Error::Misuse(misuse)));
@@ -196,7 +197,7 @@ fn a_wrong_call_is_refused_and_changes_nothing() {
 }
 
 #[test]
-fn a_log_that_cannot_be_read_changes_nothing() {
+fn recovery_with_an_unreadable_log_changes_nothing() {
     let mut node = Member::on(1, stored(voters(&ALL), &[]), |_| ());
     let before = fingerprint(&node);
     node.node.storage().break_down(Call::Entries);

@@ -19,10 +19,10 @@ fn drain(node: &mut Node<MemoryStorage>) {
     }
 }
 
-/// The size of a member without its allocations. A larger one must be worth it: a process can have
-/// millions.
+/// Checks the size of a node without its allocations. Growth needs a good reason: a process can
+/// have millions of nodes.
 #[test]
-fn a_member_stays_small() {
+fn node_struct_stays_small() {
     let check = |what: &str, bytes: usize, most: usize| {
         assert!(bytes <= most, "{what} takes {bytes} bytes, more than {most}");
     };
@@ -33,7 +33,7 @@ fn a_member_stays_small() {
 }
 
 #[test]
-fn a_storage_takes_the_entries_of_a_ready_for_itself() {
+fn persist_taking_moves_the_entries_out_of_the_ready() {
     let mut node = alone(1);
     node.campaign().unwrap();
     let mut written = 0;
@@ -55,7 +55,7 @@ fn a_storage_takes_the_entries_of_a_ready_for_itself() {
 /// block that the leader still writes to stays in memory, and an idle leader releases that one,
 /// too.
 #[test]
-fn a_leader_at_rest_keeps_no_block_for_more() {
+fn idle_leader_frees_its_proposal_block() {
     struct Payload(Arc<Vec<u8>>);
     impl AsRef<[u8]> for Payload {
         fn as_ref(&self) -> &[u8] {
@@ -87,7 +87,7 @@ fn a_leader_at_rest_keeps_no_block_for_more() {
 
 /// A log that is compacted to a few entries of a large batch releases the memory of the others.
 #[test]
-fn a_compaction_releases_what_it_drops() {
+fn compaction_frees_the_memory_of_dropped_entries() {
     let payload: Arc<[u8]> = Arc::from(*b"kept");
     let alive = || Arc::strong_count(&payload) - 1;
     let mut node = alone(1);
@@ -103,7 +103,7 @@ fn a_compaction_releases_what_it_drops() {
 }
 
 #[test]
-fn one_ready_serves_many_members() {
+fn one_ready_buffer_can_be_shared_by_many_nodes() {
     let mut members = [alone(1), alone(2), alone(3)];
     let mut buffers = Ready::default();
     for node in &mut members {
@@ -126,7 +126,7 @@ fn one_ready_serves_many_members() {
 }
 
 #[test]
-fn a_ready_that_still_says_something_is_not_borrowed() {
+fn lending_a_non_empty_ready_has_no_effect() {
     let mut node = alone(1);
     node.campaign().unwrap();
     let unfinished = node.ready().unwrap().unwrap();
@@ -137,7 +137,7 @@ fn a_ready_that_still_says_something_is_not_borrowed() {
 }
 
 #[test]
-fn what_waits_when_a_ready_is_lent_or_taken_back_stays_and_leaves_in_order() {
+fn pending_messages_keep_their_order_across_lend_and_give_back() {
     let storage = MemoryStorage::with_conf_state(voters(&[1, 2, 3]));
     let mut node = Node::new(&Config::new(1, 1), storage).unwrap();
     node.step(heartbeat(2, 1, 1, 0)).unwrap();

@@ -14,7 +14,8 @@ use crate::support::{
 
 use Transition::{Auto, JointExplicit, JointImplicit};
 
-/// A leader that has committed the first entry of its term, with everybody replicating.
+/// A leader that has committed the first entry of its term, with all members in the replicate
+/// state.
 fn leader_of(members: &[u64]) -> Member {
     let mut leader = Member::new(1, members);
     leader.lead_all();
@@ -54,7 +55,7 @@ fn replaced(outcome: ConfChangeOutcome) -> ReplaceReason {
     }
 }
 
-// One change at a time.
+// Tests of single membership changes.
 
 #[test]
 fn a_change_takes_effect_when_it_is_applied() {
@@ -69,7 +70,7 @@ fn a_change_takes_effect_when_it_is_applied() {
 }
 
 #[test]
-fn members_come_go_and_change_their_part() {
+fn members_can_be_added_removed_promoted_and_demoted() {
     let check = |text: &AnyConfChange, expect: &str| {
         let mut leader = leader_of(&[1, 2, 3]);
         change(&mut leader, text);
@@ -96,7 +97,7 @@ fn each_form_of_change_has_its_own_kind_of_entry() {
         let ready = leader.take_ready();
         let (entry, plain) = (ready.entries.last().unwrap(), conf_entry(1, 2, &change));
         assert_eq!((entry.position(), entry.kind), (plain.position(), kind));
-        // The prior membership follows: see `founding`.
+        // The entry also carries the prior membership: see `founding`.
         assert!(entry.data.starts_with(&plain.data));
         assert_eq!(raftcore::wire::decode_conf_change(entry), Ok(Some(change)));
         leader.handle(ready);
@@ -108,7 +109,7 @@ fn a_second_change_waits_for_the_first_to_be_applied() {
     let mut leader = leader_of(&[1, 2, 3]);
     propose(&mut leader, &one("v4"));
     let outcome = propose(&mut leader, &one("v5"));
-    // The log has an empty entry in its place (mistake 21).
+    // The second change is replaced with an empty entry (mutant 21).
     let pending = ReplaceReason::Pending { at: at(1, 2).index, applied: at(1, 1).index };
     assert_eq!(replaced(outcome), pending);
     let ready = leader.take_ready();
@@ -123,7 +124,7 @@ fn a_second_change_waits_for_the_first_to_be_applied() {
 }
 
 #[test]
-fn of_several_changes_in_one_proposal_the_first_is_taken() {
+fn only_the_first_conf_change_in_a_proposal_is_accepted() {
     let mut leader = leader_of(&[1, 2, 3]);
     let all: raftcore::Entries =
         [one("v4"), one("v5")].iter().map(|change| conf_entry(0, 0, change)).collect();
@@ -135,10 +136,10 @@ fn of_several_changes_in_one_proposal_the_first_is_taken() {
 }
 
 #[test]
-fn a_new_leader_takes_no_change_before_it_has_applied_what_it_found() {
+fn new_leader_accepts_no_conf_change_until_its_inherited_log_is_applied() {
     let mut leader = Member::with_log(1, &[1, 2, 3], &[1, 1], 0);
     leader.become_leader();
-    // An uncommitted entry may be a change (mistake 23).
+    // An uncommitted entry may be a change (mutant 23).
     let pending = ReplaceReason::Pending { at: at(1, 2).index, applied: at(0, 0).index };
     assert_eq!(replaced(propose(&mut leader, &one("v4"))), pending);
     acknowledge_all(&mut leader);
@@ -158,7 +159,7 @@ fn a_change_of_an_earlier_leader_is_still_pending_for_the_next() {
 }
 
 #[test]
-fn a_newcomer_is_sent_what_there_is_without_waiting_for_a_heartbeat() {
+fn new_member_gets_an_append_without_waiting_for_a_heartbeat() {
     let mut leader = leader_of(&[1, 2, 3]);
     propose(&mut leader, &one("v4"));
     leader.drain();
@@ -172,7 +173,7 @@ fn a_newcomer_is_sent_what_there_is_without_waiting_for_a_heartbeat() {
 }
 
 #[test]
-fn a_newcomer_counts_as_alive_until_the_next_check() {
+fn new_member_counts_as_active_until_the_next_quorum_check() {
     let mut leader = Member::with(1, &[1], |c| c.check_quorum = true);
     leader.become_leader();
     leader.propose_conf_change(&one("v2")).unwrap();
@@ -185,21 +186,21 @@ fn a_newcomer_counts_as_alive_until_the_next_check() {
 }
 
 #[test]
-fn removing_a_member_may_commit_what_waited_for_it() {
+fn removing_a_member_can_commit_pending_entries() {
     let mut leader = leader_of(&[1, 2]);
     propose(&mut leader, &one("r2"));
     leader.drain();
     leader.propose("waits").unwrap();
     leader.drain();
     leader.step(accepted(2, 1, 1, 2)).unwrap();
-    // Index 2 is the change. When it is applied, index 3 needs no other member.
+    // The change is at index 2. Once it is applied, index 3 commits without another member.
     leader.drain();
     assert_eq!((leader.members().as_str(), leader.commit()), ("voters=(1)", 3));
     assert_eq!(leader.payloads(), ["waits"]);
 }
 
 #[test]
-fn a_removed_member_is_no_longer_heard() {
+fn responses_from_a_removed_member_are_refused() {
     let mut leader = leader_of(&[1, 2, 3]);
     change(&mut leader, &one("r3"));
     let before = fingerprint(&leader);
@@ -212,16 +213,17 @@ fn a_removed_member_is_no_longer_heard() {
 }
 
 #[test]
-fn a_member_that_is_removed_and_added_again_is_new() {
+fn removed_and_readded_member_gets_fresh_progress() {
     for readd in ["r3 v3", "r3 l3"] {
         let mut leader = leader_of(&[1, 2, 3]);
         change(&mut leader, &one("r3"));
         leader.apply_conf_change(&change_v2(Auto, &readd[3..])).unwrap();
-        // The leader's progress was that of the removed member (mistake 55).
+        // The leader must not keep the progress from before the removal (mutant 55).
         let progress = leader.progress_of(3);
         assert!(progress.starts_with("StateProbe match=0 next=2"), "{progress}");
     }
-    // The same in one change. An outgoing voter was never removed.
+    // Now remove and add the member in one change. It stays an outgoing voter, so it keeps its
+    // progress.
     let mut leader = leader_of(&[1, 2, 3]);
     change(&mut leader, &one("l4"));
     leader.acknowledge(4);
@@ -252,7 +254,7 @@ fn not_applying_a_change_is_a_veto() {
     leader.veto = true;
     change(&mut leader, &one("r3"));
     assert_eq!(leader.members(), "voters=(1 2 3)");
-    // It is finished: the next change is possible.
+    // The vetoed change is no longer pending, so the next change is accepted.
     leader.veto = false;
     change(&mut leader, &one("v4"));
     assert_eq!(leader.members(), "voters=(1 2 3 4)");
@@ -268,7 +270,7 @@ fn a_step_with_id_zero_is_vetoed() {
     assert!(leader.skipped.is_empty());
 }
 
-// The leader itself.
+// Tests of changes that affect the leader.
 
 #[test]
 fn a_leader_that_removes_or_demotes_itself_steps_down() {
@@ -286,7 +288,7 @@ fn a_leader_that_removes_or_demotes_itself_steps_down() {
 }
 
 #[test]
-fn a_removed_leader_may_lead_on_without_counting_itself() {
+fn removed_leader_that_stays_leader_does_not_count_itself() {
     let mut leader = Member::with(1, &[1, 2, 3], |c| c.step_down_on_removal = false);
     leader.lead_all();
     leader.propose_conf_change(&one("r1")).unwrap();
@@ -307,7 +309,7 @@ fn a_removed_leader_may_lead_on_without_counting_itself() {
 }
 
 #[test]
-fn the_group_goes_on_after_its_leader_was_removed() {
+fn group_continues_after_its_leader_is_removed() {
     let mut group = Group::with(3, |c| c.step_down_on_removal = true);
     group.elect(1);
     propose(&mut group[1], &one("r1"));
@@ -323,14 +325,14 @@ fn the_group_goes_on_after_its_leader_was_removed() {
 // Joint configurations.
 
 #[test]
-fn several_steps_go_through_a_joint_configuration_that_is_left_by_itself() {
+fn multi_step_change_uses_an_auto_leave_joint_configuration() {
     let mut leader = leader_of(&[1, 2, 3]);
     propose(&mut leader, &many(Auto, "v4 r3 l5"));
     leader.drain();
     leader.acknowledge(2);
     leader.drain();
     assert_eq!(leader.members(), "voters=(1 2 4)&&(1 2 3) learners=(5) autoleave");
-    // The entry that leaves the joint configuration has no data, and is proposed once (mistake 24).
+    // The entry that leaves the joint configuration has no data, and is proposed once (mutant 24).
     assert_eq!(leader.last_index(), 3);
     let order = conf_entry(1, 3, &AnyConfChange::Many(ConfChangeV2::leave_joint()));
     assert_eq!((order.kind, order.data.len()), (EntryKind::ConfChangeV2, 0));
@@ -343,7 +345,7 @@ fn several_steps_go_through_a_joint_configuration_that_is_left_by_itself() {
 }
 
 #[test]
-fn the_transition_says_whether_a_joint_configuration_is_entered_and_left() {
+fn transition_decides_whether_a_joint_configuration_is_entered_and_left() {
     let check = |transition, text: &str, expect: &str| {
         let mut leader = leader_of(&[1, 2, 3]);
         leader.apply_conf_change(&change_v2(transition, text)).unwrap();
@@ -357,7 +359,7 @@ fn the_transition_says_whether_a_joint_configuration_is_entered_and_left() {
 }
 
 #[test]
-fn an_explicit_joint_configuration_waits_for_the_order_to_leave() {
+fn explicit_joint_configuration_waits_for_a_leave_joint_change() {
     let mut leader = leader_of(&[1, 2, 3]);
     change(&mut leader, &many(JointExplicit, "v4 l3"));
     let members = "voters=(1 2 4)&&(1 2 3) learners_next=(3)";
@@ -373,7 +375,7 @@ fn an_explicit_joint_configuration_waits_for_the_order_to_leave() {
 }
 
 #[test]
-fn with_validation_off_the_log_takes_any_change() {
+fn any_conf_change_is_appended_with_validation_off() {
     let mut leader = Member::with(1, &[1, 2, 3], |c| c.validate_conf_changes = false);
     leader.lead_all();
     for change in [one("v4"), one("v5"), ConfChangeV2::leave_joint().into()] {
@@ -383,8 +385,8 @@ fn with_validation_off_the_log_takes_any_change() {
 }
 
 #[test]
-fn both_halves_have_to_elect() {
-    // The voters that grant besides node 1, and whether it wins.
+fn joint_election_needs_both_majorities() {
+    // Arguments: the voters that grant and reject node 1's request, and its expected role.
     let check = |granted: &[u64], refused: &[u64], expect: RoleKind| {
         let mut node = Member::of(1, joint(&[1, 2, 3], &[1, 4, 5]), |_| ());
         node.campaign().unwrap();
@@ -393,7 +395,7 @@ fn both_halves_have_to_elect() {
         refused.iter().for_each(|from| node.step(vote_response(*from, 1, 1, false)).unwrap());
         assert_eq!(node.role(), expect, "{granted:?} against {refused:?}");
     };
-    // Mistakes 18 and 19.
+    // These cases detect mutants 18 and 19.
     check(&[2, 3], &[], RoleKind::Candidate);
     check(&[4, 5], &[], RoleKind::Candidate);
     check(&[2, 4], &[], RoleKind::Leader);
@@ -402,7 +404,7 @@ fn both_halves_have_to_elect() {
 }
 
 #[test]
-fn both_halves_have_to_commit() {
+fn joint_commit_needs_both_majorities() {
     let check = |acknowledge: &[u64], committed: bool| {
         let mut leader = Member::of(1, joint(&[1, 2, 3], &[1, 4, 5]), |_| ());
         leader.become_leader();
@@ -415,7 +417,7 @@ fn both_halves_have_to_commit() {
 }
 
 #[test]
-fn a_change_in_flight_is_left_by_the_next_leader() {
+fn next_leader_leaves_an_unfinished_joint_configuration() {
     let mut group = Group::new(3);
     group.elect(1);
     propose(&mut group[1], &many(JointImplicit, "l4"));
@@ -431,7 +433,7 @@ fn a_change_in_flight_is_left_by_the_next_leader() {
 }
 
 #[test]
-fn leaving_is_tried_again_after_a_transfer_that_came_to_nothing() {
+fn auto_leave_is_retried_after_an_aborted_transfer() {
     let mut leader = leader_of(&[1, 2, 3]);
     propose(&mut leader, &many(JointImplicit, "l3"));
     leader.drain();
@@ -448,8 +450,8 @@ fn leaving_is_tried_again_after_a_transfer_that_came_to_nothing() {
 }
 
 #[test]
-fn leaving_is_proposed_once_however_much_is_applied_meanwhile() {
-    // One entry is applied at a time, and there are more behind the change.
+fn auto_leave_is_proposed_only_once() {
+    // Entries are applied one at a time, and more entries follow the change.
     let mut leader = Member::with(1, &[1, 2, 3], |c| c.max_committed_bytes_per_ready = 1);
     leader.lead_all();
     propose(&mut leader, &many(JointImplicit, "l3"));
@@ -459,14 +461,15 @@ fn leaving_is_proposed_once_however_much_is_applied_meanwhile() {
     leader.drain();
     leader.acknowledge(2);
     leader.drain();
-    // Mistake 24: the change at 2, four others, and one entry that leaves the joint configuration.
+    // The log has the change at index 2, four normal entries, and exactly one leave-joint entry
+    // (mutant 24).
     assert_eq!((leader.commit(), leader.last_index()), (6, 7));
     acknowledge_all(&mut leader);
     assert_eq!((leader.members().as_str(), leader.last_index()), ("voters=(1 2) learners=(3)", 7));
 }
 
 #[test]
-fn the_status_tells_the_truth_about_leaving() {
+fn status_reports_the_auto_leave_flag() {
     for (transition, expect) in [(JointImplicit, true), (JointExplicit, false)] {
         let mut node = leader_of(&[1, 2, 3]);
         let applied = node.apply_conf_change(&change_v2(transition, "v4")).unwrap();
@@ -478,14 +481,14 @@ fn the_status_tells_the_truth_about_leaving() {
 }
 
 #[test]
-fn a_learner_that_waits_to_be_one_still_votes() {
+fn member_in_learners_next_still_votes() {
     let members = ConfState { learners_next: vec![3], ..joint(&[1, 2], &[1, 2, 3]) };
     let mut node = Member::of(3, members, |_| ());
     node.campaign().unwrap();
     assert_eq!(node.role(), RoleKind::Candidate);
 }
 
-// Followers and new members.
+// Tests with followers and new members.
 
 #[test]
 fn a_change_proposed_by_a_follower_is_forwarded_and_checked_by_the_leader() {
@@ -548,7 +551,7 @@ fn a_group_replaces_all_its_members_one_by_one_and_at_once() {
 }
 
 #[test]
-fn a_change_overtaken_by_a_snapshot_does_not_touch_the_snapshots_membership() {
+fn conf_change_older_than_a_restored_snapshot_is_ignored() {
     // The entries that are being applied are older than the snapshot that was restored since.
     let mut node = Member::new(1, &[1, 2, 3]);
     node.step(append_one(2, 1, (0, 0), conf_entry(1, 1, &one("r3")), 1)).unwrap();
@@ -562,7 +565,7 @@ fn a_change_overtaken_by_a_snapshot_does_not_touch_the_snapshots_membership() {
 }
 
 #[test]
-fn a_conf_change_proposal_that_came_over_the_wire_is_the_same() {
+fn conf_change_received_from_a_peer_is_applied_like_a_local_one() {
     let mut leader = leader_of(&[1, 2, 3]);
     leader.step(conf_proposal(2, 1, &one("v4"))).unwrap();
     acknowledge_all(&mut leader);
@@ -576,7 +579,7 @@ fn a_conf_change_proposal_that_came_over_the_wire_is_the_same() {
 }
 
 #[test]
-fn configurations_are_equivalent_when_they_name_the_same_in_any_order() {
+fn conf_states_with_the_same_members_in_any_order_are_equivalent() {
     let one = ConfState { learners: vec![4, 5], ..joint(&[1, 2], &[2, 3]) };
     let other = ConfState { learners: vec![5, 4], ..joint(&[2, 1], &[3, 2]) };
     assert!(one.is_equivalent(&other));

@@ -1,4 +1,4 @@
-//! Mistakes of the application: each such call returns an error, and the node does not change.
+//! Misuse of the API: each wrong call returns an error and leaves the node unchanged.
 
 use raftcore::membership::ConfStateError;
 use raftcore::{
@@ -23,7 +23,7 @@ fn refused(config: &Config, storage: MemoryStorage) -> Error {
 // The configuration.
 
 #[test]
-fn each_impossible_setting_is_named() {
+fn each_invalid_setting_has_a_specific_error() {
     let check = |change: &dyn Fn(&mut Config), expected: ConfigError| {
         let mut config = plain_config(1);
         change(&mut config);
@@ -87,7 +87,7 @@ fn every_combination_of_settings_is_refused_or_works() {
     assert!(works > 100, "{works}");
 }
 
-/// Whether a node with this configuration can be made. If so, it must lead, replicate and apply.
+/// Whether a node can be created with this configuration. If so, it must lead, replicate and apply.
 fn refused_or_works(config: Config) -> bool {
     let storage = FaultyStorage::new(MemoryStorage::with_conf_state(voters(&[1, 2])));
     if let Err(error) = Node::new(&config, storage) {
@@ -113,10 +113,10 @@ fn refused_or_works(config: Config) -> bool {
     true
 }
 
-// The stored state.
+// Tests of invalid stored state.
 
 #[test]
-fn stored_state_that_contradicts_itself_is_named() {
+fn inconsistent_stored_state_has_a_specific_error() {
     let check = |change: &dyn Fn(&mut MemoryStorage, &mut Config), expected: ConfigError| {
         // Entries 4 to 6 of terms 1, 2, 2 after a compaction at 3.
         let mut storage = Member::storage_with(&ALL, &[1, 1, 1, 1, 2, 2], 5);
@@ -166,7 +166,7 @@ fn stored_state_that_contradicts_itself_is_named() {
 }
 
 #[test]
-fn a_stored_commit_index_behind_what_is_compacted_is_no_contradiction() {
+fn stored_commit_index_below_the_compacted_index_is_accepted() {
     // With storage threads, entries may be applied and compacted before the commit index is stored.
     // Compacted entries are committed.
     let mut storage = Member::storage_with(&ALL, &[1, 1, 1, 1], 2);
@@ -177,7 +177,7 @@ fn a_stored_commit_index_behind_what_is_compacted_is_no_contradiction() {
 }
 
 #[test]
-fn a_stored_log_beyond_the_limit_is_named() {
+fn stored_log_beyond_the_index_limit_is_refused() {
     for (index, is_taken) in
         [(u64::MAX - 1, false), ((u64::MAX >> 1) + 1, false), (u64::MAX >> 1, true)]
     {
@@ -186,7 +186,7 @@ fn a_stored_log_beyond_the_limit_is_named() {
         let conf_state = voters(&[1]);
         storage.apply_snapshot(Snapshot { position, conf_state, ..Snapshot::default() }).unwrap();
         if is_taken {
-            // The node continues from there.
+            // The node continues from the compacted index.
             let mut node = Member::on(1, storage, |_| ());
             node.campaign().unwrap();
             node.drain();
@@ -199,7 +199,7 @@ fn a_stored_log_beyond_the_limit_is_named() {
 }
 
 #[test]
-fn a_stored_log_whose_terms_fall_is_named() {
+fn stored_log_with_decreasing_terms_is_refused() {
     for terms in [&[1, 3, 2][..], &[2, 1], &[1, 5, 5, 4], &[3, 3, 1, 3]] {
         let mut storage = Member::storage_with(&ALL, terms, 0);
         storage.set_hard_state(HardState { term: Term(9), ..HardState::default() });
@@ -207,15 +207,15 @@ fn a_stored_log_whose_terms_fall_is_named() {
         config.applied = Index::ZERO;
         match Node::new(&config, FaultyStorage::new(storage)) {
             Err(Error::Misuse(Misuse::Config(ConfigError::StoredLog { .. }))) => {}
-            // The terms are read by binary search, which can miss a fall between two equal terms.
-            // Then the error comes when the entries are read.
+            // The terms are read by binary search, which can miss a lower term between two equal
+            // ones. The error then comes when the entries are read.
             Ok(_) => assert_eq!(terms, [3, 3, 1, 3]),
             Err(error) => panic!("{error}"),
         }
     }
 }
 
-// Ready and advance.
+// Tests of `ready` and `advance`.
 
 /// A follower with one Ready taken: two entries, one committed.
 fn with_ready() -> (Member, raftcore::Ready) {
@@ -226,7 +226,7 @@ fn with_ready() -> (Member, raftcore::Ready) {
 }
 
 #[test]
-fn a_second_ready_before_advance() {
+fn second_ready_before_advance_is_refused() {
     let (mut node, ready) = with_ready();
     let before = fingerprint(&node);
     for _ in 0..3 {
@@ -239,7 +239,7 @@ fn a_second_ready_before_advance() {
 }
 
 #[test]
-fn messages_are_taken_while_a_ready_is_outstanding() {
+fn step_works_while_a_ready_is_outstanding() {
     let (mut node, ready) = with_ready();
     node.step(append(2, 1, 1, (1, 2), &[(1, 3)], 2)).unwrap();
     assert_eq!(node.ready(), Err(Misuse::ReadyOutstanding.into()));
@@ -250,7 +250,7 @@ fn messages_are_taken_while_a_ready_is_outstanding() {
 }
 
 #[test]
-fn a_ready_that_is_not_the_outstanding_one() {
+fn advance_with_a_stale_ready_is_refused() {
     let (mut node, ready) = with_ready();
     let copy = ready.clone();
     node.handle(ready);
@@ -267,7 +267,7 @@ fn a_ready_that_is_not_the_outstanding_one() {
 }
 
 #[test]
-fn advance_without_a_ready() {
+fn advance_without_an_outstanding_ready_is_refused() {
     let mut node = Member::new(1, &ALL);
     let before = fingerprint(&node);
     assert_eq!(node.advance(raftcore::Ready::default()), Err(Misuse::StaleReady.into()));
@@ -275,7 +275,7 @@ fn advance_without_a_ready() {
 }
 
 #[test]
-fn entries_that_are_not_persisted_before_advance() {
+fn advance_before_entries_are_persisted_is_refused() {
     let half: Entries = entries(&[(1, 1)]);
     let other: Entries = vec![entry(1, 1), entry(2, 2)].into_iter().collect();
     for (stored, last) in [(Entries::new(), 0), (half, 1), (other, 2)] {
@@ -296,7 +296,7 @@ fn entries_that_are_not_persisted_before_advance() {
 }
 
 #[test]
-fn a_snapshot_that_is_not_persisted_before_advance() {
+fn advance_before_the_snapshot_is_persisted_is_refused() {
     let mut node = Member::with_log(1, &ALL, &[1, 1], 1);
     node.drain();
     node.step(install(2, 1, 1, snapshot((1, 9), voters(&ALL)))).unwrap();
@@ -311,7 +311,7 @@ fn a_snapshot_that_is_not_persisted_before_advance() {
 }
 
 #[test]
-fn entries_appended_before_their_snapshot() {
+fn appending_entries_before_their_snapshot_fails() {
     let mut node = Member::with_log(1, &ALL, &[1, 1], 1);
     node.drain();
     node.step(install(2, 1, 1, snapshot((1, 9), voters(&ALL)))).unwrap();
@@ -334,7 +334,7 @@ fn entries_appended_before_their_snapshot() {
 }
 
 #[test]
-fn an_application_that_compacts_before_it_advances_is_not_at_fault() {
+fn compacting_before_advance_is_allowed() {
     let mut node = Member::new(1, &ALL);
     node.step(append(2, 1, 1, (0, 0), &[(1, 1), (1, 2), (1, 3)], 3)).unwrap();
     let ready = node.take_ready();
@@ -345,10 +345,10 @@ fn an_application_that_compacts_before_it_advances_is_not_at_fault() {
     assert_eq!(node.status().applied, Index(3));
 }
 
-// The memory storage.
+// Tests of `MemoryStorage`.
 
 #[test]
-fn compaction_out_of_range() {
+fn compaction_out_of_range_fails() {
     let mut node = Member::with_log(1, &ALL, &[1, 1, 1, 1], 4);
     node.drain();
     let log = &mut node.storage_mut().inner;
@@ -364,7 +364,7 @@ fn compaction_out_of_range() {
 }
 
 #[test]
-fn entries_that_cannot_be_appended() {
+fn appending_entries_with_a_gap_fails() {
     let mut node = Member::with_log(1, &ALL, &[1, 1, 1], 3);
     let log = &mut node.storage_mut().inner;
     let gap = |expected, got| Err(StorageError::Gap { expected: Index(expected), got: Index(got) });
@@ -377,7 +377,7 @@ fn entries_that_cannot_be_appended() {
 }
 
 #[test]
-fn a_snapshot_out_of_range() {
+fn creating_a_snapshot_out_of_range_fails() {
     let mut node = Member::with_log(1, &ALL, &[1, 1, 1], 3);
     node.drain();
     let log = &mut node.storage_mut().inner;
@@ -392,7 +392,7 @@ fn a_snapshot_out_of_range() {
 #[test]
 fn compaction_beyond_the_applied_index_is_an_error_until_a_snapshot_comes() {
     let mut node = Member::with_log(1, &ALL, &[1, 1, 1], 3);
-    // Nothing of it was applied (mistake 40).
+    // The compacted entries were never applied (mutant 40).
     node.storage_mut().inner.compact(Index(2)).unwrap();
     let before = fingerprint(&node);
     assert_eq!(node.ready(), Err(Error::Storage(StorageError::Compacted)));
@@ -402,10 +402,10 @@ fn compaction_beyond_the_applied_index_is_an_error_until_a_snapshot_comes() {
     assert_eq!(node.status().applied, Index(9));
 }
 
-// A node that has stopped.
+// Tests of a faulted node.
 
 #[test]
-fn a_faulted_node_says_why_to_every_call() {
+fn faulted_node_returns_its_fault_from_every_call() {
     let mut node = Member::new(1, &ALL);
     let fault = raftcore::Fault::Panic("caught elsewhere".into());
     node.fault_with(fault.clone());
@@ -426,7 +426,7 @@ fn a_faulted_node_says_why_to_every_call() {
 }
 
 #[test]
-fn a_ready_that_was_written_into_is_made_again_from_nothing() {
+fn ready_modified_by_the_application_is_cleared_before_reuse() {
     let mut other = Member::with(2, &[2], |config| config.async_storage_writes = true);
     other.become_leader();
     other.manual = true;

@@ -42,7 +42,7 @@ fn one_of_each(term: u64) -> Vec<raftcore::Message> {
 // Section 5.1: terms.
 
 #[test]
-fn a_higher_term_in_any_message_ends_the_present_one() {
+fn any_message_with_a_higher_term_makes_the_node_a_follower() {
     for (at, message) in one_of_each(7).into_iter().enumerate() {
         for mut member in in_each_role() {
             let (role, kind) = (member.role(), message.body.kind());
@@ -89,7 +89,7 @@ fn a_leader_sends_heartbeats_at_its_interval() {
 }
 
 #[test]
-fn a_node_that_hears_from_nobody_campaigns_and_goes_on_campaigning() {
+fn node_without_a_leader_campaigns_after_every_timeout() {
     let mut node = Member::new(1, &[1, 2, 3]);
     for term in 1..=3 {
         let timeout = node.randomized_election_timeout();
@@ -124,7 +124,8 @@ fn a_message_of_the_leader_postpones_the_election() {
 
 #[test]
 fn an_election_is_decided_by_a_majority_of_the_voters() {
-    // The voters, those that grant and those that reject besides the candidate, the result.
+    // Arguments: the number of voters, the numbers of grants and rejections from peers, and the
+    // expected role.
     let check = |n: u64, granted: u64, refused: u64, expect: RoleKind| {
         let ids: Vec<u64> = (1..=n).collect();
         let mut node = Member::new(1, &ids);
@@ -147,7 +148,7 @@ fn an_election_is_decided_by_a_majority_of_the_voters() {
     check(3, 1, 0, Leader);
     check(3, 0, 1, Candidate);
     check(3, 0, 2, Follower);
-    // Half of an even number is no majority (mistake 49).
+    // Exactly half of the votes is not a majority (mutant 49).
     check(4, 1, 0, Candidate);
     check(4, 1, 1, Candidate);
     check(4, 1, 2, Follower);
@@ -162,8 +163,9 @@ fn an_election_is_decided_by_a_majority_of_the_voters() {
 }
 
 #[test]
-fn a_vote_goes_to_the_first_who_asks() {
-    // The candidate that has the vote, the one that requests it, whether it is granted.
+fn vote_is_granted_to_the_first_candidate() {
+    // Arguments: the candidate that already has the vote, the requesting candidate, and whether the
+    // vote is granted.
     let check = |voted: Option<u64>, asks: u64, granted: bool| {
         let mut node = Member::new(1, &[1, 2, 3]);
         if let Some(candidate) = voted {
@@ -185,7 +187,7 @@ fn a_vote_goes_to_the_first_who_asks() {
 }
 
 #[test]
-fn a_new_term_frees_the_vote() {
+fn new_term_clears_the_vote() {
     let mut node = Member::new(1, &[1, 2, 3]);
     node.step(vote(2, 1, 1, (0, 0))).unwrap();
     node.step(heartbeat(3, 1, 2, 0)).unwrap();
@@ -203,7 +205,7 @@ fn a_follower_of_a_leader_gives_no_vote_in_its_term() {
 }
 
 #[test]
-fn a_candidate_gives_way_to_a_leader_of_its_term() {
+fn candidate_steps_down_for_a_leader_of_its_term() {
     let words = [
         heartbeat(2, 1, 2, 0),
         append(2, 1, 2, (1, 1), &[], 0),
@@ -220,7 +222,7 @@ fn a_candidate_gives_way_to_a_leader_of_its_term() {
 }
 
 #[test]
-fn election_timeouts_are_drawn_anew_between_one_and_two_timeouts() {
+fn election_timeout_is_randomized_between_one_and_two_timeouts() {
     let mut node = Member::new(1, &[1, 2, 3]);
     let mut seen = std::collections::BTreeSet::new();
     for _ in 0..300 {
@@ -233,7 +235,7 @@ fn election_timeouts_are_drawn_anew_between_one_and_two_timeouts() {
 }
 
 #[test]
-fn members_with_other_seeds_draw_other_timeouts() {
+fn different_seeds_give_different_election_timeouts() {
     let draw = |seed: u64| {
         let mut node = Member::with(1, &[1, 2, 3], |c| {
             c.seed = seed;
@@ -263,7 +265,7 @@ fn only_one_of_two_candidates_wins_a_term() {
 // Section 5.3: log replication.
 
 #[test]
-fn a_proposal_is_appended_and_sent_to_everybody() {
+fn proposal_is_appended_and_sent_to_all_members() {
     let mut leader = Member::new(1, &[1, 2, 3]);
     leader.lead_all();
     leader.propose("some").unwrap();
@@ -301,7 +303,7 @@ fn an_entry_is_committed_by_a_majority() {
 }
 
 #[test]
-fn a_committed_entry_is_applied_and_its_commit_told_to_the_others() {
+fn committed_entry_is_applied_and_the_commit_index_broadcast() {
     let mut leader = Member::new(1, &[1, 2, 3]);
     leader.lead_all();
     leader.propose("some").unwrap();
@@ -313,7 +315,7 @@ fn a_committed_entry_is_applied_and_its_commit_told_to_the_others() {
 }
 
 #[test]
-fn what_precedes_a_committed_entry_is_committed_with_it() {
+fn committing_an_entry_commits_all_earlier_entries() {
     for earlier in [&[][..], &[2], &[1, 2], &[1]] {
         let mut leader = Member::with_log(1, &[1, 2, 3], earlier, 0);
         leader.become_leader();
@@ -328,8 +330,9 @@ fn what_precedes_a_committed_entry_is_committed_with_it() {
 }
 
 #[test]
-fn a_follower_commits_what_the_leader_says_as_far_as_it_has_it() {
-    // The entries in the append, the leader's commit index, the follower's commit index after it.
+fn follower_commits_up_to_the_leader_commit_or_its_last_new_entry() {
+    // Arguments: the append's entries, the leader's commit index, and the follower's expected
+    // commit index.
     let check = |new: &[(u64, u64)], commit: u64, expect: u64| {
         let mut follower = Member::with_log(1, &[1, 2, 3], &[1, 1, 1], 0);
         follower.step(append(2, 1, 1, (1, 1), new, commit)).unwrap();
@@ -337,7 +340,7 @@ fn a_follower_commits_what_the_leader_says_as_far_as_it_has_it() {
     };
     check(&[], 0, 0);
     check(&[], 1, 1);
-    // Entries 2 and 3 are in the log, but not known to be the leader's (mistake 14).
+    // Entries 2 and 3 are in the log, but not known to be the leader's (mutant 14).
     check(&[], 3, 1);
     check(&[(1, 2)], 3, 2);
     check(&[(1, 2), (1, 3)], 3, 3);
@@ -359,7 +362,7 @@ fn committed_entries_are_applied_in_order_and_once() {
 }
 
 #[test]
-fn a_follower_checks_the_position_before_the_entries() {
+fn follower_checks_the_previous_index_and_term_of_an_append() {
     // The follower has the terms 1, 2 at the indexes 1, 2. The first is committed.
     let check = |prev: (u64, u64), expect: &str| {
         let mut follower = Member::with_log(1, &[1, 2, 3], &[1, 2], 1);
@@ -376,7 +379,7 @@ fn a_follower_checks_the_position_before_the_entries() {
 }
 
 #[test]
-fn entries_replace_what_conflicts_and_nothing_else() {
+fn append_overwrites_only_conflicting_entries() {
     // The follower has terms 1, 2 at indexes 1, 2.
     let check = |prev: (u64, u64), new: &[(u64, u64)], log: &[u64], unstable: &[(u64, u64)]| {
         let mut follower = Member::with_log(1, &[1, 2, 3], &[1, 2], 0);
@@ -390,7 +393,7 @@ fn entries_replace_what_conflicts_and_nothing_else() {
     check((1, 1), &[(3, 2), (3, 3)], &[1, 3, 3], &[(3, 2), (3, 3)]);
     check((1, 1), &[(3, 2)], &[1, 3], &[(3, 2)]);
     check((0, 0), &[(3, 1)], &[3], &[(3, 1)]);
-    // Equal entries do not truncate the log (mistake 12).
+    // Equal entries do not truncate the log (mutant 12).
     check((0, 0), &[(1, 1)], &[1, 2], &[]);
     check((0, 0), &[], &[1, 2], &[]);
     check((0, 0), &[(1, 1), (2, 2), (3, 3)], &[1, 2, 3], &[(3, 3)]);
@@ -412,7 +415,8 @@ fn a_leader_brings_every_log_of_figure_7_into_agreement() {
         let lead = Member::with_log(1, &all, &leader, 0);
         let follower = Member::with_log(2, &all, log, 0);
         let mut group = Group::of([lead, follower, Member::new(3, &all)]);
-        // Enough terms to make the leader's the highest, and a vote from the empty node.
+        // Campaign until the leader's term is the highest. The node with the empty log grants its
+        // vote.
         for _ in 0..3 {
             group[1].campaign().unwrap();
             group.settle();
@@ -436,7 +440,8 @@ fn a_vote_request_names_the_last_entry() {
 
 #[test]
 fn a_vote_is_given_only_to_a_log_at_least_as_up_to_date() {
-    // The voter's terms, the candidate's last entry, whether the vote is granted.
+    // Arguments: the terms in the voter's log, the candidate's last entry, and whether the vote is
+    // granted.
     let check = |log: &[u64], last: (u64, u64), granted: bool| {
         let mut node = Member::with_log(1, &[1, 2, 3], log, 0);
         node.step(vote(2, 1, 9, last)).unwrap();
@@ -446,7 +451,7 @@ fn a_vote_is_given_only_to_a_log_at_least_as_up_to_date() {
     check(&[1], (1, 1), true);
     check(&[1], (1, 2), true);
     check(&[1, 1], (1, 1), false);
-    // The term is compared before the length (mistake 5).
+    // The term is compared before the length (mutant 5).
     check(&[1, 1, 1], (2, 1), true);
     check(&[1, 2], (1, 9), false);
     check(&[2], (1, 1), false);
@@ -457,7 +462,7 @@ fn a_vote_is_given_only_to_a_log_at_least_as_up_to_date() {
 fn an_entry_of_an_earlier_term_is_never_committed_by_counting() {
     let mut leader = Member::with_log(1, &[1, 2, 3], &[1, 2], 0);
     leader.become_leader();
-    // Both others have index 2, but that is of term 2, and this is term 3.
+    // Both followers have index 2, but that entry is from term 2, and the current term is 3.
     leader.step(accepted(2, 1, 3, 2)).unwrap();
     leader.step(accepted(3, 1, 3, 2)).unwrap();
     assert_eq!(leader.commit(), 0);

@@ -59,7 +59,7 @@ fn raw(kind: EntryKind, data: &'static [u8]) -> Entry {
 }
 
 #[test]
-fn a_change_that_cannot_be_applied_is_the_callers_mistake_when_it_is_proposed() {
+fn proposing_an_invalid_conf_change_is_a_misuse_error() {
     for (members, enter, change, error) in inapplicable() {
         let mut leader = leader_of(members, enter);
         let before = fingerprint(&leader);
@@ -83,7 +83,7 @@ fn a_change_that_cannot_be_applied_is_refused_from_a_peer() {
 }
 
 #[test]
-fn bytes_that_are_no_change_are_refused_by_every_role() {
+fn undecodable_conf_change_is_refused_in_every_role() {
     let mut follower = Member::new(1, &[1, 2, 3]);
     follower.step(crate::support::heartbeat(2, 1, 1, 0)).unwrap();
     follower.drain();
@@ -122,7 +122,7 @@ fn one_bad_change_refuses_the_whole_proposal() {
 }
 
 #[test]
-fn a_poison_that_is_committed_anyway_is_skipped_and_reported() {
+fn committed_invalid_conf_change_is_skipped_and_reported() {
     let with_position = |entry: Entry, index: u64| Entry {
         term: raftcore::Term(1),
         index: raftcore::Index(index),
@@ -154,7 +154,7 @@ fn a_poison_that_is_committed_anyway_is_skipped_and_reported() {
 }
 
 #[test]
-fn every_node_skips_a_poison_alike() {
+fn every_node_skips_an_invalid_conf_change() {
     // Without validation, a leader accepts a change that cannot be applied.
     let mut group = Group::with(3, |c| c.validate_conf_changes = false);
     group.elect(1);
@@ -176,8 +176,8 @@ fn every_node_skips_a_poison_alike() {
 #[test]
 fn a_joint_change_without_changes_is_harmless_where_the_group_is_not_joint() {
     let mut leader = leader_of(&[1, 2, 3], "");
-    // As upstream does, it is read as the change that leaves a joint configuration, and is
-    // replaced.
+    // As in etcd's raft, the empty change is read as leave-joint, and so is replaced with an empty
+    // entry.
     let outcome = leader.propose_conf_change(&many(JointExplicit, "")).unwrap();
     let reason = raftcore::ReplaceReason::NotJoint;
     let position = crate::support::at(1, 2);

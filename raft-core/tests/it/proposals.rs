@@ -19,7 +19,7 @@ fn follower_of_2() -> Member {
 }
 
 #[test]
-fn a_leader_tells_where_a_proposal_stands() {
+fn propose_on_a_leader_returns_the_term_and_index() {
     let mut leader = leader();
     let (term, first) = (raftcore::Term(1), raftcore::Index(2));
     let appended = |first, last| Ok(Proposed::Appended { term, first, last });
@@ -34,7 +34,7 @@ fn a_leader_tells_where_a_proposal_stands() {
 }
 
 #[test]
-fn a_follower_passes_a_proposal_on_without_a_term() {
+fn follower_forwards_a_proposal_without_a_term() {
     let mut follower = follower_of_2();
     assert_eq!(follower.propose("a"), Ok(Proposed::Forwarded { leader: id(2) }));
     let expected = r#"1->2 MsgProp Term:0 Log:0/0 Entries:[0/0 EntryNormal "a"]"#;
@@ -47,7 +47,7 @@ fn a_follower_passes_a_proposal_on_without_a_term() {
 }
 
 #[test]
-fn a_proposal_finds_the_leader_from_anywhere() {
+fn proposal_on_any_member_reaches_the_leader() {
     let mut group = Group::new(3);
     group.elect(1);
     group.propose(2, "two");
@@ -58,14 +58,14 @@ fn a_proposal_finds_the_leader_from_anywhere() {
 }
 
 #[test]
-fn a_proposal_that_bounced_back_is_taken() {
+fn proposal_forwarded_back_to_its_sender_is_accepted() {
     let mut leader = leader();
     leader.step(proposal(1, 1, &["mine"])).unwrap();
     assert_eq!(leader.last_index(), 2);
 }
 
 #[test]
-fn each_reason_to_drop_a_proposal_is_told_and_counted() {
+fn each_drop_reason_is_returned_and_counted() {
     let check = |mut node: Member, reason: DropReason| {
         let before = fingerprint(&node);
         let dropped = Error::Dropped(reason);
@@ -129,7 +129,7 @@ fn a_dropped_proposal_is_reported() {
 }
 
 #[test]
-fn several_payloads_are_taken_together_or_not_at_all() {
+fn propose_many_accepts_all_payloads_or_none() {
     let mut leader = Member::with(1, &[1, 2, 3], |c| c.max_uncommitted_bytes = 10);
     leader.lead_all();
     leader.propose("01234").unwrap();
@@ -142,7 +142,7 @@ fn several_payloads_are_taken_together_or_not_at_all() {
 }
 
 #[test]
-fn a_proposal_of_nothing_is_refused() {
+fn propose_many_without_payloads_is_refused() {
     for mut node in [leader(), follower_of_2()] {
         let before = fingerprint(&node);
         assert_eq!(node.propose_many(Vec::new()), Err(Refusal::NoEntries.into()));
@@ -151,8 +151,8 @@ fn a_proposal_of_nothing_is_refused() {
 }
 
 #[test]
-fn a_payload_that_no_message_could_carry_is_the_callers_mistake() {
-    // Zeros that are never accessed need no memory.
+fn payload_too_large_for_a_message_is_a_misuse_error() {
+    // Zeroed pages that are never accessed use no memory.
     let bytes = i32::MAX as usize;
     let huge = Bytes::from(vec![0u8; bytes]);
     let mut leader = leader();
@@ -172,7 +172,7 @@ fn a_payload_that_no_message_could_carry_is_the_callers_mistake() {
 }
 
 #[test]
-fn a_leader_that_was_deposed_passes_on_to_its_successor() {
+fn deposed_leader_forwards_proposals_to_the_new_leader() {
     let mut leader = leader();
     leader.step(heartbeat(3, 1, 2, 0)).unwrap();
     leader.drain();
@@ -180,7 +180,7 @@ fn a_leader_that_was_deposed_passes_on_to_its_successor() {
 }
 
 #[test]
-fn what_an_old_leader_had_not_committed_may_be_gone() {
+fn uncommitted_proposal_of_a_deposed_leader_can_be_lost() {
     // The result contains the term and the index: another term at this index means that the
     // proposal was lost.
     let mut group = Group::new(3);
@@ -198,7 +198,7 @@ fn what_an_old_leader_had_not_committed_may_be_gone() {
 }
 
 #[test]
-fn proposals_that_come_one_by_one_travel_together() {
+fn separate_proposals_are_sent_in_one_batch() {
     let mut leader = leader();
     for data in ["a", "b"] {
         leader.propose(data).unwrap();

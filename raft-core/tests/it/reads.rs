@@ -33,7 +33,7 @@ fn positions(sent: &[Message], to: u64) -> Vec<Option<u64>> {
     .collect()
 }
 
-// A round of heartbeats.
+// Tests of reads confirmed by heartbeats.
 
 #[test]
 fn a_read_is_confirmed_when_a_quorum_echoes_its_position() {
@@ -52,7 +52,7 @@ fn a_read_is_confirmed_when_a_quorum_echoes_its_position() {
 }
 
 #[test]
-fn a_read_gets_the_commit_index_of_the_moment_it_was_asked() {
+fn read_index_is_the_commit_index_at_request_time() {
     let mut leader = leader_of(&[1, 2, 3]);
     leader.read_index("a").unwrap();
     leader.propose("x").unwrap();
@@ -85,13 +85,13 @@ fn one_echo_confirms_all_reads_up_to_its_position_and_none_after() {
 }
 
 #[test]
-fn reads_between_two_readies_share_a_round() {
+fn reads_between_two_readies_share_one_heartbeat_round() {
     let mut leader = leader_of(&[1, 2, 3]);
     for context in ["a", "b", "c"] {
         leader.read_index(context).unwrap();
     }
     assert_eq!(positions(&leader.drain(), 2), [Some(3)]);
-    // The next regular heartbeat also requests the confirmation: no other one is necessary.
+    // The next regular heartbeat also confirms the read, so no extra heartbeat is needed.
     leader.read_index("d").unwrap();
     leader.tick_times(1);
     assert_eq!(positions(&leader.drain(), 2), [Some(4)]);
@@ -101,7 +101,7 @@ fn reads_between_two_readies_share_a_round() {
 }
 
 #[test]
-fn without_coalescing_each_read_has_its_round() {
+fn without_coalescing_each_read_sends_its_own_heartbeats() {
     let mut leader = Member::with(1, &[1, 2, 3], |config| config.coalesce_appends = false);
     leader.lead_all();
     leader.read_index("a").unwrap();
@@ -110,7 +110,7 @@ fn without_coalescing_each_read_has_its_round() {
 }
 
 #[test]
-fn a_heartbeat_carries_the_position_while_somebody_waits() {
+fn heartbeat_carries_the_read_position_while_a_read_is_pending() {
     let mut leader = leader_of(&[1, 2, 3]);
     leader.tick_times(1);
     assert_eq!(positions(&leader.drain(), 2), [None]);
@@ -134,7 +134,7 @@ fn reads_with_the_same_context_are_different_reads() {
     leader.drain();
     leader.read_index("same").unwrap();
     leader.drain();
-    // The echo of the first read's heartbeat does not confirm the second read (mistake 33).
+    // The echo of the first read's heartbeat does not confirm the second read (mutant 33).
     leader.step(echo(2, 1, 1, 1)).unwrap();
     leader.drain();
     assert_eq!(leader.reads, [read_state(1, "same")]);
@@ -144,7 +144,7 @@ fn reads_with_the_same_context_are_different_reads() {
 }
 
 #[test]
-fn a_majority_of_five_is_two_echoes() {
+fn read_in_a_group_of_five_needs_two_heartbeat_responses() {
     let mut leader = leader_of(&[1, 2, 3, 4, 5]);
     leader.read_index("a").unwrap();
     leader.step(echo(2, 1, 1, 1)).unwrap();
@@ -158,7 +158,7 @@ fn a_majority_of_five_is_two_echoes() {
 }
 
 #[test]
-fn a_learners_echo_confirms_nothing() {
+fn learners_heartbeat_response_confirms_no_read() {
     let mut leader = Member::of(1, with_learners(&[1, 2], &[3, 4]), |_| ());
     leader.lead_all();
     leader.read_index("a").unwrap();
@@ -173,7 +173,7 @@ fn a_learners_echo_confirms_nothing() {
 }
 
 #[test]
-fn both_halves_of_a_joint_configuration_have_to_echo() {
+fn read_in_a_joint_configuration_needs_both_majorities() {
     let check = |echoes: &[u64], confirmed: usize| {
         let mut leader = Member::of(1, joint(&[1, 2, 3], &[1, 4, 5]), |_| ());
         leader.lead_all();
@@ -193,7 +193,7 @@ fn a_read_waits_for_the_leaders_first_commit() {
     leader.become_leader();
     leader.read_index("a").unwrap();
     leader.step(read_request(3, 1, "b")).unwrap();
-    // An earlier leader may have answered reads beyond this commit index (mistake 32).
+    // An earlier leader may have answered reads beyond this commit index (mutant 32).
     assert!(positions(&leader.drain(), 2).is_empty());
     assert_eq!(leader.status().pending_reads, 2);
     leader.step(heartbeat_response(2, 1, 2, b"")).unwrap();
@@ -209,7 +209,7 @@ fn a_read_waits_for_the_leaders_first_commit() {
 }
 
 #[test]
-fn echoes_of_an_earlier_leadership_confirm_nothing() {
+fn heartbeat_responses_from_an_earlier_term_confirm_no_read() {
     let mut leader = leader_of(&[1, 2, 3]);
     leader.read_index("a").unwrap();
     leader.step(heartbeat(2, 1, 2, 0)).unwrap();
@@ -219,7 +219,7 @@ fn echoes_of_an_earlier_leadership_confirm_nothing() {
     leader.drain();
     assert_eq!((leader.term(), leader.status().pending_reads), (3, 0), "its asker asks again");
     leader.read_index("b").unwrap();
-    // Sent in term 1, for another read with the same position (mistake 34).
+    // This response is from term 1, for a different read with the same position (mutant 34).
     leader.step(echo(2, 1, 1, 1)).unwrap();
     leader.step(echo(3, 1, 1, 1)).unwrap();
     leader.drain();
@@ -230,7 +230,7 @@ fn echoes_of_an_earlier_leadership_confirm_nothing() {
 }
 
 #[test]
-fn a_group_of_one_needs_nobody() {
+fn single_voter_serves_reads_without_heartbeats() {
     let mut node = Member::new(1, &[1]);
     node.become_leader();
     node.read_index("a").unwrap();
@@ -239,7 +239,7 @@ fn a_group_of_one_needs_nobody() {
 }
 
 #[test]
-fn a_group_that_becomes_one_answers_what_waits() {
+fn shrinking_to_one_voter_serves_pending_reads() {
     let mut leader = leader_of(&[1, 2]);
     leader.read_index("a").unwrap();
     leader.step(read_request(2, 1, "b")).unwrap();
@@ -251,7 +251,7 @@ fn a_group_that_becomes_one_answers_what_waits() {
 }
 
 #[test]
-fn a_membership_change_decides_who_confirms() {
+fn reads_are_confirmed_by_the_quorum_of_the_new_membership() {
     let mut leader = leader_of(&[1, 2, 3]);
     leader.read_index("a").unwrap();
     leader.apply_conf_change(&change_v2(Transition::JointExplicit, "v4 v5 r2 r3")).unwrap();
@@ -264,10 +264,10 @@ fn a_membership_change_decides_who_confirms() {
     assert_eq!(leader.reads.len(), 1);
 }
 
-// Through a follower.
+// Tests of reads on a follower.
 
 #[test]
-fn a_follower_passes_a_read_on_and_gets_the_answer() {
+fn follower_forwards_a_read_and_gets_the_read_index() {
     let mut group = Group::new(3);
     group.elect(1);
     group[3].read_index("a").unwrap();
@@ -285,7 +285,7 @@ fn a_follower_passes_a_read_on_and_gets_the_answer() {
 }
 
 #[test]
-fn a_read_that_comes_to_the_wrong_member_is_passed_on_in_the_askers_name() {
+fn read_sent_to_a_follower_is_forwarded_with_its_original_sender() {
     let mut follower = Member::new(1, &[1, 2, 3]);
     follower.step(heartbeat(2, 1, 1, 0)).unwrap();
     follower.drain();
@@ -295,7 +295,7 @@ fn a_read_that_comes_to_the_wrong_member_is_passed_on_in_the_askers_name() {
 }
 
 #[test]
-fn a_read_that_bounced_back_is_answered_at_home() {
+fn read_forwarded_back_to_its_sender_is_served_locally() {
     let mut leader = leader_of(&[1, 2, 3]);
     leader.step(read_request(1, 1, "a")).unwrap();
     leader.step(echo(2, 1, 1, 1)).unwrap();
@@ -330,7 +330,7 @@ fn a_read_of_a_cut_off_leader_is_never_confirmed() {
     assert!(group[1].reads.is_empty());
 }
 
-// Without a round, as upstream does it. `lease` tests the counted lease.
+// Tests of `LeaseUnverified`, the lease reads of etcd's raft. `lease.rs` tests `LeaseBased`.
 
 #[test]
 fn an_unverified_lease_answers_at_once_but_not_before_the_first_commit() {
@@ -369,7 +369,7 @@ fn a_leader_that_stepped_down_answers_no_read() {
 // Limits.
 
 #[test]
-fn reads_that_wait_are_bounded() {
+fn pending_reads_are_bounded() {
     let mut leader = Member::with(1, &[1, 2, 3], |c| c.max_pending_reads = 2);
     leader.lead_all();
     leader.read_index("a").unwrap();
@@ -400,11 +400,11 @@ fn postponed_reads_are_bounded_too() {
     assert_eq!(leader.step(read_request(2, 1, "b")), Err(refused.into()));
 }
 
-// The follower's part.
+// Tests of the follower's side of a read.
 
 #[test]
 fn any_context_of_a_heartbeat_is_echoed_as_it_is() {
-    // Leaders of older versions use the application's context there.
+    // Leaders on older versions of etcd's raft put the application's context into heartbeats.
     for context in [&b""[..], b"x", b"12345678", &[0; 100]] {
         let mut follower = Member::new(1, &[1, 2, 3]);
         let context = Context::from(context);
@@ -416,7 +416,7 @@ fn any_context_of_a_heartbeat_is_echoed_as_it_is() {
 }
 
 #[test]
-fn an_answer_is_handed_to_the_application_as_it_is() {
+fn read_index_response_reaches_the_application_unchanged() {
     let mut follower = Member::new(1, &[1, 2, 3]);
     follower.step(append(2, 1, 1, (0, 0), &[(1, 1)], 1)).unwrap();
     let body = Body::ReadIndexResponse { index: Index(7), context: b"a".into() };

@@ -9,7 +9,7 @@ use crate::support::{
 };
 
 #[test]
-fn a_large_group_agrees_like_a_small_one() {
+fn large_group_agrees_on_the_log() {
     let mut group = Group::new(21);
     group.elect(7);
     group.propose(7, "a");
@@ -20,7 +20,7 @@ fn a_large_group_agrees_like_a_small_one() {
 }
 
 #[test]
-fn what_is_sent_and_received_is_counted_by_kind() {
+fn sent_and_received_messages_are_counted_by_kind() {
     let mut leader = Member::new(1, &[1, 2, 3]);
     leader.become_leader();
     let count =
@@ -33,7 +33,8 @@ fn what_is_sent_and_received_is_counted_by_kind() {
 
 // Finding where the logs agree (paper, end of section 5.3).
 
-/// The next append of a leader with this log, after a rejection at its end with this hint.
+/// The index at which a leader with this log probes next, after its last index is rejected with
+/// this hint.
 fn next_probe(leader: &[u64], hint: (u64, u64)) -> u64 {
     let mut node = Member::with_log(1, &[1, 2, 3], leader, 0);
     node.become_leader();
@@ -49,7 +50,7 @@ fn the_leader_skips_whole_terms_that_cannot_match() {
     assert_eq!(next_probe(&[1, 1, 1, 1, 1, 1, 1], (4, 1)), 4);
     assert_eq!(next_probe(&[2, 2, 2, 5], (2, 1)), 0);
     assert_eq!(next_probe(&[1, 1, 1, 4, 4], (3, 7)), 3);
-    // Without a term, the hint is used as it is: members before 3.5 sent it so.
+    // A hint without a term, as etcd's raft sent it before 3.5, is used unchanged.
     assert_eq!(next_probe(&[1, 3, 3, 3, 5, 5, 5, 5, 5], (6, 0)), 6);
     assert_eq!(next_probe(&[1, 1, 1, 1], (0, 0)), 0);
 }
@@ -66,7 +67,7 @@ fn the_follower_hints_at_the_last_entry_that_could_match() {
         );
         assert_eq!(texts(&node.drain()), [expected], "{follower:?} asked for {prev:?}");
     };
-    // Beyond the end of the log: its end.
+    // For an append beyond the end of the log, the hint is the last entry.
     check(&[1, 1, 2], (6, 9), "2/3");
     // Entries with a higher term than the append's cannot be the leader's.
     check(&[1, 3, 3, 4, 4, 5, 5, 5, 6], (3, 8), "3/3");
@@ -76,7 +77,7 @@ fn the_follower_hints_at_the_last_entry_that_could_match() {
 }
 
 #[test]
-fn long_diverging_tails_meet_in_a_few_probes() {
+fn long_divergent_logs_are_matched_in_a_few_probes() {
     let check = |leader: &[u64], follower: &[u64], most: usize| {
         let all = [1, 2, 3];
         let mut group = Group::of([
@@ -108,29 +109,29 @@ fn long_diverging_tails_meet_in_a_few_probes() {
     check(&long, &other, 2);
 }
 
-// The meaning of a response.
+// Tests of append responses.
 
 #[test]
-fn a_rejection_says_nothing_about_what_matches() {
+fn rejection_does_not_change_the_match_index() {
     let mut leader = Member::with_log(1, &[1, 2, 3], &[1, 1, 1], 0);
     leader.become_leader();
     leader.step(rejected(2, 1, 2, 3, (2, 1))).unwrap();
     leader.drain();
     assert_eq!((leader.match_of(2), leader.next_of(2)), (0, 3));
-    // The sender is alive, and nothing else is known (mistake 16).
+    // The rejection shows only that the sender is alive (mutant 16).
     assert_eq!(leader.progress_of(2), "StateProbe match=0 next=3 paused");
     assert_eq!(leader.commit(), 0);
 }
 
 #[test]
-fn a_late_rejection_does_not_move_next_below_what_matches() {
+fn late_rejection_does_not_move_next_below_the_match_index() {
     let mut leader = Member::with_log(1, &[1, 2, 3], &[1, 1, 1], 0);
     leader.lead_all();
     leader.propose("x").unwrap();
     leader.drain();
     let before = leader.progress_of(2);
     for index in 0..=4 {
-        // The rejected entries were acknowledged since (mistake 10).
+        // The rejected entries were acknowledged since (mutant 10).
         leader.step(rejected(2, 1, 2, index, (0, 0))).unwrap();
         assert_eq!(leader.progress_of(2), before, "rejected {index}");
     }
@@ -138,7 +139,7 @@ fn a_late_rejection_does_not_move_next_below_what_matches() {
 }
 
 #[test]
-fn a_rejection_of_what_is_in_flight_starts_a_probe_after_what_matches() {
+fn rejected_inflight_append_starts_a_probe_after_the_match_index() {
     let mut leader = Member::new(1, &[1, 2, 3]);
     leader.lead_all();
     for _ in 0..3 {
@@ -153,7 +154,7 @@ fn a_rejection_of_what_is_in_flight_starts_a_probe_after_what_matches() {
 }
 
 #[test]
-fn a_rejection_that_answers_no_probe_is_stale() {
+fn rejection_that_does_not_match_the_probe_is_ignored() {
     let mut leader = Member::with_log(1, &[1, 2, 3], &[1, 1, 1], 0);
     leader.become_leader();
     let before = leader.progress_of(2);
@@ -164,7 +165,7 @@ fn a_rejection_that_answers_no_probe_is_stale() {
 }
 
 #[test]
-fn an_answer_to_an_earlier_leadership_is_ignored() {
+fn append_response_from_an_earlier_term_is_ignored() {
     let mut leader = Member::with_log(1, &[1, 2, 3], &[1, 2], 0);
     leader.become_leader();
     let before = fingerprint(&leader);
@@ -175,7 +176,7 @@ fn an_answer_to_an_earlier_leadership_is_ignored() {
 }
 
 #[test]
-fn an_answer_at_the_match_index_ends_a_probe() {
+fn acknowledgement_at_the_match_index_ends_a_probe() {
     let mut leader = Member::new(1, &[1, 2, 3]);
     leader.lead_all();
     leader.report_unreachable(id(2)).unwrap();
@@ -190,7 +191,7 @@ fn a_leader_counts_its_own_entries_when_they_are_stored() {
     leader.lead_all();
     leader.propose("x").unwrap();
     let ready = leader.take_ready();
-    // One other member has it, and the own disk does not (mistake 7).
+    // One follower has the entry, but the leader's own write is not durable yet (mutant 7).
     leader.step(accepted(2, 1, 1, 2)).unwrap();
     assert_eq!(leader.commit(), 1);
     leader.handle(ready);
@@ -198,7 +199,7 @@ fn a_leader_counts_its_own_entries_when_they_are_stored() {
 }
 
 #[test]
-fn the_others_may_commit_what_the_leader_has_not_stored() {
+fn follower_majority_commits_an_entry_that_the_leader_has_not_stored() {
     let mut leader = Member::new(1, &[1, 2, 3]);
     leader.lead_all();
     leader.propose("x").unwrap();
@@ -210,7 +211,7 @@ fn the_others_may_commit_what_the_leader_has_not_stored() {
 }
 
 #[test]
-fn the_own_acknowledgement_is_void_in_the_next_term() {
+fn self_acknowledgement_is_ignored_in_the_next_term() {
     let mut leader = Member::new(1, &[1, 2, 3]);
     leader.lead_all();
     leader.propose("x").unwrap();
@@ -224,7 +225,7 @@ fn the_own_acknowledgement_is_void_in_the_next_term() {
 }
 
 #[test]
-fn a_learner_receives_everything_and_counts_for_nothing() {
+fn learner_receives_entries_but_does_not_count_for_commit() {
     let mut leader = Member::of(1, with_learners(&[1, 2], &[3, 4]), |_| ());
     leader.become_leader();
     leader.acknowledge(3);
@@ -236,7 +237,7 @@ fn a_learner_receives_everything_and_counts_for_nothing() {
 }
 
 #[test]
-fn a_heartbeat_commits_no_further_than_what_matches() {
+fn heartbeat_commit_index_is_capped_at_the_match_index() {
     let mut leader = Member::new(1, &[1, 2, 3]);
     leader.lead_all();
     leader.propose("a").unwrap();
@@ -245,7 +246,7 @@ fn a_heartbeat_commits_no_further_than_what_matches() {
     leader.step(accepted(2, 1, 1, 3)).unwrap();
     leader.drain();
     leader.tick_times(1);
-    // Node 3 may have other entries at 2 and 3 (mistake 15).
+    // Node 3 may have other entries at 2 and 3 (mutant 15).
     let expected =
         ["1->2 MsgHeartbeat Term:1 Log:0/0 Commit:3", "1->3 MsgHeartbeat Term:1 Log:0/0 Commit:1"];
     assert_eq!(texts(&leader.drain()), expected);
@@ -254,7 +255,7 @@ fn a_heartbeat_commits_no_further_than_what_matches() {
 // Late and repeated messages.
 
 #[test]
-fn a_stale_append_is_answered_with_the_commit_index_and_cuts_nothing() {
+fn stale_append_acknowledges_the_commit_index_and_truncates_nothing() {
     let mut follower = Member::with_log(1, &[1, 2, 3], &[1, 1, 1, 1], 3);
     for new in [&[][..], &[(1, 2)], &[(1, 2), (1, 3), (1, 4), (1, 5)]] {
         follower.step(append(2, 1, 1, (1, 1), new, 1)).unwrap();
@@ -272,7 +273,7 @@ fn appends_in_any_order_and_repeated_make_the_same_log() {
     ];
     for order in [[0, 1, 2], [2, 1, 0], [1, 0, 2], [0, 2, 1], [2, 0, 1], [1, 2, 0]] {
         let mut follower = Member::new(1, &[1, 2, 3]);
-        // Twice: messages that were refused the first time are repeated.
+        // Deliver the messages repeatedly, so that those rejected at first are retried.
         for at in order.into_iter().chain(order).chain(order) {
             follower.step(all[at].clone()).unwrap();
             follower.drain();
@@ -283,7 +284,7 @@ fn appends_in_any_order_and_repeated_make_the_same_log() {
 }
 
 #[test]
-fn an_append_that_was_overtaken_cuts_nothing_off() {
+fn reordered_append_does_not_truncate_the_log() {
     let mut follower = Member::new(1, &[1, 2, 3]);
     follower.step(append(2, 1, 1, (0, 0), &[(1, 1), (1, 2), (1, 3)], 0)).unwrap();
     follower.drain();
@@ -293,11 +294,11 @@ fn an_append_that_was_overtaken_cuts_nothing_off() {
 }
 
 #[test]
-fn a_log_that_was_cut_grows_again() {
+fn truncated_log_accepts_new_entries() {
     let mut follower = Member::with_log(1, &[1, 2, 3], &[1, 1, 1, 1], 1);
     follower.step(append(2, 1, 2, (1, 1), &[(2, 2)], 1)).unwrap();
     follower.drain();
-    // At the place of the truncation, and after it (mistake 51).
+    // Append at the truncated index, and then after it (mutant 51).
     follower.step(append(2, 1, 2, (2, 2), &[(2, 3)], 2)).unwrap();
     follower.step(append(3, 1, 3, (2, 2), &[(3, 3), (3, 4)], 3)).unwrap();
     follower.drain();
@@ -306,7 +307,7 @@ fn a_log_that_was_cut_grows_again() {
 }
 
 #[test]
-fn a_tail_that_is_cut_while_it_is_written_is_written_anew() {
+fn entries_replaced_during_a_write_are_written_again() {
     let mut follower = Member::new(1, &[1, 2, 3]);
     follower.step(append(2, 1, 1, (0, 0), &[(1, 1), (1, 2)], 0)).unwrap();
     let ready = follower.take_ready();
@@ -319,7 +320,7 @@ fn a_tail_that_is_cut_while_it_is_written_is_written_anew() {
 }
 
 #[test]
-fn a_heartbeat_is_answered_and_its_commit_index_taken() {
+fn follower_responds_to_a_heartbeat_and_adopts_its_commit_index() {
     let mut follower = Member::with_log(1, &[1, 2, 3], &[1, 1, 1], 2);
     follower.step(heartbeat(2, 1, 1, 3)).unwrap();
     assert_eq!(texts(&follower.drain()), ["1->2 MsgHeartbeatResp Term:1 Log:0/0"]);
@@ -331,7 +332,7 @@ fn a_heartbeat_is_answered_and_its_commit_index_taken() {
 // Whole groups.
 
 #[test]
-fn a_group_agrees_on_what_was_proposed_through_leaders_that_come_and_go() {
+fn group_agrees_on_the_log_across_leader_changes() {
     let mut group = Group::new(5);
     for leader in [1, 3, 5, 2, 4, 1] {
         group.elect(leader);
@@ -373,7 +374,7 @@ fn entries_of_an_old_term_are_committed_together_with_the_new_leaders() {
 }
 
 #[test]
-fn a_member_that_slept_through_everything_catches_up() {
+fn long_partitioned_member_catches_up() {
     let mut group = Group::new(3);
     group.elect(1);
     group.isolate(3);
@@ -388,7 +389,7 @@ fn a_member_that_slept_through_everything_catches_up() {
 }
 
 #[test]
-fn what_follows_right_on_the_commit_index_can_be_replaced() {
+fn entry_right_after_the_commit_index_can_be_overwritten() {
     let mut follower = Member::with_log(2, &[1, 2, 3], &[1, 1, 1], 1);
     follower.step(append(1, 2, 2, (1, 1), &[(2, 2)], 1)).unwrap();
     assert_eq!(texts(&follower.drain()), ["2->1 MsgAppResp Term:2 Log:0/2"]);
@@ -396,7 +397,7 @@ fn what_follows_right_on_the_commit_index_can_be_replaced() {
 }
 
 #[test]
-fn an_answer_that_is_too_late_ends_no_probe() {
+fn stale_acknowledgement_does_not_end_a_probe() {
     let mut leader = Member::new(1, &[1, 2, 3]);
     leader.lead_all();
     leader.propose("a").unwrap();

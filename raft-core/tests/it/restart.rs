@@ -35,7 +35,7 @@ fn a_restarted_node_has_nothing_to_persist_and_only_applies() {
 }
 
 #[test]
-fn what_the_application_has_applied_is_not_handed_out_again() {
+fn applied_entries_are_not_returned_again_after_a_restart() {
     let mut node = Member::with_log_and(1, &ALL, &[1, 1, 1, 1], 3, |c| c.applied = Index(2));
     node.drain();
     assert_eq!(node.payloads(), ["1/3"]);
@@ -45,7 +45,7 @@ fn what_the_application_has_applied_is_not_handed_out_again() {
 }
 
 #[test]
-fn what_is_applied_is_committed_whatever_the_hard_state_says() {
+fn applied_index_raises_a_stale_stored_commit_index() {
     // A write of the commit index alone needs no sync.
     let mut node = Member::with_log_and(1, &ALL, &[1, 1, 1, 1], 1, |c| c.applied = Index(3));
     assert_eq!((node.commit(), node.has_ready()), (3, false));
@@ -55,7 +55,7 @@ fn what_is_applied_is_committed_whatever_the_hard_state_says() {
 }
 
 #[test]
-fn a_founder_that_was_alone_does_not_forget_who_joined() {
+fn sole_founder_remembers_added_members_after_a_restart() {
     let mut storage = MemoryStorage::with_conf_state(voters(&[1]));
     let log = [conf_entry(1, 1, &one("v2")), conf_entry(1, 2, &one("v3"))];
     storage.append(&log.into_iter().collect()).unwrap();
@@ -103,8 +103,8 @@ fn a_snapshot_may_be_of_a_newer_term_than_the_hard_state() {
 }
 
 #[test]
-fn every_part_of_a_joint_configuration_survives() {
-    // Mistake 26: only the incoming half is restored.
+fn joint_configuration_survives_a_restart() {
+    // Both halves must be restored, not only the incoming voters (mutant 26).
     let members = ConfState {
         learners: vec![5],
         learners_next: vec![3],
@@ -207,7 +207,7 @@ fn dies_after(steps: usize) -> (Member, Vec<String>) {
 }
 
 #[test]
-fn what_was_said_before_a_crash_is_still_true_after_it() {
+fn acknowledged_entries_survive_a_crash_at_any_ready_step() {
     for steps in 0..=4 {
         let (mut node, said) = dies_after(steps);
         if !said.is_empty() {
@@ -232,7 +232,7 @@ fn a_crash_between_entries_and_hard_state_leaves_a_state_to_start_from() {
     let ready = node.take_ready();
     node.storage_mut().inner.append(&ready.entries).unwrap();
     node.restart();
-    // It has sent nothing in term 4 yet, so it may vote for any candidate.
+    // The node has sent nothing in term 4 yet, so it may vote for any candidate.
     assert_eq!((node.term(), node.vote(), node.last_index()), (4, None, 2));
     node.step(vote(3, 1, 4, (4, 2))).unwrap();
     node.drain();
@@ -270,7 +270,7 @@ fn a_commit_index_that_was_not_stored_is_learned_again() {
 }
 
 #[test]
-fn every_member_may_die_and_come_back_in_turn() {
+fn group_survives_a_rolling_restart() {
     for asynchronous in [false, true] {
         let mut group = Group::with(3, |c| c.async_storage_writes = asynchronous);
         group.elect(1);

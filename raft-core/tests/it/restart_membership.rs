@@ -101,8 +101,8 @@ impl History {
         self.rejected[after + 1..=last].contains(&true)
     }
 
-    /// Whether the membership after `stored` may also be an earlier one, in a history with the same
-    /// log in which the last voter was to be removed, and which has other members in the end.
+    /// Whether the membership at `stored` is ambiguous: it could also be an earlier membership in a
+    /// history with the same log, a skipped removal of the last voter, and different final members.
     fn has_other_reading(&self, stored: usize) -> bool {
         let start = Membership::from_conf_state(&self.members[stored]).unwrap();
         (0..self.log.len()).any(|from| {
@@ -159,7 +159,8 @@ fn a_restarted_node_has_the_members_of_one_that_never_stopped() {
         config.applied = Index(applied as u64);
         let what = |style| format!("seed {seed}, {style}");
 
-        // The membership as of `applied`: beside the log, in a snapshot, with its index.
+        // Store the membership as of `applied` in three ways: beside the log, in a snapshot, and
+        // with its index.
         let mut beside = history.storage(base, base);
         beside.set_conf_state(history.members[applied].clone());
         let is_known = history.check(&what("as of applied"), &config, beside.clone(), applied);
@@ -173,13 +174,13 @@ fn a_restarted_node_has_the_members_of_one_that_never_stopped() {
         config.membership_index = Some(config.applied);
         assert!(history.check(&what("as of applied, with index"), &config, beside, applied));
 
-        // A newer one, because the entries that were applied since may not be durable.
+        // Store a membership newer than `applied`, as happens if applied entries were not durable.
         let mut ahead = history.storage(base, base);
         ahead.set_conf_state(history.members[newer].clone());
         config.membership_index = Some(Index(newer as u64));
         assert!(history.check(&what("newer than applied"), &config, ahead, newer));
 
-        // An older one. A program that rejects changes must not store it.
+        // Store a membership older than `applied`. A program that rejects changes must not do that.
         if history.has_rejected(older, applied) {
             continue;
         }
@@ -222,7 +223,7 @@ fn apply_committed(node: &mut Node<MemoryStorage>) {
     }
 }
 
-/// What a node tells a new observer at once.
+/// The warnings that a node delivers to a new observer immediately.
 fn warnings(node: &mut Node<MemoryStorage>) -> Vec<String> {
     let (send, events) = std::sync::mpsc::channel();
     node.set_observer(Some(Box::new(move |event| drop(send.send(event.clone())))));
@@ -252,13 +253,13 @@ fn a_membership_that_is_newer_than_applied_is_accepted() {
         }
     }
     assert_eq!(wrong, [538], "only the known fault of the next test gives other members");
-    // About 13 of 1000 histories have another reading.
+    // About 13 of 1000 histories are ambiguous.
     assert!(refused < 25, "{refused} were refused");
 }
 
-/// The founders were 1, 2 and 3. The stored membership, 1 alone, is that after the last entry, but
-/// the node takes it for the first. Then the removal of 4 and 2 would leave no voter, and is
-/// skipped.
+/// The founders were 1, 2 and 3. The stored membership (only node 1) is the one after the last
+/// entry, but the node assumes that it is the initial one. The removal of 4 and 2 would then leave
+/// no voter, and is skipped.
 #[test]
 #[ignore = "a known fault: 4 stays a voter and 2 a learner, and the node does not warn"]
 fn a_newer_membership_in_which_a_change_is_skipped_is_right_or_causes_a_warning() {
@@ -336,13 +337,13 @@ fn a_repeated_addition_does_not_make_an_outdated_membership_look_right() {
 
 #[test]
 fn a_skipped_removal_of_the_last_voter_does_not_let_a_founder_start_alone_silently() {
-    // The members are 1 and 2 in the end, although the last steps say that 1 is alone.
+    // The final members are 1 and 2, although the last steps alone would leave only node 1.
     let storage = stored(&[1], &["v2", "r1", "r2", "v1"], 4);
     for applied in 1..=3 {
         let refused = start(storage.clone(), applied).unwrap_err();
         assert_eq!(refused, ConfigError::MembershipOutdated { applied: Index(applied) }.into());
     }
-    // The releases start from this one.
+    // Earlier releases accept this stored state, so the node starts and warns.
     assert_eq!(warnings(&mut start(storage, 4).unwrap()).len(), 1);
 }
 
@@ -376,8 +377,8 @@ fn snapshot_members(storage: &mut MemoryStorage, index: u64) -> ConfState {
     storage.create_snapshot(Index(index), None, "").unwrap().conf_state
 }
 
-/// A node that has handed out these committed changes in one Ready. For each word of `steps` the
-/// program applies the change at that index, or with "set" stores the node's membership.
+/// A node that has returned these committed changes in one Ready. For each word of `steps` the
+/// program applies the change at that index, or, for "set", stores the node's membership.
 fn handed_out(changes: &[&str], steps: &str, names_index: bool) -> Node<MemoryStorage> {
     let mut node = start(stored(&[1], changes, changes.len() as u64), 0).unwrap();
     let committed = node.ready().unwrap().unwrap().committed.clone();
@@ -429,7 +430,7 @@ fn a_snapshot_has_each_applied_change_and_a_vetoed_one_only_with_a_warning() {
 }
 
 #[test]
-fn a_membership_that_no_node_confirms_hides_no_change_from_a_snapshot() {
+fn unconfirmed_stored_membership_hides_no_change_from_a_snapshot() {
     let mut loaded = stored(&[], &["v2"], 1);
     loaded.set_conf_state(voters(&[1]));
     assert_eq!(snapshot_members(&mut loaded, 1), voters(&[1, 2]));
@@ -440,7 +441,7 @@ fn a_membership_that_no_node_confirms_hides_no_change_from_a_snapshot() {
 }
 
 #[test]
-fn a_membership_covers_the_vetoes_between_two_applied_changes() {
+fn stored_membership_keeps_vetoed_changes_out_of_a_snapshot() {
     for snapshots in [&[3][..], &[1, 2, 3]] {
         let mut node = handed_out(&["u1", "v2", "u1", "v3"], "set 4", true);
         for index in snapshots {
@@ -451,7 +452,7 @@ fn a_membership_covers_the_vetoes_between_two_applied_changes() {
 }
 
 #[test]
-fn a_membership_of_a_later_change_covers_no_earlier_snapshot() {
+fn membership_stored_after_a_later_change_is_not_valid_for_an_earlier_snapshot() {
     for names_index in [false, true] {
         let mut node = handed_out(&["v2", "r2"], "1 set 2 set", names_index);
         assert_eq!(snapshot_members(node.storage_mut(), 1), voters(&[1, 2]));
@@ -460,7 +461,7 @@ fn a_membership_of_a_later_change_covers_no_earlier_snapshot() {
 }
 
 #[test]
-fn without_a_hard_state_a_membership_covers_the_entries_that_are_not_replaced() {
+fn without_a_hard_state_the_stored_membership_is_valid_until_entries_are_overwritten() {
     let mut node = start(stored(&[1], &["v2", "u1"], 0), 0).unwrap();
     let storage = node.storage_mut();
     storage.set_hard_state(HardState::default());
@@ -493,7 +494,7 @@ fn start_with_index(storage: MemoryStorage, applied: u64, index: u64) -> ConfSta
 }
 
 #[test]
-fn a_snapshot_with_the_stored_membership_stands_in_for_a_compacted_membership_index() {
+fn compacted_membership_index_is_accepted_if_the_snapshot_has_that_membership() {
     for is_set_again in [false, true] {
         let mut storage = stored(&[1], &["v2", "u1", "v3"], 3);
         storage.create_snapshot(Index(2), Some(voters(&[1])), "").unwrap();
@@ -526,7 +527,7 @@ fn an_older_snapshot_does_not_roll_back_the_membership_of_a_restart() {
         storage.create_snapshot(Index(index), Some(voters(&[1])), "").unwrap();
         assert_eq!(start_with_index(storage.clone(), 4, 4), voters(&[1, 2]));
         assert_eq!(start_with_index(storage.clone(), index, index), voters(&[1]));
-        // As in etcd's raft.
+        // The snapshot's membership replaces the stored one, as in etcd's raft.
         assert_eq!(storage.initial_state().unwrap().1, voters(&[1]));
     }
     storage.create_snapshot(Index(3), Some(voters(&[1, 4])), "").unwrap();

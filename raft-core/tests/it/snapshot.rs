@@ -29,7 +29,7 @@ fn leader_ahead_of_3() -> Member {
     leader
 }
 
-/// The same, with a log that begins after a snapshot at index 5.
+/// Like `leader_ahead_of_3`, with the log compacted to a snapshot at index 5.
 fn leader_with_lagging_3() -> Member {
     let mut leader = leader_ahead_of_3();
     leader.compact();
@@ -50,7 +50,7 @@ fn leader_with_snapshot_sent() -> Member {
 // The leader.
 
 #[test]
-fn a_member_that_lacks_what_was_compacted_gets_the_snapshot() {
+fn member_that_needs_compacted_entries_gets_the_snapshot() {
     let mut leader = leader_with_lagging_3();
     leader.step(heartbeat_response(3, 1, 1, b"")).unwrap();
     let expected = "1->3 MsgSnap Term:1 Log:0/0\n  Snapshot: Index:5 Term:1 ConfState:Voters:\
@@ -61,7 +61,7 @@ fn a_member_that_lacks_what_was_compacted_gets_the_snapshot() {
 }
 
 #[test]
-fn who_does_not_answer_gets_no_snapshot() {
+fn inactive_member_gets_no_snapshot() {
     let mut leader = leader_with_lagging_3();
     let before = leader.progress_of(3);
     leader.propose("x").unwrap();
@@ -71,7 +71,7 @@ fn who_does_not_answer_gets_no_snapshot() {
 }
 
 #[test]
-fn while_a_snapshot_is_on_its_way_nothing_else_is_sent() {
+fn no_appends_are_sent_while_a_snapshot_is_pending() {
     let mut leader = leader_with_snapshot_sent();
     let before = leader.progress_of(3);
     leader.propose("x").unwrap();
@@ -103,7 +103,7 @@ fn a_snapshot_that_was_lost_is_sent_again_after_a_heartbeat() {
 }
 
 #[test]
-fn a_report_about_no_snapshot_changes_nothing() {
+fn snapshot_report_without_a_pending_snapshot_is_ignored() {
     let mut leader = leader_with_lagging_3();
     let before = fingerprint(&leader);
     for status in [SnapshotStatus::Finished, SnapshotStatus::Failed] {
@@ -114,7 +114,7 @@ fn a_report_about_no_snapshot_changes_nothing() {
 }
 
 #[test]
-fn any_answer_that_reconnects_the_log_ends_the_wait() {
+fn acknowledgement_within_the_leaders_log_ends_the_snapshot_state() {
     // The application decides which snapshot it sends: index 5 is enough, because the log begins at
     // 6.
     let mut leader = leader_with_snapshot_sent();
@@ -131,20 +131,20 @@ fn any_answer_that_reconnects_the_log_ends_the_wait() {
 }
 
 #[test]
-fn a_snapshot_below_the_first_index_does_not_reconnect() {
+fn acknowledgement_below_the_first_index_does_not_resume_replication() {
     let mut leader = leader_with_snapshot_sent();
     leader.propose("x").unwrap();
     leader.drain();
     leader.acknowledge(2);
     leader.drain();
     leader.storage_mut().inner.compact(Index(6)).unwrap();
-    // The member restored the snapshot at 5, but the log begins at 7 since.
+    // The member restored the snapshot at index 5, but the leader's log now begins at 7.
     leader.step(accepted(3, 1, 1, 5)).unwrap();
     assert_eq!(leader.progress_of(3), "StateSnapshot match=5 next=6 paused pendingSnap=5");
 }
 
 #[test]
-fn a_full_window_into_what_was_compacted_meanwhile_ends_in_a_snapshot() {
+fn compaction_during_a_full_window_leads_to_a_snapshot() {
     let mut leader = Member::with(1, &ALL, |c| c.max_inflight_messages = 1);
     leader.lead_all();
     for _ in 0..3 {
@@ -164,7 +164,7 @@ fn a_full_window_into_what_was_compacted_meanwhile_ends_in_a_snapshot() {
 }
 
 #[test]
-fn a_snapshot_in_the_making_is_asked_for_again() {
+fn temporarily_unavailable_snapshot_is_retried() {
     let mut leader = leader_with_lagging_3();
     let later = Lie::Fail(StorageError::SnapshotTemporarilyUnavailable);
     leader.storage().lie(Call::Snapshot, 0, 1, later);
@@ -176,7 +176,7 @@ fn a_snapshot_in_the_making_is_asked_for_again() {
 }
 
 #[test]
-fn what_a_storage_had_to_read_first_is_sent_without_waiting_for_a_heartbeat() {
+fn retry_appends_sends_loaded_entries_without_waiting_for_a_heartbeat() {
     for (mut leader, call, later) in [
         (leader_ahead_of_3(), Call::Entries, StorageError::TemporarilyUnavailable),
         (leader_with_lagging_3(), Call::Snapshot, StorageError::SnapshotTemporarilyUnavailable),
@@ -190,7 +190,8 @@ fn what_a_storage_had_to_read_first_is_sent_without_waiting_for_a_heartbeat() {
     }
 }
 
-/// A leader that has sent member 3 a snapshot that does not name it, and the leader's events.
+/// A leader that has sent member 3 a snapshot whose membership lacks member 3, and the leader's
+/// events.
 fn leader_with_snapshot_without_3() -> (Member, mpsc::Receiver<Event>) {
     let mut leader = leader_ahead_of_3();
     let storage = &mut leader.storage_mut().inner;
@@ -217,7 +218,7 @@ fn probe_empty_3(leader: &mut Member) {
 
 #[test]
 fn a_snapshot_from_before_a_member_was_added_is_sent_once_and_a_newer_one_is_asked_for() {
-    // The application may replace its contents on the way.
+    // The snapshot is sent once, because the application may replace its contents before sending.
     let (leader, events) = leader_with_snapshot_without_3();
     assert_eq!(leader.metrics().snapshots_sent, 1);
     assert!(events.try_iter().any(|event| event == Event::SnapshotMissing { to: id(3) }));
@@ -267,7 +268,7 @@ fn an_ignored_snapshot_is_not_read_again_before_a_heartbeat() {
 }
 
 #[test]
-fn an_answer_to_a_snapshot_that_did_not_arrive_does_not_hold_the_next_one_back() {
+fn failed_snapshot_is_resent_even_if_the_member_responded_meanwhile() {
     let (mut leader, _events) = leader_with_snapshot_without_3();
     leader.step(accepted(3, 1, 1, 0)).unwrap();
     leader.report_snapshot(id(3), SnapshotStatus::Failed).unwrap();
@@ -276,7 +277,7 @@ fn an_answer_to_a_snapshot_that_did_not_arrive_does_not_hold_the_next_one_back()
 }
 
 #[test]
-fn a_snapshot_that_names_nobody_is_sent_without_asking_for_another() {
+fn snapshot_with_an_empty_membership_is_sent_without_a_warning() {
     let mut leader = leader_with_lagging_3();
     let (send, events) = mpsc::channel();
     leader.set_observer(Some(Box::new(move |event| drop(send.send(event.clone())))));
@@ -288,7 +289,7 @@ fn a_snapshot_that_names_nobody_is_sent_without_asking_for_another() {
 }
 
 #[test]
-fn a_snapshot_that_ends_before_the_log_begins_is_not_sent_without_end() {
+fn snapshot_older_than_the_first_index_is_not_resent_forever() {
     let mut leader = leader_ahead_of_3();
     let storage = &mut leader.storage_mut().inner;
     storage.create_snapshot(Index(2), None, "").unwrap();
@@ -303,7 +304,7 @@ fn a_snapshot_that_ends_before_the_log_begins_is_not_sent_without_end() {
 }
 
 #[test]
-fn a_snapshot_that_is_not_there_is_reported_and_the_member_waits() {
+fn missing_snapshot_is_reported_and_the_member_waits() {
     let mut leader = leader_with_lagging_3();
     let (send, receive) = mpsc::channel();
     leader.set_observer(Some(Box::new(move |event| send.send(event.clone()).unwrap())));
@@ -320,7 +321,7 @@ fn a_snapshot_that_is_not_there_is_reported_and_the_member_waits() {
 }
 
 #[test]
-fn a_log_has_a_missing_snapshot_once_until_something_else_happens() {
+fn repeat_filter_drops_repeated_snapshot_missing_events() {
     let missing = |to| Event::SnapshotMissing { to: id(to) };
     let other = Event::TransferAborted { to: id(2) };
     let mut filter = raftcore::RepeatFilter::default();
@@ -332,7 +333,7 @@ fn a_log_has_a_missing_snapshot_once_until_something_else_happens() {
 // The member.
 
 #[test]
-fn a_newer_snapshot_takes_the_place_of_the_log() {
+fn newer_snapshot_replaces_the_log() {
     let mut node = Member::with_log(1, &ALL, &[1, 1, 1], 2);
     let members = ConfState { learners: vec![4], ..voters(&[1, 2]) };
     node.step(install(2, 1, 2, snapshot((2, 11), members.clone()))).unwrap();
@@ -350,7 +351,7 @@ fn a_newer_snapshot_takes_the_place_of_the_log() {
 
 #[test]
 fn a_snapshot_that_is_not_newer_is_ignored() {
-    // Nor one that contradicts committed entries (mistake 37).
+    // A snapshot that conflicts with committed entries is ignored too (mutant 37).
     for position in [(1, 1), (1, 2), (2, 1), (2, 2)] {
         let mut node = Member::with_log(1, &ALL, &[1, 1, 1], 2);
         node.step(install(2, 1, 2, snapshot(position, voters(&[1, 2])))).unwrap();
@@ -375,9 +376,9 @@ fn a_snapshot_that_matches_the_log_only_moves_the_commit_index() {
 }
 
 #[test]
-fn a_tail_that_conflicts_with_the_snapshot_is_gone() {
+fn entries_that_conflict_with_a_snapshot_are_dropped() {
     let mut node = Member::with_log(1, &ALL, &[1, 1, 1, 1, 1], 1);
-    // The entry at index 3 is not of term 2, so the entries after it must go (mistake 38).
+    // The entry at index 3 is not of term 2, so the entries after it must go (mutant 38).
     node.step(install(2, 1, 2, snapshot((2, 3), voters(&ALL)))).unwrap();
     node.drain();
     assert_eq!((node.last_index(), stored_terms(&node)), (3, vec![]));
@@ -416,7 +417,7 @@ fn a_snapshot_restores_every_part_of_a_membership() {
 }
 
 #[test]
-fn a_voter_may_find_itself_a_learner_and_a_learner_a_voter() {
+fn snapshot_can_demote_or_promote_the_receiver() {
     let mut node = Member::new(1, &ALL);
     node.step(install(2, 1, 1, snapshot((1, 5), with_learners(&[2, 3], &[1])))).unwrap();
     node.drain();
@@ -442,7 +443,7 @@ fn entries_after_a_snapshot_come_in_the_same_ready() {
 }
 
 #[test]
-fn an_append_to_before_a_pending_snapshot_is_answered_with_its_index() {
+fn append_below_a_pending_snapshot_acknowledges_the_snapshot_index() {
     let mut node = Member::with_log(1, &ALL, &[1, 1], 1);
     node.step(install(2, 1, 2, snapshot((2, 9), voters(&ALL)))).unwrap();
     node.step(append(2, 1, 2, (1, 2), &[(2, 3)], 3)).unwrap();
@@ -502,7 +503,7 @@ fn lag(group: &mut Group, entries: u32) {
 }
 
 #[test]
-fn a_member_that_slept_too_long_is_brought_up_by_a_snapshot() {
+fn member_behind_the_compacted_log_catches_up_from_a_snapshot() {
     let mut group = group_with_lagging_3(20);
     group.run(3);
     group.assert_agreement();
@@ -526,7 +527,7 @@ fn a_lost_snapshot_that_is_reported_is_sent_again() {
 }
 
 #[test]
-fn a_lost_snapshot_that_nobody_reports_is_sent_again_after_a_while() {
+fn unreported_lost_snapshot_is_resent_after_the_timeout() {
     let mut group = group_with_lagging_3(20);
     group.mute(MessageKind::Snapshot);
     group.run(5);
@@ -538,7 +539,7 @@ fn a_lost_snapshot_that_nobody_reports_is_sent_again_after_a_while() {
 }
 
 #[test]
-fn a_transfer_that_is_under_way_is_not_repeated() {
+fn snapshot_reported_as_still_sending_is_not_resent() {
     let mut group = group_with_lagging_3(20);
     group.mute(MessageKind::Snapshot);
     for _ in 0..30 {
@@ -549,7 +550,7 @@ fn a_transfer_that_is_under_way_is_not_repeated() {
 }
 
 #[test]
-fn each_repetition_of_a_snapshot_waits_twice_as_long() {
+fn snapshot_timeout_doubles_with_each_attempt() {
     let mut group = group_with_lagging_3(20);
     group.mute(MessageKind::Snapshot);
     let sent = [400, 200, 800, 200, 1800].map(|ticks| {
@@ -567,7 +568,7 @@ fn a_member_that_ignores_a_snapshot_soon_gets_a_newer_one() {
     group[1].compact();
     group[1].propose_conf_change(&many(Transition::Auto, "v4")).unwrap();
     group.settle();
-    // The stored snapshot does not name it.
+    // The stored snapshot does not include the new member.
     group.join(Member::on(4, MemoryStorage::new(), |_| ()));
     group.run(3000);
     assert_eq!((group[4].last_index(), group[1].metrics().snapshots_sent), (0, 7));
@@ -577,7 +578,7 @@ fn a_member_that_ignores_a_snapshot_soon_gets_a_newer_one() {
 }
 
 #[test]
-fn the_leader_waits_for_a_report_forever_if_it_is_told_to() {
+fn zero_snapshot_timeout_waits_forever_for_the_report() {
     let mut group = Group::with(3, |config| config.snapshot_timeout_ticks = 0);
     lag(&mut group, 20);
     group.mute(MessageKind::Snapshot);
@@ -586,7 +587,7 @@ fn the_leader_waits_for_a_report_forever_if_it_is_told_to() {
 }
 
 #[test]
-fn an_answer_that_was_lost_is_made_good_by_the_report() {
+fn snapshot_report_resumes_replication_after_a_lost_acknowledgement() {
     let mut group = group_with_lagging_3(20);
     group[1].tick_times(1);
     group.settle_until(|group| group[3].restored.len() == 1);
@@ -618,7 +619,7 @@ fn a_snapshot_carries_the_membership_at_its_index() {
     group[1].propose_conf_change(&many(Transition::Auto, "l4")).unwrap();
     group.settle();
     group[1].compact();
-    // The new member has an empty disk (mistake 39).
+    // The new member has an empty disk (mutant 39).
     group.join(Member::on(4, MemoryStorage::new(), |_| ()));
     group.run(3);
     assert_eq!(group[4].members(), "voters=(1 2 3) learners=(4)");
@@ -637,7 +638,7 @@ fn a_candidate_is_turned_into_a_follower_by_a_snapshot_of_its_term() {
 }
 
 #[test]
-fn a_leader_takes_no_snapshot_and_no_append_of_its_own_term() {
+fn leader_ignores_snapshots_and_appends_of_its_own_term() {
     let mut leader = leader_with_lagging_3();
     let before = fingerprint(&leader);
     leader.step(install(2, 1, 1, snapshot((1, 50), voters(&ALL)))).unwrap();

@@ -22,7 +22,7 @@ fn asked() -> (Group, Vec<Message>) {
     (group, answers)
 }
 
-/// 2 and 3 elect another leader, which 1 does not know.
+/// Nodes 2 and 3 elect a new leader without node 1 noticing.
 fn depose(group: &mut Group) {
     group.isolate(1);
     group.elect(2);
@@ -41,7 +41,7 @@ fn indexes(reads: &[ReadState]) -> Vec<u64> {
 }
 
 #[test]
-fn stale_read_schedule() {
+fn late_heartbeat_response_does_not_confirm_a_retried_read() {
     let (mut group, mut answers) = asked();
     let late = answers.pop().unwrap();
     // One response and the leader itself are a majority: the read is confirmed.
@@ -49,8 +49,8 @@ fn stale_read_schedule() {
     let old = group[1].commit();
     assert_eq!(indexes(&group[1].reads), [old]);
     depose(&mut group);
-    // The same read again. The other response to its first round arrives now, and must not confirm
-    // it.
+    // Retry the same read. The second response to the first heartbeat round arrives now, and must
+    // not confirm the retry.
     group[1].node.read_index("x").unwrap();
     group.settle();
     deliver_late(&mut group, late);
@@ -65,7 +65,7 @@ fn stale_read_schedule() {
 }
 
 #[test]
-fn a_retry_is_another_read_even_while_the_first_one_waits() {
+fn retry_of_a_pending_read_is_a_separate_read() {
     let (mut group, answers) = asked();
     let old = group[1].commit();
     depose(&mut group);
@@ -81,7 +81,7 @@ fn a_retry_is_another_read_even_while_the_first_one_waits() {
 }
 
 #[test]
-fn an_answer_to_the_retrys_own_round_counts() {
+fn retried_read_is_confirmed_by_its_own_heartbeat_round() {
     let (mut group, answers) = asked();
     let old = group[1].commit();
     group[1].node.read_index("x").unwrap();

@@ -1,6 +1,6 @@
-//! A storage that fails or returns wrong data, at every call of a node. What a decision needs is
-//! read before anything changes. A message whose entries cannot be read is skipped and counted.
-//! When the storage works again, the node continues.
+//! Injects storage failures and wrong data into every call of a node. A failed call must change
+//! nothing, a message whose entries cannot be read is skipped and counted, and the node continues
+//! once the storage recovers.
 
 use raftcore::{
     ConfigError, Error, Event, Index, MemoryStorage, Misuse, Node, RoleKind, StorageError,
@@ -27,10 +27,10 @@ fn leader() -> Member {
     leader
 }
 
-// Making a node.
+// Tests of creating a node.
 
 #[test]
-fn a_node_is_not_made_on_a_storage_that_cannot_be_read() {
+fn new_node_fails_on_an_unreadable_storage() {
     for call in [Call::InitialState, Call::FirstIndex, Call::LastIndex, Call::Term] {
         for after in 0..20 {
             let inner = Member::storage_with(&ALL, &[1, 2, 2, 3, 5, 8], 4);
@@ -45,7 +45,7 @@ fn a_node_is_not_made_on_a_storage_that_cannot_be_read() {
 }
 
 #[test]
-fn a_node_is_not_made_on_a_storage_that_contradicts_itself() {
+fn new_node_fails_on_an_inconsistent_storage() {
     let lies = [
         (Call::FirstIndex, Lie::Number(0)),
         (Call::FirstIndex, Lie::Number(9)),
@@ -73,7 +73,7 @@ fn a_node_is_not_made_on_a_storage_that_contradicts_itself() {
 }
 
 #[test]
-fn a_storage_whose_first_index_is_zero_contradicts_itself() {
+fn storage_with_first_index_zero_is_inconsistent() {
     let storage = FaultyStorage::new(Member::storage_with(&ALL, &[1, 2], 2));
     storage.lie(Call::FirstIndex, 0, 1, Lie::Number(0));
     let expected = Misuse::Config(ConfigError::StoredLog { at: Index(2) });
@@ -83,7 +83,7 @@ fn a_storage_whose_first_index_is_zero_contradicts_itself() {
 // Campaigning.
 
 #[test]
-fn a_tick_that_cannot_tell_whether_to_campaign_did_not_happen() {
+fn tick_that_fails_on_a_storage_read_has_no_effect() {
     let mut node = with_backlog();
     let timeout = node.randomized_election_timeout();
     node.tick_times(timeout - 1);
@@ -99,7 +99,7 @@ fn a_tick_that_cannot_tell_whether_to_campaign_did_not_happen() {
 }
 
 #[test]
-fn a_campaign_that_cannot_tell_whether_it_may_did_not_begin() {
+fn campaign_that_fails_on_a_storage_read_has_no_effect() {
     let mut node = with_backlog();
     node.step(heartbeat(2, 1, 1, 3)).unwrap();
     node.storage().break_down(Call::Entries);
@@ -112,10 +112,10 @@ fn a_campaign_that_cannot_tell_whether_it_may_did_not_begin() {
     assert_eq!(node.role(), RoleKind::Candidate);
 }
 
-// Ready and advance.
+// Tests of `ready` and `advance`.
 
 #[test]
-fn a_ready_that_cannot_be_read_is_asked_for_again() {
+fn ready_can_be_retried_after_a_storage_error() {
     let mut node = with_backlog();
     node.step(append(2, 1, 1, (1, 3), &[(1, 4)], 4)).unwrap();
     node.storage().lie(Call::Entries, 0, 2, Lie::Fail(failure()));
@@ -129,7 +129,7 @@ fn a_ready_that_cannot_be_read_is_asked_for_again() {
 }
 
 #[test]
-fn what_was_just_written_is_applied_without_reading_it_back() {
+fn recently_written_entries_are_applied_without_a_storage_read() {
     let mut leader = leader();
     leader.storage().break_down(Call::Entries);
     for payload in ["a", "b", "c"] {
@@ -142,9 +142,9 @@ fn what_was_just_written_is_applied_without_reading_it_back() {
 }
 
 #[test]
-fn who_lags_far_behind_reads_its_storage() {
+fn large_apply_backlog_is_read_from_the_storage() {
     let mut leader = leader();
-    // So large that each is in a batch of its own.
+    // The payloads are so large that each gets its own batch.
     let large = "x".repeat(20_000);
     for _ in 0..100 {
         leader.propose(large.clone()).unwrap();
@@ -159,7 +159,7 @@ fn who_lags_far_behind_reads_its_storage() {
 }
 
 #[test]
-fn a_storage_that_returns_something_else_is_caught() {
+fn wrong_entries_from_the_storage_are_detected() {
     type Change = fn(Vec<raftcore::Entry>) -> Vec<raftcore::Entry>;
     let lies: [(Change, u64); 6] = [
         (|_| Vec::new(), 1),
@@ -200,7 +200,7 @@ fn a_storage_that_returns_something_else_is_caught() {
 }
 
 #[test]
-fn what_waits_to_be_applied_is_not_kept_in_memory_without_end() {
+fn unapplied_entries_in_memory_are_bounded() {
     let mut node = Member::new(1, &ALL);
     for index in 1..=100 {
         let prev = (u64::from(index > 1), index - 1);
@@ -224,7 +224,7 @@ fn a_storage_may_return_fewer_entries_than_it_could() {
 }
 
 #[test]
-fn an_advance_that_cannot_be_checked_is_tried_again() {
+fn advance_can_be_retried_after_a_storage_error() {
     // The last index is read only if the entry is missing.
     for (call, stored) in [(Call::LastIndex, false), (Call::Term, true)] {
         let mut node = Member::new(1, &ALL);
@@ -248,7 +248,7 @@ fn an_advance_that_cannot_be_checked_is_tried_again() {
 }
 
 #[test]
-fn a_storage_need_not_know_the_term_of_what_it_compacted_before_the_advance() {
+fn advance_accepts_entries_that_were_already_compacted() {
     let mut node = Member::new(1, &ALL);
     node.step(append(2, 1, 1, (0, 0), &[(1, 1)], 1)).unwrap();
     let ready = node.take_ready();
@@ -260,7 +260,7 @@ fn a_storage_need_not_know_the_term_of_what_it_compacted_before_the_advance() {
 }
 
 #[test]
-fn a_snapshot_whose_storing_cannot_be_checked_is_tried_again() {
+fn advance_with_a_snapshot_can_be_retried_after_a_storage_error() {
     let mut node = Member::new(1, &ALL);
     let members = crate::support::voters(&ALL);
     let sent = crate::support::snapshot((1, 9), members);
@@ -277,12 +277,12 @@ fn a_snapshot_whose_storing_cannot_be_checked_is_tried_again() {
 // Sending.
 
 #[test]
-fn a_message_that_cannot_be_read_for_is_skipped_and_counted() {
+fn append_with_unreadable_entries_is_skipped_and_counted() {
     for call in [Call::Entries, Call::FirstIndex] {
         let mut leader = leader();
         let (send, receive) = std::sync::mpsc::channel();
         leader.set_observer(Some(Box::new(move |event| send.send(event.clone()).unwrap())));
-        // Make it probe member 3 from the beginning of the log.
+        // Make the leader probe member 3 from the beginning of the log.
         leader.step(rejected(3, 1, 2, 3, (0, 0))).unwrap();
         leader.drain();
         let before = (leader.progress_of(3), leader.metrics().sends_skipped);
@@ -293,7 +293,7 @@ fn a_message_that_cannot_be_read_for_is_skipped_and_counted() {
         assert_eq!(leader.metrics().sends_skipped, before.1 + 1, "{call:?}");
         let skipped = Event::SendSkipped { to: id(3), error: failure() };
         assert!(receive.try_iter().any(|event| event == skipped));
-        // The others are not affected: their entries are in memory.
+        // The other members are not affected, because the entries that they need are in memory.
         leader.propose("x").unwrap();
         assert!(leader.drain().iter().any(|m| m.to == id(2)));
         leader.storage().repair();
@@ -332,7 +332,7 @@ fn a_storage_that_returns_wrong_entries_for_a_message_is_detected() {
 }
 
 #[test]
-fn a_rejection_that_cannot_be_checked_is_an_error() {
+fn storage_error_while_handling_a_rejection_is_returned() {
     let mut leader = leader();
     let before = fingerprint(&leader);
     leader.storage().break_down(Call::FirstIndex);
@@ -345,7 +345,7 @@ fn a_rejection_that_cannot_be_checked_is_an_error() {
 }
 
 #[test]
-fn a_response_during_a_snapshot_that_cannot_be_checked_is_an_error() {
+fn storage_error_while_handling_a_snapshot_response_is_returned() {
     let mut leader = leader();
     leader.compact();
     leader.step(heartbeat_response(3, 1, 2, b"")).unwrap();
@@ -378,7 +378,7 @@ fn a_snapshot_that_cannot_be_read_is_skipped_and_counted() {
 // Longer failures.
 
 #[test]
-fn a_node_lives_on_a_dead_storage_and_recovers_with_it() {
+fn node_survives_a_storage_outage_and_recovers() {
     for call in Call::ALL {
         let mut node = leader();
         node.storage().break_down(call);
@@ -434,7 +434,7 @@ fn a_group_on_flaky_disks_agrees_in_the_end() {
         group.run_to_leader();
         let leader = group.leader().unwrap();
         for member in 1..=3 {
-            // The snapshots that were sent since are reported.
+            // Report any snapshots that were sent meanwhile as failed.
             group[leader].report_snapshot(id(member), raftcore::SnapshotStatus::Failed).unwrap();
         }
         group.propose(leader, "end");
@@ -446,8 +446,8 @@ fn a_group_on_flaky_disks_agrees_in_the_end() {
     }
 }
 
-/// Does what is possible on a storage that sometimes fails: `advance` is repeated until it
-/// succeeds, and other failed reads are repeated later.
+/// Handles Readies on a storage that sometimes fails: retries `advance` until it succeeds, and
+/// leaves other failed reads for later.
 fn stubborn_drain(member: &mut Member) -> Vec<raftcore::Message> {
     let mut sent = Vec::new();
     for _ in 0..10 {
@@ -465,7 +465,7 @@ fn stubborn_drain(member: &mut Member) -> Vec<raftcore::Message> {
 }
 
 #[test]
-fn a_look_at_a_node_on_a_dead_storage_shows_no_first_index() {
+fn status_has_first_index_zero_when_the_storage_fails() {
     let mut node = leader();
     node.compact();
     let before = node.status().first_index;
@@ -474,7 +474,7 @@ fn a_look_at_a_node_on_a_dead_storage_shows_no_first_index() {
 }
 
 #[test]
-fn an_empty_storage_is_a_storage() {
+fn node_starts_on_an_empty_storage() {
     let mut node = Member::on(1, MemoryStorage::new(), |_| ());
     node.tick_times(50);
     node.campaign().unwrap();

@@ -1,4 +1,4 @@
-//! The texts of errors and events: they must be clear without the source code.
+//! The messages of errors and events, which must be clear without the source code.
 
 use std::error::Error as _;
 
@@ -12,7 +12,7 @@ use crate::support::id;
 
 const AT: Position = Position { term: Term(2), index: Index(7) };
 
-/// Each error has the expected text, after that of its family.
+/// Asserts that each error has the expected message after the prefix of its category.
 fn check<T: Into<Error>>(family: &str, cases: impl IntoIterator<Item = (T, &'static str)>) {
     for (error, expected) in cases {
         assert_eq!(error.into().to_string(), format!("{family}: {expected}"));
@@ -20,7 +20,7 @@ fn check<T: Into<Error>>(family: &str, cases: impl IntoIterator<Item = (T, &'sta
 }
 
 #[test]
-fn a_refusal_says_what_cannot_be_right_about_a_message() {
+fn each_refusal_has_its_message() {
     let (heartbeat, storage) = (MessageKind::Heartbeat, MessageKind::StorageAppend);
     let index = Index(7);
     let cases = [
@@ -81,7 +81,7 @@ fn a_refusal_says_what_cannot_be_right_about_a_message() {
         (Refusal::BadReadRequest, "a read request must have exactly one context"),
         (Refusal::TooManyReads { limit: 5 }, "too many unconfirmed reads (max_pending_reads is 5)"),
     ];
-    // The tests below cover two more.
+    // The tests below cover the other two refusal kinds.
     assert_eq!(cases.len() + 2, RefusalKind::COUNT, "every kind of refusal is here");
     check("message refused", cases);
     let at = Position { term: Term::ZERO, index };
@@ -90,7 +90,7 @@ fn a_refusal_says_what_cannot_be_right_about_a_message() {
 }
 
 #[test]
-fn bytes_that_are_no_message_are_told_apart() {
+fn each_decode_error_has_its_message() {
     check(
         "message refused",
         [
@@ -114,7 +114,7 @@ fn bytes_that_are_no_message_are_told_apart() {
 }
 
 #[test]
-fn a_dropped_proposal_says_what_to_wait_for() {
+fn each_drop_reason_has_its_message() {
     check(
         "dropped",
         [
@@ -138,7 +138,7 @@ fn a_dropped_proposal_says_what_to_wait_for() {
 }
 
 #[test]
-fn misuse_says_what_the_caller_did() {
+fn each_misuse_error_has_its_message() {
     let removed = BadConfChange::Inapplicable(ChangeError::RemovedAllVoters);
     check(
         "misuse",
@@ -177,7 +177,7 @@ fn misuse_says_what_the_caller_did() {
 }
 
 #[test]
-fn a_configuration_is_refused_with_the_number_that_is_wrong() {
+fn config_error_messages_include_the_invalid_value() {
     let config = [
         (ConfigError::BadId(0), "invalid node id 0: it is zero or reserved"),
         (ConfigError::ZeroHeartbeat, "heartbeat_interval_ticks must be above zero"),
@@ -221,7 +221,7 @@ fn a_configuration_is_refused_with_the_number_that_is_wrong() {
 }
 
 #[test]
-fn a_storage_that_fails_is_quoted() {
+fn storage_errors_and_faults_include_their_cause() {
     let failed = || StorageError::failed(std::io::Error::other("disk on fire"));
     check(
         "storage",
@@ -259,7 +259,7 @@ fn a_storage_that_fails_is_quoted() {
 }
 
 #[test]
-fn storage_errors_are_equal_when_they_say_the_same() {
+fn storage_errors_with_the_same_message_are_equal() {
     let gap = |expected, got| StorageError::Gap { expected: Index(expected), got: Index(got) };
     let failed = |text: &'static str| StorageError::failed(text);
     let kinds = [
@@ -291,7 +291,7 @@ fn check_events<const N: usize>(cases: [(Event, Level, &str); N]) {
 }
 
 #[test]
-fn an_event_of_every_day_is_a_line_for_information() {
+fn routine_events_have_level_info_or_debug() {
     use Level::{Debug, Info};
     let (to, term, last) = (id(2), Term(3), Index(7));
     let vote = |granted, pre_vote| Event::Voted { candidate: to, term, granted, pre_vote };
@@ -347,7 +347,7 @@ fn an_event_of_every_day_is_a_line_for_information() {
 }
 
 #[test]
-fn an_event_that_somebody_should_look_at_is_a_warning_or_an_error() {
+fn problem_events_have_level_warn_or_error() {
     use Level::{Error, Warn};
     let (to, term) = (id(2), Term(3));
     let (commit, last) = (Index(9), Index(7));

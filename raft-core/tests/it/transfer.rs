@@ -19,7 +19,7 @@ fn with_leases(config: &mut Config) {
 }
 
 #[test]
-fn a_target_with_the_whole_log_is_told_at_once() {
+fn up_to_date_transfer_target_gets_timeout_now_immediately() {
     let mut leader = leader_of_three();
     leader.transfer_leader(id(2)).unwrap();
     assert_eq!(texts(&leader.drain()), ["1->2 MsgTimeoutNow Term:1 Log:0/0"]);
@@ -28,14 +28,14 @@ fn a_target_with_the_whole_log_is_told_at_once() {
 }
 
 #[test]
-fn a_target_that_lags_is_brought_up_first() {
+fn lagging_transfer_target_is_caught_up_first() {
     let mut leader = Member::new(1, &[1, 2, 3]);
     leader.lead_all();
     leader.propose("x").unwrap();
     leader.drain();
     leader.report_unreachable(id(2)).unwrap();
     leader.transfer_leader(id(2)).unwrap();
-    // Mistake 47: a transfer now would elect a member that lacks an entry, or none.
+    // A transfer now would elect a member that lacks an entry, or elect no leader (mutant 47).
     let expected = r#"1->2 MsgApp Term:1 Log:1/1 Commit:1 Entries:[1/2 EntryNormal "x"]"#;
     assert_eq!(texts(&leader.drain()), [expected]);
     leader.step(accepted(2, 1, 1, 1)).unwrap();
@@ -46,7 +46,7 @@ fn a_target_that_lags_is_brought_up_first() {
 }
 
 #[test]
-fn the_order_makes_the_target_campaign_without_asking_first() {
+fn timeout_now_starts_an_election_without_a_pre_vote() {
     let mut target = Member::with(2, &[1, 2, 3], with_leases);
     target.step(heartbeat(1, 2, 1, 0)).unwrap();
     target.drain();
@@ -58,7 +58,7 @@ fn the_order_makes_the_target_campaign_without_asking_first() {
 }
 
 #[test]
-fn leadership_passes_in_a_group_with_leases() {
+fn leadership_transfer_works_with_leases() {
     let mut group = Group::with(3, with_leases);
     group.elect(1);
     group[1].transfer_leader(id(2)).unwrap();
@@ -72,7 +72,7 @@ fn leadership_passes_in_a_group_with_leases() {
 }
 
 #[test]
-fn a_follower_passes_the_order_on_in_the_targets_name() {
+fn follower_forwards_a_transfer_request_with_the_target_as_sender() {
     let mut follower = Member::new(3, &[1, 2, 3]);
     follower.step(heartbeat(1, 3, 1, 0)).unwrap();
     follower.drain();
@@ -89,14 +89,14 @@ fn a_follower_passes_the_order_on_in_the_targets_name() {
 }
 
 #[test]
-fn without_a_leader_there_is_nothing_to_hand_over() {
+fn transfer_request_without_a_leader_is_dropped() {
     let mut node = Member::new(1, &[1, 2, 3]);
     assert_eq!(node.transfer_leader(id(2)), Err(Error::Dropped(DropReason::NoLeader)));
     let before = fingerprint(&node);
     node.campaign().unwrap();
     node.drain();
     assert_eq!(node.transfer_leader(id(2)), Err(Error::Dropped(DropReason::NoLeader)));
-    // From a peer it is ignored.
+    // The same request from a peer is ignored.
     let mut node = Member::new(1, &[1, 2, 3]);
     node.step(transfer_order(2, 1, 1)).unwrap();
     assert!(node.drain().is_empty());
@@ -104,13 +104,13 @@ fn without_a_leader_there_is_nothing_to_hand_over() {
 }
 
 #[test]
-fn proposals_are_refused_while_leadership_is_handed_over() {
+fn proposals_are_dropped_during_a_leadership_transfer() {
     let mut leader = leader_of_three();
     leader.transfer_leader(id(2)).unwrap();
     leader.drain();
     let before = fingerprint(&leader);
     let dropped = Error::Dropped(DropReason::Transferring { to: id(2) });
-    // Mistake 46.
+    // The proposal must be dropped (mutant 46).
     assert_eq!(leader.propose("x"), Err(dropped.clone()));
     let change = crate::support::one("v4");
     assert_eq!(leader.propose_conf_change(&change), Err(dropped.clone()));
@@ -120,11 +120,11 @@ fn proposals_are_refused_while_leadership_is_handed_over() {
 }
 
 #[test]
-fn a_transfer_that_takes_too_long_is_given_up() {
+fn transfer_is_aborted_after_an_election_timeout() {
     for check_quorum in [false, true] {
         let mut leader = Member::with(1, &[1, 2, 3], |c| c.check_quorum = check_quorum);
         leader.lead_all();
-        // The time begins with the request.
+        // The transfer's timeout starts with the request.
         leader.tick_times(7);
         leader.transfer_leader(id(2)).unwrap();
         leader.tick_times(9);
@@ -138,7 +138,7 @@ fn a_transfer_that_takes_too_long_is_given_up() {
 }
 
 #[test]
-fn a_dead_target_costs_one_timeout_and_no_leader() {
+fn transfer_to_a_dead_target_times_out_and_keeps_the_leader() {
     let mut group = Group::with(3, with_leases);
     group.elect(1);
     group.isolate(2);
@@ -150,7 +150,7 @@ fn a_dead_target_costs_one_timeout_and_no_leader() {
 }
 
 #[test]
-fn an_order_that_did_not_leave_in_time_does_not_leave() {
+fn aborted_transfer_withdraws_its_unsent_timeout_now() {
     let mut leader = leader_of_three();
     leader.transfer_leader(id(2)).unwrap();
     // No Ready is taken until the transfer is aborted.
@@ -161,7 +161,7 @@ fn an_order_that_did_not_leave_in_time_does_not_leave() {
     assert!(kinds.contains(&MessageKind::Append) && !kinds.contains(&MessageKind::TimeoutNow));
 }
 
-/// A leader that has applied a joint configuration while it hands over to node 2.
+/// A leader that has applied a joint configuration during a leadership transfer to node 2.
 fn transferring_in_a_joint_configuration() -> Member {
     let mut leader = leader_of_three();
     let joint = crate::support::many(Transition::JointImplicit, "v4");
@@ -175,7 +175,7 @@ fn transferring_in_a_joint_configuration() -> Member {
 }
 
 #[test]
-fn a_joint_configuration_is_left_after_a_transfer_that_came_to_nothing() {
+fn joint_configuration_is_left_after_a_transfer_times_out() {
     let mut leader = transferring_in_a_joint_configuration();
     let last = leader.last_index();
     leader.tick_times(10);
@@ -185,7 +185,7 @@ fn a_joint_configuration_is_left_after_a_transfer_that_came_to_nothing() {
 }
 
 #[test]
-fn a_joint_configuration_is_left_after_a_transfer_that_the_leader_took_back() {
+fn joint_configuration_is_left_after_a_transfer_is_cancelled() {
     let mut leader = transferring_in_a_joint_configuration();
     let last = leader.last_index();
     leader.transfer_leader(id(1)).unwrap();
@@ -195,7 +195,7 @@ fn a_joint_configuration_is_left_after_a_transfer_that_the_leader_took_back() {
 }
 
 #[test]
-fn the_same_target_again_changes_nothing_and_another_one_takes_over() {
+fn second_transfer_request_replaces_the_first_only_for_a_new_target() {
     let mut leader = leader_of_three();
     leader.transfer_leader(id(2)).unwrap();
     leader.drain();
@@ -215,7 +215,7 @@ fn the_same_target_again_changes_nothing_and_another_one_takes_over() {
 }
 
 #[test]
-fn a_transfer_to_oneself_ends_the_one_under_way() {
+fn transfer_to_the_leader_itself_cancels_the_current_transfer() {
     let mut leader = leader_of_three();
     leader.transfer_leader(id(1)).unwrap();
     assert!(leader.drain().is_empty());
@@ -227,7 +227,7 @@ fn a_transfer_to_oneself_ends_the_one_under_way() {
 }
 
 #[test]
-fn learners_and_strangers_get_no_leadership() {
+fn transfer_to_a_learner_or_non_member_is_refused() {
     let mut leader = Member::of(1, with_learners(&[1, 2], &[3]), |_| ());
     leader.lead_all();
     let before = fingerprint(&leader);
@@ -240,7 +240,7 @@ fn learners_and_strangers_get_no_leadership() {
 }
 
 #[test]
-fn a_higher_term_ends_the_transfer_with_the_leadership() {
+fn higher_term_ends_both_the_leadership_and_the_transfer() {
     let mut leader = leader_of_three();
     leader.transfer_leader(id(2)).unwrap();
     leader.step(vote(3, 1, 2, (1, 1))).unwrap();
@@ -248,7 +248,7 @@ fn a_higher_term_ends_the_transfer_with_the_leadership() {
 }
 
 #[test]
-fn a_target_that_is_removed_or_demoted_gets_no_leadership() {
+fn removing_or_demoting_the_target_cancels_the_transfer() {
     for text in ["r2", "l2"] {
         let mut leader = leader_of_three();
         leader.transfer_leader(id(2)).unwrap();
@@ -264,7 +264,7 @@ fn a_target_that_is_removed_or_demoted_gets_no_leadership() {
 }
 
 #[test]
-fn the_order_is_ignored_by_candidates_and_leaders() {
+fn timeout_now_is_ignored_by_candidates_and_leaders() {
     let mut candidate = Member::new(1, &[1, 2, 3]);
     candidate.campaign().unwrap();
     candidate.drain();
@@ -276,7 +276,7 @@ fn the_order_is_ignored_by_candidates_and_leaders() {
 }
 
 #[test]
-fn a_target_behind_the_log_is_brought_up_by_a_snapshot() {
+fn transfer_target_behind_the_compacted_log_gets_a_snapshot() {
     let mut group = Group::new(3);
     group.elect(1);
     group.isolate(3);
@@ -292,7 +292,7 @@ fn a_target_behind_the_log_is_brought_up_by_a_snapshot() {
 }
 
 #[test]
-fn a_vote_that_reaches_the_old_leader_ends_its_term_at_once() {
+fn transfer_vote_request_deposes_the_old_leader_immediately() {
     let mut leader = Member::with(1, &[1, 2, 3], with_leases);
     leader.lead_all();
     leader.transfer_leader(id(2)).unwrap();
@@ -304,7 +304,7 @@ fn a_vote_that_reaches_the_old_leader_ends_its_term_at_once() {
 }
 
 #[test]
-fn a_transfer_order_of_a_higher_term_deposes_and_goes_no_further() {
+fn transfer_request_with_a_higher_term_only_deposes_the_leader() {
     let mut leader = leader_of_three();
     leader.step(message(2, 1, 5, Body::TransferLeader)).unwrap();
     assert_eq!((leader.role(), leader.term(), leader.leader()), (RoleKind::Follower, 5, None));

@@ -37,7 +37,7 @@ fn elects(members: impl Fn() -> Vec<Member>) {
 }
 
 #[test]
-fn a_promoted_learner_learns_from_a_request_that_it_may_vote_and_lead() {
+fn learner_learns_of_its_promotion_from_a_vote_request() {
     let (group, change) = (with_learners(&[1, 2, 3], &[4]), one("v4"));
     // Voter 1 is lost. 2 and 3 have applied the change and need the vote of 4, whose log is longer.
     let of = |id, last, commit| member(id, &group, &change, last, commit);
@@ -45,15 +45,16 @@ fn a_promoted_learner_learns_from_a_request_that_it_may_vote_and_lead() {
 }
 
 #[test]
-fn a_member_learns_from_a_rejection_that_it_is_alone() {
+fn member_learns_from_a_vote_rejection_that_it_is_the_only_voter() {
     let (group, change) = (voters(&[1, 2]), one("r1"));
-    // 1 has applied its own removal and does not campaign; 2 needs its vote until it knows that.
+    // Node 1 has applied its own removal and does not campaign. Node 2 needs node 1's vote until it
+    // learns that the removal is committed.
     let of = |id, last, commit| member(id, &group, &change, last, commit);
     elects(|| vec![of(1, 3, 2), of(2, 2, 1)]);
 }
 
 #[test]
-fn a_member_learns_from_a_rejection_of_an_earlier_term() {
+fn member_learns_the_commit_index_from_a_stale_vote_rejection() {
     let (group, change) = (voters(&[1, 2]), one("r1"));
     let mut two = member(2, &group, &change, 2, 1);
     two.storage_mut().inner.set_hard_state(HardState {
@@ -79,11 +80,12 @@ fn vote_response(term: u64, committed: (u64, u64)) -> Message {
 }
 
 #[test]
-fn what_another_member_has_committed_is_committed_here_if_the_entry_is_the_same() {
+fn commit_index_in_a_vote_message_is_adopted_if_the_entry_matches() {
     let mut node = Member::with_log(1, &[1, 2, 3], &[1, 1, 2, 2], 1);
     node.drain();
     let before = fingerprint(&node);
-    // Another term, beyond the log, a term above the message's, known already, nothing.
+    // These commit points are ignored: wrong term, beyond the log, term above the message's,
+    // already committed, and empty.
     for (term, index) in [(1, 3), (3, 3), (2, 5), (2, Index::ZERO.0), (1, 1), (2, 1 << 62)] {
         node.step(pre_vote(3, CommitPoint::new(at(term, index)))).unwrap();
         node.drain();
@@ -95,7 +97,7 @@ fn what_another_member_has_committed_is_committed_here_if_the_entry_is_the_same(
 }
 
 #[test]
-fn a_candidate_that_learns_of_a_change_follows_until_it_is_applied() {
+fn candidate_that_learns_of_a_committed_conf_change_steps_down() {
     let mut node = member(1, &voters(&[1, 2, 3]), &one("v4"), 3, 1);
     node.drain();
     node.campaign().unwrap();
@@ -113,7 +115,7 @@ fn a_candidate_that_learns_of_a_change_follows_until_it_is_applied() {
 }
 
 #[test]
-fn a_candidate_that_learns_of_plain_entries_goes_on() {
+fn candidate_that_learns_of_committed_normal_entries_stays_candidate() {
     let mut node = Member::with_log(1, &[1, 2, 3], &[1, 1, 1], 1);
     node.drain();
     node.campaign().unwrap();
@@ -123,7 +125,7 @@ fn a_candidate_that_learns_of_plain_entries_goes_on() {
 }
 
 #[test]
-fn a_leader_commits_by_its_own_count_alone() {
+fn leader_ignores_the_commit_index_in_vote_messages() {
     let mut leader = Member::with_log(1, &[1, 2, 3], &[1, 1], 0);
     leader.become_leader();
     leader.drain();
@@ -149,7 +151,7 @@ fn vote_messages_name_the_last_committed_entry() {
 }
 
 #[test]
-fn a_commit_point_travels_in_the_context() {
+fn commit_point_is_encoded_in_the_message_context() {
     let point = CommitPoint::new(at(5, 0x0102));
     let context = [2, 1, 0, 0, 0, 0, 0, 0x80, 5, 0, 0, 0, 0, 0, 0, 0];
     assert_eq!(point.as_bytes(), context);
@@ -157,7 +159,7 @@ fn a_commit_point_travels_in_the_context() {
     let flat: wire::schema::Message = (&pre_vote(6, point)).into();
     assert_eq!(flat.context, context.as_slice());
     assert_eq!((flat.commit, flat.reject_hint), (0, 0), "shown by the text form");
-    // Other contexts say nothing: the mark of a transfer, and what nobody defined.
+    // Other contexts give an empty commit point: the transfer marker, and arbitrary bytes.
     for other in [b"CampaignTransfer".as_slice(), b"", &[0x80; 15], &[0; 16], &[0xff; 17]] {
         assert_eq!(CommitPoint::from_bytes(other).position(), None);
     }
@@ -167,7 +169,7 @@ fn a_commit_point_travels_in_the_context() {
 }
 
 #[test]
-fn a_leader_that_needs_a_member_of_a_later_term_hears_of_it_if_requests_are_answered() {
+fn stale_leader_learns_the_newer_term_with_answer_stale_requests() {
     let (group, change) = (with_learners(&[1, 2], &[3]), one("v3"));
     for answers in [true, false] {
         // Voter 2 has asked 3 for its vote in term 5, and is lost. 3 does not know that it is a
@@ -187,7 +189,7 @@ fn a_leader_that_needs_a_member_of_a_later_term_hears_of_it_if_requests_are_answ
     }
 }
 
-// A later term (paper, figure 2: "Reply false if term < currentTerm").
+// The receiver has a later term (paper, figure 2: "Reply false if term < currentTerm").
 
 #[test]
 fn requests_of_an_earlier_term_are_answered() {

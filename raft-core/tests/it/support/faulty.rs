@@ -32,20 +32,20 @@ impl Call {
     ];
 }
 
-/// A wrong result.
+/// A fault that the storage injects into a call's result.
 #[derive(Clone)]
 pub(crate) enum Lie {
     Fail(StorageError),
-    /// Changes the entries that it read.
+    /// Modifies the entries that the storage returns.
     Entries(fn(Vec<Entry>) -> Vec<Entry>),
-    /// Returns this number: a term or a bound.
+    /// Returns this number as the term or index.
     Number(u64),
     Snapshot(fn(Snapshot) -> Snapshot),
 }
 
 struct Rule {
     call: Call,
-    /// The number of correct results before.
+    /// The number of correct results before the first wrong one.
     after: usize,
     /// The number of wrong results.
     times: usize,
@@ -71,12 +71,12 @@ impl FaultyStorage {
         self.flaky.replace(Some((percent, Rng::with_seed(seed))));
     }
 
-    /// From now on every such call fails.
+    /// Makes every later call of this kind fail.
     pub(crate) fn break_down(&self, call: Call) {
         self.lie(call, 0, usize::MAX, Lie::Fail(failure()));
     }
 
-    /// After this many correct results, this many calls have the wrong one.
+    /// Makes the call return `after` correct results, and then `times` wrong ones.
     pub(crate) fn lie(&self, call: Call, after: usize, times: usize, lie: Lie) {
         self.rules.borrow_mut().push(Rule { call, after, times, lie });
     }
@@ -117,7 +117,7 @@ pub(crate) fn failure() -> StorageError {
     StorageError::failed("the disk is gone")
 }
 
-/// Without the rules: they are not part of the log's state.
+/// Omits the fault rules, which are not part of the log's state.
 impl fmt::Debug for FaultyStorage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.inner.fmt(f)

@@ -10,7 +10,7 @@ use super::{Member, stored_terms, text};
 /// A group of members and the messages between them.
 pub(crate) struct Group {
     pub(crate) members: BTreeMap<u64, Member>,
-    /// Messages on their way.
+    /// Messages in flight.
     pub(crate) wire: VecDeque<Message>,
     /// All messages that were sent.
     pub(crate) sent: Vec<Message>,
@@ -65,7 +65,7 @@ impl Group {
         panic!("the group never comes to rest: {:?}", self.wire.front().map(text));
     }
 
-    /// Delivers messages until this is true.
+    /// Delivers messages until `goal` is true.
     pub(crate) fn settle_until(&mut self, goal: impl Fn(&Self) -> bool) {
         while !goal(self) {
             self.collect();

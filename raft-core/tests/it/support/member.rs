@@ -16,9 +16,9 @@ use super::{FaultyStorage, words};
 pub(crate) struct Member {
     pub(crate) node: Node<FaultyStorage>,
     pub(crate) config: Config,
-    /// What the application has applied, entries without payload included.
+    /// The entries that the application has applied, including empty ones.
     pub(crate) applied: Vec<Entry>,
-    /// The snapshots that it has restored.
+    /// The snapshots that the application has restored.
     pub(crate) restored: Vec<Snapshot>,
     /// The reads that were answered.
     pub(crate) reads: Vec<ReadState>,
@@ -26,7 +26,8 @@ pub(crate) struct Member {
     pub(crate) skipped: Vec<BadConfChange>,
     /// Whether the application rejects every membership change.
     pub(crate) veto: bool,
-    /// Whether it passes the decoded change to the node and not the entry, as Go programs do.
+    /// Whether the application passes the decoded change to the node instead of the entry, as Go
+    /// programs do.
     pub(crate) decodes: bool,
     /// Whether the storage threads work only in [`run_append`](Self::run_append) and
     /// [`run_apply`](Self::run_apply).
@@ -46,7 +47,7 @@ pub(crate) fn plain_config(id: u64) -> Config {
 }
 
 impl Member {
-    /// One of these voters, with an empty log.
+    /// Creates a member of a group of these voters, with an empty log.
     pub(crate) fn new(id: u64, members: &[u64]) -> Self {
         Self::with(id, members, |_| ())
     }
@@ -56,7 +57,7 @@ impl Member {
         Self::of(id, voters(members), change)
     }
 
-    /// A member of any group, with an empty log.
+    /// Creates a member with any membership and an empty log.
     pub(crate) fn of(id: u64, members: ConfState, change: impl FnOnce(&mut Config)) -> Self {
         Self::on(id, MemoryStorage::with_conf_state(members), change)
     }
@@ -251,7 +252,7 @@ impl Member {
         self.drain();
     }
 
-    /// This member acknowledges the whole log.
+    /// Makes member `from` acknowledge the leader's whole log.
     pub(crate) fn acknowledge(&mut self, from: u64) {
         let (own, last) = (self.node.id().get(), self.last_index());
         let term = self.term();
@@ -293,7 +294,7 @@ impl Member {
         self.node.status().membership.to_string()
     }
 
-    /// What this leader knows about a member, as text.
+    /// The leader's progress for a member, as text.
     pub(crate) fn progress_of(&self, member: u64) -> String {
         let status = self.node.status();
         let peer = status.progress.iter().find(|peer| peer.id == id(member));

@@ -172,7 +172,7 @@ pub(crate) fn joint(incoming: &[u64], outgoing: &[u64]) -> ConfState {
     ConfState { voters_outgoing: outgoing.to_vec(), ..voters(incoming) }
 }
 
-/// Reads `v4 l5 r2 u3`: voter, learner, remove, update.
+/// Parses steps like `v4 l5 r2 u3`: add voter, add learner, remove, update.
 pub(crate) fn steps(text: &str) -> Vec<ConfChangeSingle> {
     let step = |token: &str| {
         let (kind, node) = token.split_at(1);
