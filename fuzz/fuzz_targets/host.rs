@@ -1,5 +1,5 @@
-//! Two hosts whose frames are changed or forged, with valid checksums. They may refuse them or
-//! stop a group, but they do not panic, and they answer every call.
+//! Fuzzes two hosts with modified or forged frames that have valid checksums. A host may refuse a
+//! frame or stop a group, but it must not panic, and every call must complete.
 #![no_main]
 
 #[path = "../../raft-host/tests/it/pair.rs"]
@@ -41,7 +41,7 @@ enum Call {
     Transfer(u8),
 }
 
-/// What happens to one host, or to what it has sent on one connection.
+/// One fuzzer action on a host, or on the frames that it has sent on a connection.
 #[derive(Arbitrary, Debug)]
 enum Step<'a> {
     Tick,
@@ -52,12 +52,12 @@ enum Step<'a> {
         at: u8,
         bytes: &'a [u8],
     },
-    /// A frame of this kind for the group.
+    /// Forges a frame of this kind for the group.
     Forge {
         kind: u8,
         body: &'a [u8],
     },
-    /// A new connection brings a frame, and then anything.
+    /// Opens a new connection that sends a frame followed by arbitrary bytes.
     Stranger {
         body: &'a [u8],
         rest: &'a [u8],
@@ -114,7 +114,7 @@ libfuzzer_sys::fuzz_target!(|steps: Vec<(u8, Step<'_>)>| {
         }
     }
     run(&mut pair, 2);
-    // Every deadline has passed after this.
+    // Advance the clock past every deadline.
     pair.iter_mut().for_each(|side| side.outside.now += std::time::Duration::from_secs(60));
     run(&mut pair, 1);
     for (place, call) in calls {

@@ -1,5 +1,5 @@
-//! Arbitrary records in a batch of the durable log, with valid checksums. The log refuses them, or
-//! it can be read, written and opened again.
+//! Fuzzes the durable log with a batch of arbitrary records that have valid checksums. The log must
+//! either refuse them, or stay readable, writable and reopenable.
 #![no_main]
 
 use std::sync::Arc;

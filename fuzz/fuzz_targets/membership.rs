@@ -1,5 +1,5 @@
-//! Arbitrary memberships and changes: the rules hold, encoding can be reversed, and a group
-//! continues.
+//! Fuzzes memberships and changes: the invariants must hold, changes must survive encoding, and a
+//! group must keep working.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| {

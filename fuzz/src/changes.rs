@@ -1,4 +1,4 @@
-//! Membership changes without a group: any change to any valid configuration.
+//! Applies arbitrary membership changes to arbitrary valid configurations, without a running group.
 
 use arbitrary::{Arbitrary, Unstructured};
 use bytes::Bytes;
@@ -26,7 +26,7 @@ enum Way {
     Leave,
 }
 
-/// Runs an input.
+/// Runs one fuzzer input.
 pub fn play(data: &[u8]) {
     let mut input = Unstructured::new(data);
     let Ok(plain) = input.arbitrary::<Plain>() else { return };
@@ -76,7 +76,7 @@ pub fn play(data: &[u8]) {
     group.settle();
 }
 
-/// A change is the same after it was encoded and decoded.
+/// Asserts that a change survives encoding and decoding.
 fn check_travels(change: &AnyConfChange) {
     let (kind, data) = wire::encode_conf_change(change);
     let entry = Entry { kind, data, ..Entry::default() };

@@ -13,7 +13,7 @@ use raftcore::{
 
 use crate::{Forged, oracle};
 
-/// A wrong result.
+/// A way in which the storage corrupts a result.
 #[derive(Arbitrary, Clone, Copy, Debug)]
 enum Lie {
     Truth,
@@ -21,32 +21,32 @@ enum Lie {
     Unavailable,
     Failed,
     Busy,
-    /// A higher or lower index or term.
+    /// Adds this offset to an index or term.
     Off(i8),
-    /// No entries, or none of the first ones.
+    /// Returns no entries, or omits the first ones.
     Fewer(u8),
-    /// More entries than were requested.
+    /// Returns more entries than were requested.
     More,
-    /// Every second entry.
+    /// Returns only every second entry.
     Gaps,
-    /// Entries of another term, or at other indexes.
+    /// Returns entries with a wrong term or wrong indexes.
     Renamed(u8),
 }
 
 #[derive(Arbitrary, Debug)]
 enum Step {
-    /// The next calls have these results, one each.
+    /// Sets the faults for the next storage calls, one per call.
     Plan(Vec<Lie>),
     Tick(u8),
     Campaign,
-    /// A message of a peer.
+    /// Steps a forged message from a peer.
     Take(Forged),
-    /// All responses that a candidate waits for.
+    /// Delivers all vote responses that a candidate waits for.
     Votes,
     Propose(u8),
     Read,
     Work,
-    /// The correct log is compacted.
+    /// Compacts the underlying correct log.
     Compact(u8),
     Restart,
 }
@@ -54,7 +54,7 @@ enum Step {
 #[derive(Default)]
 struct Liar {
     truth: MemoryStorage,
-    /// The next wrong results, the last one first.
+    /// The faults for the next calls, in reverse order.
     plan: RefCell<Vec<Lie>>,
 }
 
@@ -155,7 +155,7 @@ fn config(applied: Index) -> Config {
     config
 }
 
-/// Runs an input.
+/// Runs one fuzzer input.
 pub fn play(data: &[u8]) {
     let mut input = Unstructured::new(data);
     let truth = MemoryStorage::with_conf_state(ConfState::with_voters(1..=3));
@@ -216,7 +216,7 @@ fn act(node: &mut Node<Liar>, step: &Step) {
 fn work(node: &mut Node<Liar>) -> Result<(), Error> {
     let Some(ready) = node.ready()? else { return Ok(()) };
     assert!(!ready.describe().is_empty());
-    // A write that the correct storage refuses is missing: `advance` reports it.
+    // If the underlying storage refuses the write, `advance` reports the missing entries.
     let _ = node.storage_mut().truth.persist(&ready);
     for entry in ready.committed.iter().filter(|entry| entry.is_conf_change()) {
         let _ = node.apply_conf_change_entry(entry);
@@ -224,7 +224,7 @@ fn work(node: &mut Node<Liar>) -> Result<(), Error> {
     node.advance(ready)
 }
 
-/// Restarts from the storage, which keeps the remaining wrong results.
+/// Restarts the node from its storage, which keeps its remaining faults.
 fn restart(node: Node<Liar>) -> Option<Node<Liar>> {
     let plan = node.storage().plan.take();
     let truth = node.storage().truth.clone();

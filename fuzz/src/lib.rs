@@ -21,8 +21,8 @@ use raftcore::{
 };
 
 const NODES: u64 = 3;
-/// With more messages than this in flight, the next ones are dropped. Otherwise an input could make
-/// the group send more and more.
+/// Messages beyond this number in flight are dropped, so that an input cannot cause unbounded
+/// traffic.
 const MAX_IN_FLIGHT: usize = 256;
 
 /// One step of an input.
@@ -92,7 +92,7 @@ pub enum Field {
     SnapshotJoint,
 }
 
-/// A number near an important one.
+/// A new value for a field: small, close to the old value, arbitrary, or the maximum.
 #[derive(Arbitrary, Clone, Copy, Debug)]
 #[allow(missing_docs)]
 pub enum Value {
@@ -115,7 +115,7 @@ impl Value {
     }
 }
 
-/// A message made of numbers.
+/// A message whose fields are all chosen by the fuzzer.
 #[derive(Arbitrary, Debug)]
 pub struct Forged {
     kind: u8,
@@ -218,8 +218,8 @@ impl Group {
         let node = &mut self.members[node % NODES as usize].node;
         let before = fingerprint(node);
         if let Err(Error::Refused(refusal)) = node.step_encoded(bytes) {
-            // Two exceptions: a higher term ends the present one, and a heartbeat counts as a
-            // message of the leader.
+            // A refused message may have two effects: a higher term is adopted, and a heartbeat
+            // resets the election timer.
             let moved = fingerprint(node).0 != before.0;
             let heard = matches!(refusal, Refusal::CommitBeyondLog { .. });
             assert!(
@@ -342,7 +342,7 @@ impl Group {
             self.in_flight.append(&mut ready.messages);
             let storage = member.node.storage_mut();
             let mut fresh = ready.clone();
-            // A snapshot that is not newer than the stored one was stored before.
+            // Skip a snapshot that is not newer than the stored one: it is already stored.
             if fresh
                 .snapshot
                 .as_ref()
@@ -471,8 +471,8 @@ impl Forged {
     }
 }
 
-/// Gives the bytes to every decoder. What can be decoded can be encoded again, and a protobuf
-/// library decodes the same message, entry and snapshot.
+/// Passes the bytes to every decoder. A decoded value must encode again, and a protobuf library
+/// must decode the same message, entry and snapshot.
 pub fn decode_everything(bytes: &Bytes) {
     compare::<oracle::PeerMessage, schema::Message, Message>(bytes, wire::decode(bytes.clone()));
     compare::<oracle::Entry, schema::Entry, Entry>(bytes, wire::decode_entry(bytes.clone()));

@@ -41,17 +41,17 @@ struct Counting;
 
 static LIVE: AtomicI64 = AtomicI64::new(0);
 
-// SAFETY: the system's allocator does the work.
+// SAFETY: all calls are forwarded to the system allocator.
 unsafe impl GlobalAlloc for Counting {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         LIVE.fetch_add(1, Ordering::Relaxed);
-        // SAFETY: the caller's promise.
+        // SAFETY: the caller upholds the contract of `GlobalAlloc`.
         unsafe { System.alloc(layout) }
     }
 
     unsafe fn dealloc(&self, at: *mut u8, layout: Layout) {
         LIVE.fetch_sub(1, Ordering::Relaxed);
-        // SAFETY: the caller's promise.
+        // SAFETY: the caller upholds the contract of `GlobalAlloc`.
         unsafe { System.dealloc(at, layout) }
     }
 }
@@ -128,9 +128,9 @@ struct Pair {
     applied: Index,
 }
 
-/// Runs an input.
+/// Runs one fuzzer input.
 pub fn play(data: &[u8]) {
-    // The memory that a thread keeps permanently is allocated by its first failed call.
+    // Warm up first: a thread's first failed call allocates memory that is never freed.
     static WARM: AtomicBool = AtomicBool::new(false);
     if !WARM.swap(true, Ordering::Relaxed) {
         play_once(&[]);
@@ -187,22 +187,22 @@ fn perform(pairs: &mut [Pair], in_flight: &mut Vec<(usize, Bytes)>, act: Act) {
     }
 }
 
-/// An error that C can have filled in.
+/// An empty error struct for the C API to fill in.
 fn no_error() -> raftcore_error {
-    // SAFETY: numbers and characters.
+    // SAFETY: the struct has only integers and characters, for which zero is valid.
     let mut error: raftcore_error = unsafe { zeroed() };
     error.struct_size = size_of::<raftcore_error>();
     error
 }
 
-/// Whether both succeeded, or both failed with the same text.
+/// Asserts that the Rust call and the C call both succeeded, or both failed with the same message.
 fn compare<T>(rust: &Result<T, Error>, status: i32, error: &raftcore_error) {
     match rust {
         Ok(_) => assert_eq!(status, 0),
         Err(expected) => {
             assert!(status < 0, "{status}, {expected}");
             assert_eq!(error.status, status);
-            // SAFETY: ended by NUL.
+            // SAFETY: the C API terminates the message with NUL.
             let text = unsafe { CStr::from_ptr(error.message.as_ptr()) }.to_string_lossy();
             let expected = expected.to_string();
             let (text, expected) = (text.trim_end_matches('\u{fffd}'), expected.as_str());
@@ -212,7 +212,7 @@ fn compare<T>(rust: &Result<T, Error>, status: i32, error: &raftcore_error) {
 }
 
 fn taken(buffer: &mut raftcore_buffer) -> Vec<u8> {
-    // SAFETY: filled by a call that succeeded.
+    // SAFETY: a successful call has filled in the struct.
     unsafe {
         let bytes = slice::from_raw_parts(buffer.data, buffer.len).to_vec();
         raftcore_buffer_free(buffer);
@@ -228,7 +228,7 @@ impl Pair {
         let members = ConfState::with_voters(1..=3);
         let rust = Node::new(&config, MemoryStorage::with_conf_state(members.clone()))
             .expect("a valid configuration");
-        // SAFETY: every pointer is to something that lives, and outputs are ours.
+        // SAFETY: all pointers are valid, and the output pointers refer to local variables.
         unsafe {
             let mut other: raftcore_config = zeroed();
             assert_eq!(raftcore_config_init(&mut other, size_of_val(&other), null_mut()), 0);
@@ -245,25 +245,25 @@ impl Pair {
 
     fn tick(&mut self) {
         let mut error = no_error();
-        // SAFETY: our node, our error.
+        // SAFETY: the node is alive and `error` is a local variable.
         let status = unsafe { raftcore_node_tick(self.c, &mut error) };
         compare(&self.rust.tick(), status, &error);
     }
 
     fn step(&mut self, bytes: &Bytes) {
         let mut error = no_error();
-        // SAFETY: as above, and bytes that live.
+        // SAFETY: the node is alive, and the bytes outlive the call.
         let status =
             unsafe { raftcore_node_step(self.c, bytes.as_ptr().cast(), bytes.len(), &mut error) };
         compare(&self.rust.step_encoded(bytes.clone()), status, &error);
         self.check_state();
     }
 
-    /// The same message twice in one call.
+    /// Steps the same message twice in one packed call.
     fn step_packed(&mut self, bytes: &Bytes) {
         let (packed, lengths) = ([&bytes[..], bytes].concat(), [bytes.len() as u64; 2]);
         let (mut statuses, mut error) = ([1; 2], no_error());
-        // SAFETY: as above; there is a status for each.
+        // SAFETY: the node is alive, and there is one status slot for each message.
         unsafe {
             let (data, len) = (packed.as_ptr().cast(), packed.len());
             let (each, out) = (lengths.as_ptr(), statuses.as_mut_ptr());
@@ -278,7 +278,7 @@ impl Pair {
 
     fn propose(&mut self, bytes: &[u8]) {
         let mut error = no_error();
-        // SAFETY: as above; `out` may be NULL.
+        // SAFETY: the node is alive, and `out` may be NULL.
         let status = unsafe {
             let data: *const c_void = if bytes.is_empty() { null() } else { bytes.as_ptr().cast() };
             raftcore_node_propose(self.c, data, bytes.len(), null_mut(), &mut error)
@@ -289,7 +289,7 @@ impl Pair {
     fn change(&mut self, change: &AnyConfChange) {
         let (kind, data) = wire::encode_conf_change(change);
         let mut error = no_error();
-        // SAFETY: as above; what is decoded is ours until it is destroyed.
+        // SAFETY: the node is alive, and the decoded value is valid until it is destroyed.
         let status = unsafe {
             let mut decoded: *mut raftcore_conf_change = null_mut();
             let (bytes, len) = (data.as_ptr().cast(), data.len());
@@ -307,7 +307,7 @@ impl Pair {
         let mut error = no_error();
         let (c, at) = (self.c, &raw mut error);
         let id = |number: &u8| NodeId::new(u64::from(*number % 4) + 1).expect("above zero");
-        // SAFETY: as above.
+        // SAFETY: the node is alive and all pointers are valid.
         let (rust, status) = unsafe {
             match act {
                 Act::Campaign { .. } => (self.rust.campaign(), raftcore_node_campaign(c, at)),
@@ -343,11 +343,11 @@ impl Pair {
         self.check_state();
     }
 
-    /// Both handle their Readies, which must be equal.
+    /// Handles the Readies of the Rust node and the C node, which must be equal.
     fn work(&mut self, out: &mut Vec<(usize, Bytes)>) {
         let mut error = no_error();
         let mut other: *const raftcore_ready = null();
-        // SAFETY: as above; a Ready lives until it is advanced.
+        // SAFETY: the node is alive, and a Ready is valid until it is advanced.
         unsafe {
             assert_eq!(raftcore_node_ready(self.c, &mut other, &mut error), 0);
             let Some(ready) = self.rust.ready().expect("memory can be read") else {
@@ -401,7 +401,7 @@ impl Pair {
         let rust = self.rust.storage_mut().create_snapshot(to, Some(state), "s");
         let rust_compacts = self.rust.storage_mut().compact(to);
         let mut error = no_error();
-        // SAFETY: as above. Without a membership the storage takes its own.
+        // SAFETY: the node is alive. Without a membership argument the storage uses its own.
         unsafe {
             let (data, none) = (b"s".as_ptr().cast(), null_mut());
             let voters = self.rust.status().membership.to_conf_state();
@@ -437,7 +437,8 @@ impl Pair {
     fn misuse(&mut self, how: u8) {
         let mut error = no_error();
         let text = self.describe();
-        // SAFETY: what the header allows to be wrong: NULL, sizes, numbers, foreign Readies.
+        // SAFETY: the header allows these invalid arguments: NULL, wrong sizes and values, and
+        // another node's Ready.
         let status = unsafe {
             match how % 7 {
                 0 => raftcore_node_tick(null_mut(), &mut error),
@@ -454,7 +455,7 @@ impl Pair {
     }
 
     fn describe(&self) -> Vec<u8> {
-        // SAFETY: as above.
+        // SAFETY: the node is alive and all pointers are valid.
         unsafe {
             let mut text: raftcore_buffer = zeroed();
             assert_eq!(raftcore_node_describe(self.c, &mut text, null_mut()), 0);
@@ -464,7 +465,7 @@ impl Pair {
 
     fn check_state(&self) {
         let status = self.rust.status();
-        // SAFETY: as above.
+        // SAFETY: the node is alive and all pointers are valid.
         let state = unsafe {
             let mut state: raftcore_node_state = zeroed();
             state.struct_size = size_of::<raftcore_node_state>();
@@ -486,7 +487,7 @@ impl Pair {
 
 impl Drop for Pair {
     fn drop(&mut self) {
-        // SAFETY: ours, and not used again.
+        // SAFETY: the handles are owned here and are not used again.
         unsafe {
             raftcore_node_destroy(self.c);
             raftcore_storage_destroy(self.storage);
@@ -498,28 +499,28 @@ fn ids(ids: &[u64]) -> raftcore_ids {
     raftcore_ids { items: ids.as_ptr(), count: ids.len() }
 }
 
-/// Borrows from `voters`.
+/// Builds a C configuration that borrows from `voters`.
 fn conf_state(voters: &[u64]) -> raftcore_conf_state {
-    // SAFETY: numbers and (NULL, 0).
+    // SAFETY: all zeros is valid: integers and empty (NULL, 0) lists.
     let mut state: raftcore_conf_state = unsafe { zeroed() };
     (state.struct_size, state.voters) = (size_of::<raftcore_conf_state>(), ids(voters));
     state
 }
 
 /// # Safety
-/// The list is one that the library filled.
+/// `list` must have been filled in by the library.
 unsafe fn numbers(list: &raftcore_ids) -> Vec<u64> {
     if list.count == 0 {
         return Vec::new();
     }
-    // SAFETY: the caller's promise.
+    // SAFETY: the caller guarantees that the list is valid.
     unsafe { slice::from_raw_parts(list.items, list.count) }.to_vec()
 }
 
 /// # Safety
-/// The list is one of a Ready that is outstanding.
+/// `list` must belong to an outstanding Ready.
 unsafe fn encoded_at(list: &raftcore_messages, at: usize) -> Bytes {
-    // SAFETY: the caller's promise.
+    // SAFETY: the caller guarantees that the list is valid.
     unsafe {
         let message = &*list.items.byte_add(at * list.stride);
         let encoded = &message.encoded;

@@ -1,12 +1,12 @@
-//! A block of values that one writer fills while others read what it wrote before.
+//! An append-only block of values that one writer fills while readers share the values written so
+//! far.
 //!
-//! `bytes::BytesMut` allows writing to a buffer whose beginning is shared already. This is the same
-//! for any type: a [`Writer`] appends values to a block of fixed capacity, and a [`Shared`] is a
-//! counted reference to some of its values, one after another. A block is one allocation.
+//! `bytes::BytesMut` allows appending to a buffer whose beginning is already shared. This crate
+//! does the same for any type: a [`Writer`] appends values to a block of fixed capacity, and a
+//! [`Shared`] is a reference-counted slice of the block. A block is one allocation.
 //!
-//! raftcore keeps its log in such blocks. An `Arc<[T]>` for each proposal would cost an allocation
-//! and a block in each log. The core itself has no unsafe code, so the blocks are a crate of their
-//! own.
+//! raftcore keeps its log in such blocks, because an `Arc<[T]>` would cost an allocation for each
+//! proposal. The blocks are a separate crate so that the core has no unsafe code.
 //!
 //! ```
 //! use raftcore_blocks::Writer;
@@ -35,24 +35,25 @@ use std::ptr::{self, NonNull, addr_of_mut};
 use std::slice;
 use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering};
 
-/// From here on the count could overflow before long: a program leaks handles.
+/// The reference count above which the process aborts, before leaked handles can overflow it.
 const MAX_COUNT: usize = usize::MAX / 2;
 
-/// A block in memory, followed by as many slots as `capacity`.
+/// The header of a block. `capacity` slots follow it in the same allocation.
 ///
 /// Invariants: `count` is the number of handles, the writer included. A slot that a handle refers
 /// to is initialised, and is not written again before the block is freed.
 ///
-/// References are made to its fields only, never to the whole: it may end with padding that slots
-/// use.
+/// Only references to single fields are created, never to the whole struct, because its trailing
+/// padding may overlap the slots.
 #[repr(C)]
 struct Block<T> {
     count: AtomicUsize,
-    /// How many slots are initialised: the writer says so when it is dropped.
+    /// The number of initialised slots. The writer sets it when it is dropped.
     len: AtomicU32,
     capacity: u32,
-    /// The type of the values, if the block has no writer and readers may fill its free slots.
-    /// A reader of a supertype may not, or another reader could drop its value as the subtype.
+    /// The type of the values, if the block has no writer and readers may fill its free slots. A
+    /// reader of a supertype must not write, because another reader could drop that value as the
+    /// subtype.
     grows_by: Option<fn() -> TypeId>,
     slots: [MaybeUninit<T>; 0],
 }
@@ -65,11 +66,10 @@ impl<T> Block<T> {
     }
 }
 
-/// A counted reference to consecutive values of a block, to which it dereferences. Without values
-/// it refers to no block.
+/// A reference-counted slice of a block. An empty `Shared` refers to no block.
 ///
-/// A value type with a longer lifetime can stand in for a shorter one here, but not in a writer,
-/// which could then push a value that does not live long enough for the readers:
+/// `Shared` is covariant in `T`. `Writer` is invariant, because it could otherwise push a value
+/// that does not live long enough for the readers:
 ///
 /// ```
 /// fn shorter<'a>(it: raftcore_blocks::Shared<&'static str>) -> raftcore_blocks::Shared<&'a str> {
@@ -83,7 +83,7 @@ impl<T> Block<T> {
 /// ```
 pub struct Shared<T> {
     first: NonNull<T>,
-    /// How many slots of the block come before the first value.
+    /// The offset of the first value within the block.
     start: u32,
     len: u32,
     owns: PhantomData<T>,
@@ -98,32 +98,33 @@ pub struct Writer<T> {
     invariant: PhantomData<*mut T>,
 }
 
-// SAFETY: a handle gives `&T` to its thread while other threads have it too, and the last handle
-// drops the values: `Arc` has the same bounds. All else is atomic.
+// SAFETY: handles share `&T` between threads, and the last handle drops the values, so the bounds
+// are those of `Arc`. All other shared state is atomic.
 unsafe impl<T: Send + Sync> Send for Shared<T> {}
-// SAFETY: as above, since a reference to a handle can be cloned into a handle.
+// SAFETY: the bounds are those of `Send`, because `&Shared` can be cloned into a `Shared`.
 unsafe impl<T: Send + Sync> Sync for Shared<T> {}
-// SAFETY: as above, and it moves values in. There is one writer, and it writes through `&mut`.
+// SAFETY: like `Shared`, except that it also moves values into the block. There is only one writer,
+// and it writes through `&mut`.
 unsafe impl<T: Send + Sync> Send for Writer<T> {}
-// SAFETY: a reference to a writer gives `&T` and numbers.
+// SAFETY: `&Writer` exposes only `&T` and integers.
 unsafe impl<T: Send + Sync> Sync for Writer<T> {}
 
 impl<T> Writer<T> {
-    /// An empty block for this many values.
+    /// Allocates an empty block with room for `capacity` values.
     #[must_use]
     pub fn new(capacity: u32) -> Self {
         let layout = Block::<T>::layout(capacity);
-        // SAFETY: the layout has a size, since a block has a count.
+        // SAFETY: the layout is not zero-sized, because it includes the reference count.
         let memory = unsafe { alloc(layout) }.cast::<Block<T>>();
         let Some(block) = NonNull::new(memory) else { handle_alloc_error(layout) };
         let (count, len) = (AtomicUsize::new(1), AtomicU32::new(0));
-        // SAFETY: it was allocated with the layout of a block, and nobody else has it.
+        // SAFETY: the memory was just allocated with a block's layout and is not shared yet.
         unsafe { block.write(Block { count, len, capacity, grows_by: None, slots: [] }) };
         Self { block, len: 0, capacity, invariant: PhantomData }
     }
 
     fn slots(&self) -> NonNull<T> {
-        // SAFETY: the block lives as long as a handle.
+        // SAFETY: this handle keeps the block alive.
         unsafe { self.block.byte_add(offset_of!(Block<T>, slots)) }.cast()
     }
 
@@ -135,26 +136,26 @@ impl<T> Writer<T> {
         if self.len == self.capacity {
             return Err(value);
         }
-        // SAFETY: the slot lies within the allocation, for `len < capacity`. No other handle refers
-        // to it, and `&mut self` is the only writer.
+        // SAFETY: the slot is within the allocation, because `len < capacity`. No other handle
+        // refers to it, and `&mut self` is the only writer.
         unsafe { self.slots().add(self.len as usize).write(value) };
         self.len += 1;
         Ok(())
     }
 
-    /// How many more values fit.
+    /// The number of free slots.
     #[must_use]
     pub const fn free(&self) -> u32 {
         self.capacity - self.len
     }
 
-    /// Shares the values from this place on.
+    /// Returns a handle to the values from offset `from` on.
     #[must_use]
     pub fn share(&self, from: u32) -> Shared<T> {
         if from >= self.len {
             return Shared::new();
         }
-        // SAFETY: the block has a handle, this one.
+        // SAFETY: this handle keeps the block alive.
         unsafe { count_handle(self.block) };
         // SAFETY: the slot lies within the allocation.
         let first = unsafe { self.slots().add(from as usize) };
@@ -166,7 +167,8 @@ impl<T> Deref for Writer<T> {
     type Target = [T];
 
     fn deref(&self) -> &[T] {
-        // SAFETY: these slots are initialised, and only `&mut self` writes others.
+        // SAFETY: the first `len` slots are initialised, and writing further slots needs
+        // `&mut self`.
         unsafe { slice::from_raw_parts(self.slots().as_ptr(), self.len as usize) }
     }
 }
@@ -179,40 +181,40 @@ impl<T: fmt::Debug> fmt::Debug for Writer<T> {
 
 impl<T> Drop for Writer<T> {
     fn drop(&mut self) {
-        // SAFETY: the block is alive. Nobody else uses this field before the last handle is
+        // SAFETY: the block is alive, and no other handle reads `len` before the last one is
         // dropped.
         unsafe { (*self.block.as_ptr()).len = AtomicU32::new(self.len) };
-        // SAFETY: this handle is gone.
+        // SAFETY: this handle is not used again.
         unsafe { drop_handle(self.block) };
     }
 }
 
 impl<T> Shared<T> {
-    /// No values.
+    /// Creates an empty handle.
     #[must_use]
     pub const fn new() -> Self {
         Self { first: NonNull::dangling(), start: 0, len: 0, owns: PhantomData }
     }
 
-    /// How many values there are.
+    /// The number of values.
     #[must_use]
     pub const fn len(&self) -> usize {
         self.len as usize
     }
 
-    /// Whether there are none.
+    /// Whether the handle has no values.
     #[must_use]
     pub const fn is_empty(&self) -> bool {
         self.len == 0
     }
 
-    /// The block, which there is if there are values.
+    /// The block of this handle. Valid only if the handle is not empty.
     fn block(&self) -> NonNull<Block<T>> {
-        // SAFETY: so far before the first value the block begins.
+        // SAFETY: the block's header is `start` slots plus the header size before the first value.
         unsafe { self.first.sub(self.start as usize).byte_sub(offset_of!(Block<T>, slots)).cast() }
     }
 
-    /// The values `[from, to)` of these, cut to what there is.
+    /// Returns the range `[from, to)` of the values, clamped to the length.
     #[must_use]
     pub fn part(&self, from: usize, to: usize) -> Self {
         let to = to.min(self.len());
@@ -220,18 +222,19 @@ impl<T> Shared<T> {
             return Self::new();
         }
         let mut part = self.clone();
-        // SAFETY: the slot lies within the allocation, for `from < len`.
+        // SAFETY: the slot is within the allocation, because `from < len`.
         part.first = unsafe { self.first.add(from) };
-        // Both fit: they are at most `len`.
+        // Both values fit in a `u32`, because they are at most `len`.
         part.start += from as u32;
         part.len = (to - from) as u32;
         part
     }
 
-    /// Adds the values of another handle, if they follow on these in the same block. Returns
-    /// whether they do.
+    /// Extends this handle with the values of `next` if they directly follow in the same block.
+    /// Returns whether it did.
     pub fn join(&mut self, next: &Self) -> bool {
-        // Before the slots of another block lies its count.
+        // Adjacent slots are always in the same block, because another block's slots begin after
+        // its header.
         let end = self.first.as_ptr().wrapping_add(self.len as usize);
         let follows = end == next.first.as_ptr() && self.start + self.len == next.start;
         if follows {
@@ -240,7 +243,7 @@ impl<T> Shared<T> {
         follows
     }
 
-    /// How many values of the block come before these.
+    /// The offset of the first value within its block.
     #[must_use]
     pub const fn start(&self) -> usize {
         self.start as usize
@@ -248,10 +251,11 @@ impl<T> Shared<T> {
 }
 
 impl<T: Clone + 'static> Shared<T> {
-    /// Appends clones of these values. Other handles keep the values that they have.
+    /// Appends clones of these values. Other handles are not affected.
     ///
-    /// Like a `Vec`, it moves to a larger block when it must, so that the amortised cost is that of
-    /// the new values. It must when the block is full, or has other values after these.
+    /// Like a `Vec`, this moves to a larger block when necessary, so the amortised cost is linear
+    /// in the new values. A move is necessary when the block is full or the next slot is already in
+    /// use.
     ///
     /// # Panics
     /// When there would be 2^32 values or more.
@@ -264,26 +268,28 @@ impl<T: Clone + 'static> Shared<T> {
         }
     }
 
-    /// Writes a value to the slot after these, if that is free.
+    /// Writes a value to the slot after this handle's last value, if that slot is free.
     fn push_in_place(&mut self, value: T) -> Result<(), T> {
         if self.is_empty() {
             return Err(value);
         }
         let (block, end) = (self.block().as_ptr(), self.start + self.len);
-        // SAFETY: the block lives as long as a handle. These fields are not written once it is
+        // SAFETY: this handle keeps the block alive. These fields are not written once the block is
         // shared.
         let (grows_by, capacity) = unsafe { ((*block).grows_by, (*block).capacity) };
         if grows_by.is_none_or(|id| id() != TypeId::of::<T>()) || end == capacity {
             return Err(value);
         }
-        // SAFETY: as above, and the block has no writer, so this field is only used by reference.
+        // SAFETY: the block is alive and has no writer, so `len` is only accessed through shared
+        // references.
         let len = unsafe { &(*block).len };
-        // Relaxed: it only decides who gets the slot. Others see the value through a new handle.
+        // Relaxed is enough: the exchange only claims the slot. Other threads see the value only
+        // through a new handle.
         if len.compare_exchange(end, end + 1, Ordering::Relaxed, Ordering::Relaxed).is_err() {
             return Err(value);
         }
-        // SAFETY: the slot lies within the allocation, for `end < capacity`. The exchange gave it
-        // to this handle alone, and the block is not freed before it is written.
+        // SAFETY: the slot is within the allocation, because `end < capacity`. The exchange gave it
+        // to this handle alone, which keeps the block alive.
         unsafe { self.first.add(self.len as usize).write(value) };
         self.len += 1;
         Ok(())
@@ -294,7 +300,7 @@ impl<T: Clone + 'static> Shared<T> {
         let needed = needed.unwrap_or_else(|_| panic!("the block is too large"));
         let mut writer = Writer::new(needed.saturating_add(self.len / 2));
         self.iter().chain(values).for_each(|value| drop(writer.push(value.clone())));
-        // SAFETY: nobody else has the block. The writer is gone before the new handle is used.
+        // SAFETY: the block is not shared yet. The writer is dropped before the new handle is used.
         unsafe { (*writer.block.as_ptr()).grows_by = Some(TypeId::of::<T>) };
         let larger = writer.share(0);
         drop(writer);
@@ -312,7 +318,7 @@ impl<T> Deref for Shared<T> {
     type Target = [T];
 
     fn deref(&self) -> &[T] {
-        // SAFETY: these values are initialised, and nobody writes them while a handle lives.
+        // SAFETY: these values are initialised and are never written while a handle exists.
         unsafe { slice::from_raw_parts(self.first.as_ptr(), self.len as usize) }
     }
 }
@@ -320,7 +326,7 @@ impl<T> Deref for Shared<T> {
 impl<T> Clone for Shared<T> {
     fn clone(&self) -> Self {
         if self.len > 0 {
-            // SAFETY: the block has a handle, this one.
+            // SAFETY: this handle keeps the block alive.
             unsafe { count_handle(self.block()) };
         }
         Self { owns: PhantomData, ..*self }
@@ -330,33 +336,35 @@ impl<T> Clone for Shared<T> {
 impl<T> Drop for Shared<T> {
     fn drop(&mut self) {
         if self.len > 0 {
-            // SAFETY: this handle is gone.
+            // SAFETY: this handle is not used again.
             unsafe { drop_handle(self.block()) };
         }
     }
 }
 
-/// Counts a new handle.
+/// Increments the block's reference count.
 ///
 /// # Safety
-/// The block has a handle.
+/// The caller must hold a handle to the block.
 unsafe fn count_handle<T>(block: NonNull<Block<T>>) {
-    // SAFETY: the block lives as long as a handle; this field is only used by reference.
+    // SAFETY: the caller's handle keeps the block alive, and `count` is only accessed through
+    // shared references.
     let count = unsafe { &(*block.as_ptr()).count };
-    // Relaxed, since whoever gets the new handle gets it from one who has another.
+    // Relaxed is enough, as in `Arc`: a new handle is always created from an existing one.
     if count.fetch_add(1, Ordering::Relaxed) > MAX_COUNT {
         abort();
     }
 }
 
-/// Frees the block if this was its last handle.
+/// Decrements the reference count, and frees the block if this was its last handle.
 ///
 /// # Safety
-/// The handle is not used any more.
+/// The caller must not use the handle afterwards.
 unsafe fn drop_handle<T>(block: NonNull<Block<T>>) {
-    // SAFETY: the block lives as long as a handle; this field is only used by reference.
+    // SAFETY: the caller's handle keeps the block alive, and `count` is only accessed through
+    // shared references.
     let count = unsafe { &(*block.as_ptr()).count };
-    // Release: what was done with the block comes before it is freed.
+    // Release ordering makes this thread's accesses happen before the block is freed.
     if count.fetch_sub(1, Ordering::Release) == 1 {
         // SAFETY: this was the last handle.
         unsafe { free(block) };
@@ -364,15 +372,16 @@ unsafe fn drop_handle<T>(block: NonNull<Block<T>>) {
 }
 
 /// # Safety
-/// There is no other handle any more.
+/// No handle to the block may remain.
 #[cold]
 #[inline(never)]
 unsafe fn free<T>(block: NonNull<Block<T>>) {
     let block = block.as_ptr();
-    // SAFETY: it is not freed yet. Acquire: what others did with the block comes before this.
+    // SAFETY: the block is not freed yet. The acquire load makes other threads' accesses happen
+    // before the free.
     unsafe { &(*block).count }.load(Ordering::Acquire);
-    // SAFETY: nobody else has the block, its first `len` slots are initialised, and the memory came
-    // from `alloc` with this layout.
+    // SAFETY: no handle remains, the first `len` slots are initialised, and the memory came from
+    // `alloc` with this layout.
     unsafe {
         let layout = Block::<T>::layout((*block).capacity);
         let len = (*block).len.load(Ordering::Relaxed) as usize;

@@ -1,4 +1,4 @@
-//! What one thread can see; `tests/threads.rs` has several.
+//! Single-threaded tests. `tests/threads.rs` has the multi-threaded ones.
 
 use std::rc::Rc;
 
@@ -26,7 +26,7 @@ fn readers_see_the_part_that_was_shared() {
 }
 
 #[test]
-fn only_what_follows_in_the_same_block_is_joined() {
+fn join_accepts_only_adjacent_ranges_of_the_same_block() {
     let writer = filled(&[1, 2, 3], 3);
     let mut first = writer.share(0).part(0, 1);
     assert!(!first.join(&writer.share(0).part(2, 3)));
@@ -37,7 +37,7 @@ fn only_what_follows_in_the_same_block_is_joined() {
 }
 
 #[test]
-fn a_part_is_cut_to_what_there_is() {
+fn part_clamps_its_range_to_the_length() {
     let all = filled(&[1, 2, 3], 8).share(0);
     for from in 0..5 {
         for to in 0..5 {
@@ -50,7 +50,7 @@ fn a_part_is_cut_to_what_there_is() {
 }
 
 #[test]
-fn sizes_and_alignments_of_all_kinds() {
+fn blocks_work_for_all_value_sizes_and_alignments() {
     #[repr(align(128))]
     #[derive(Debug, PartialEq)]
     struct Wide(u8);
@@ -65,8 +65,8 @@ fn sizes_and_alignments_of_all_kinds() {
     assert_eq!(size_of::<Option<Shared<String>>>(), 16);
 }
 
-/// A writer and readers of it, in any order: each sees what it should, and the values are dropped
-/// with the last handle.
+/// Calls a writer and its readers in random order. Each reader must see its values, and the values
+/// must be dropped with the last handle.
 #[test]
 fn values_live_as_long_as_a_handle_in_any_order_of_calls() {
     for seed in 1..=300u64 {
@@ -123,7 +123,7 @@ fn extending_leaves_other_handles_as_they_are() {
 }
 
 #[test]
-fn extending_moves_seldom_and_drops_every_value() {
+fn extending_rarely_reallocates_and_drops_every_value() {
     let value = Rc::new(());
     let (mut list, mut moves) = (Shared::new(), 0);
     for _ in 0..100 {

@@ -1,6 +1,6 @@
-//! Readers in other threads, synchronised only by the handles themselves. A program and not a list
-//! of tests, so that it runs under the thread sanitizer, which does not understand the locks of
-//! Rust's test harness, nor `Arc`.
+//! Tests readers in other threads, synchronised only by the handles. This is a plain program
+//! without Rust's test harness, because the thread sanitizer understands neither the harness's
+//! locks nor `Arc`.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread::spawn;
