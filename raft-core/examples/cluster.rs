@@ -1,11 +1,11 @@
-//! A group of three in one process: the smallest whole program on this crate.
+//! A group of three in one process: the smallest complete program that uses this crate.
 //!
-//! Run it with `cargo run -p raftcore --example cluster`, and copy what you need. Two things
-//! differ in a real program. The network here is a queue; yours is sockets, and may lose, repeat
-//! and reorder messages. And nothing here survives the process; the example `durable` of the crate
-//! `raftcore-log` shows that part.
+//! Run it with `cargo run -p raftcore --example cluster`, and copy what you need. A real program
+//! differs in two ways. It uses sockets instead of a queue, so messages may be lost, duplicated and
+//! reordered. And it persists its state, as the example `durable` of the crate `raftcore-log`
+//! shows.
 //!
-//! The lines that say ANCHOR mark what the guide in `docs` prints.
+//! The ANCHOR lines mark the excerpts that the guide in `docs` includes.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::hash::{BuildHasher, Hasher, RandomState};
@@ -42,7 +42,7 @@ fn main() -> Result<(), Error> {
     assert_eq!(cluster.read(second, "colour")?, "green");
     assert_eq!(cluster.read(second, "shape")?, "round");
 
-    // It restarts from its storage and receives the entries that it missed.
+    // The old leader restarts from its storage and receives the entries that it missed.
     cluster.restart(first)?;
     cluster.tick()?;
     assert_eq!(cluster.read(first, "shape")?, "round");
@@ -66,7 +66,7 @@ pub struct Member {
 }
 
 impl Member {
-    /// A member with the state in this storage, which is empty at the first start.
+    /// Starts a member from this storage, which is empty at the first start.
     pub fn start(id: NodeId, storage: MemoryStorage) -> Result<Self, Error> {
         // The seed makes election timeouts differ. Take yours from the operating system; a fixed
         // one makes each run of this example the same.
@@ -77,7 +77,7 @@ impl Member {
             conf_state: ConfState::default(),
             applied: raftcore::Index::ZERO,
             reads: Vec::new(),
-            // The hasher's random key is the random number that the standard library offers.
+            // The standard library has no random number API, so use the hasher's random key.
             next_read: RandomState::new().build_hasher().finish(),
         };
         // The node returns the entries after the snapshot again, so the application starts
@@ -206,7 +206,7 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// A new group. Each of its members is bootstrapped, with the same list.
+    /// Creates a group. Every member is bootstrapped with the same list.
     pub fn found(ids: &[u64]) -> Result<Self, Error> {
         let mut cluster = Self::default();
         let peers: Vec<Peer> =
@@ -332,5 +332,5 @@ impl Cluster {
 
 /// The id with this number. Zero, which means "none", and the two highest are not valid.
 pub fn id(number: u64) -> NodeId {
-    NodeId::new(number).expect("a number that a member can have")
+    NodeId::new(number).expect("a valid node id")
 }

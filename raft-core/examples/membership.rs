@@ -1,7 +1,7 @@
-//! A group that changes: a learner joins by snapshot, is promoted, and replaces a voter.
+//! Membership changes: a learner joins through a snapshot, is promoted, and replaces a voter.
 //!
-//! Run it with `cargo run -p raftcore --example membership`. The group is that of `cluster.rs`,
-//! next to this file. The lines that say ANCHOR mark what the guide in `docs` prints.
+//! Run it with `cargo run -p raftcore --example membership`. It uses the group from `cluster.rs`.
+//! The ANCHOR lines mark the excerpts that the guide in `docs` includes.
 
 use cluster::{Cluster, id};
 use raftcore::{

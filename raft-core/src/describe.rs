@@ -75,12 +75,12 @@ pub fn entry(e: &Entry) -> String {
         EntryKind::Normal => format!("EntryNormal {}", quoted(&e.data)),
         EntryKind::ConfChange => {
             let steps = schema::ConfChange::decode(&e.data).map(|c| step(c.kind, c.node_id));
-            format!("EntryConfChange {}", steps.unwrap_or_else(|flaw| flaw.to_string()))
+            format!("EntryConfChange {}", steps.unwrap_or_else(|error| error.to_string()))
         }
         EntryKind::ConfChangeV2 => {
             let steps = schema::ConfChangeV2::decode(&e.data)
                 .map(|change| joined(change.changes.iter().map(|c| step(c.kind, c.node_id))));
-            format!("EntryConfChangeV2 {}", steps.unwrap_or_else(|flaw| flaw.to_string()))
+            format!("EntryConfChangeV2 {}", steps.unwrap_or_else(|error| error.to_string()))
         }
     };
     // An empty membership change would leave a trailing space.

@@ -245,7 +245,7 @@ impl Event {
 }
 
 const MEMBERSHIP_UNKNOWN: &str = "this node does not know the members and cannot lead, because \
-    its log does not list the founders (the initial members). Propose an update of any member \
+    its log does not list the founders (the initial members): propose an update of any member \
     (not from Go, and not in encoded form), or restart it with the founders' list in its storage \
     (membership_index 0), or, if it has compacted its log, replace it with a member that starts \
     with that list";

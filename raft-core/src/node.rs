@@ -61,9 +61,9 @@ pub struct Node<S: Storage> {
     last_hard_state: HardState,
     ready_count: u64,
     outstanding: Outstanding,
-    /// With asynchronous storage writes: the number of responses attached to writes so far. The
-    /// next field holds those that are still outstanding.
+    /// With asynchronous storage writes: the number of responses attached to writes so far.
     response_count: u64,
+    /// The numbers of the responses that were not delivered yet.
     awaited_responses: VecDeque<u64>,
     /// The last advanced Ready, whose buffers are reused.
     spare: Option<Ready>,
@@ -88,8 +88,9 @@ struct Outstanding {
     /// The term in which the Ready was created.
     term: Term,
     /// The last entry that must be in the storage before `advance`; index zero if the whole log was
-    /// already durable. The next field is the same for the snapshot.
+    /// already durable.
     written: Position,
+    /// The snapshot that must be in the storage before `advance`.
     snapshot: Option<Position>,
     /// The share of the leader's `uncommitted_bytes` that the Ready's committed entries account
     /// for.
@@ -223,8 +224,7 @@ impl<S: Storage> Node<S> {
         if core.settings.keeps_leases()
             && let Role::Leader(leader) = &mut self.raft.role
         {
-            // The lease must keep ageing, because the followers' promises expire by their own
-            // clocks.
+            // The lease keeps ageing: the followers' promises expire by their own clocks.
             leader.reads.tick();
         }
     }

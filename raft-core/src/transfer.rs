@@ -73,7 +73,7 @@ impl Leader {
         self.transferee = Some(to);
         core.emit(|| Event::TransferStarted { to });
         if self.has_whole_log(core, to) {
-            self.order_to_campaign(core, to);
+            self.send_timeout_now(core, to);
         } else if let Some(progress) = self.progress_mut(to) {
             core.send_append(to, progress, true);
         }
@@ -82,14 +82,14 @@ impl Leader {
     /// Tells the target to campaign once it has caught up.
     pub(crate) fn finish_transfer<S: Storage>(&mut self, core: &mut Core<S>, caught_up: NodeId) {
         if self.transferee == Some(caught_up) && self.has_whole_log(core, caught_up) {
-            self.order_to_campaign(core, caught_up);
+            self.send_timeout_now(core, caught_up);
         }
     }
 
     /// Sends `TimeoutNow` and ends the lease: the target can now win an election despite the lease,
     /// at any time in this term if the message is delayed.
     #[cold]
-    fn order_to_campaign<S: Storage>(&mut self, core: &mut Core<S>, to: NodeId) {
+    fn send_timeout_now<S: Storage>(&mut self, core: &mut Core<S>, to: NodeId) {
         self.reads.give_up_lease();
         core.send(to, Body::TimeoutNow);
     }

@@ -195,9 +195,9 @@ mod tests {
 
     /// A faulty storage that returns a higher term at each call.
     #[derive(Default)]
-    struct Liar(std::cell::Cell<u64>);
+    struct GrowingTerms(std::cell::Cell<u64>);
 
-    impl Storage for Liar {
+    impl Storage for GrowingTerms {
         fn initial_state(&self) -> Result<(crate::HardState, crate::ConfState), StorageError> {
             Ok(Default::default())
         }
@@ -221,7 +221,7 @@ mod tests {
 
     #[test]
     fn storage_with_two_terms_for_the_last_entry_is_rejected() {
-        let read = TermRuns::read(&Liar::default(), Index(1), Index(0));
+        let read = TermRuns::read(&GrowingTerms::default(), Index(1), Index(0));
         assert_eq!(read.map(|runs| runs.last()), Err(StorageError::Inconsistent { at: Index(0) }));
     }
 

@@ -57,7 +57,7 @@ fn walk(mut check: impl FnMut(&str, &ConfChangeV2, &Membership, &Membership, &st
 }
 
 /// Whether the members in this bit set are a majority in each half of the configuration.
-fn rules(membership: &Membership, set: u32) -> bool {
+fn is_quorum(membership: &Membership, set: u32) -> bool {
     let vote = |id: NodeId| Some(set >> id.get() & 1 == 1);
     membership.vote_result(vote) == VoteResult::Won
 }
@@ -110,7 +110,7 @@ fn old_and_new_majorities_always_overlap() {
         }
         for set in 0..=everybody {
             // If a set is a majority before the change, its complement must not be one afterwards.
-            let disjoint = rules(here, set) && rules(next, everybody & !set);
+            let disjoint = is_quorum(here, set) && is_quorum(next, everybody & !set);
             assert!(!disjoint, "{set:b} before, its complement after: {replay}");
         }
     });

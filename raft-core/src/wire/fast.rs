@@ -5,7 +5,7 @@
 
 use bytes::Bytes;
 
-use super::protobuf::{Encode, Field, Flaw, Output, Reader};
+use super::protobuf::{Encode, Field, Output, ParseError, Reader};
 use crate::context::Context;
 use crate::entry::{Entries, Entry, EntryKind};
 use crate::ids::{Index, NodeId, Position, Term};
@@ -66,8 +66,8 @@ impl Encode for Common<'_> {
 /// Signals that the input needs the general path, which also reports any decoding error.
 pub(super) struct Uncommon;
 
-impl From<Flaw> for Uncommon {
-    fn from(_: Flaw) -> Self {
+impl From<ParseError> for Uncommon {
+    fn from(_: ParseError) -> Self {
         Self
     }
 }

@@ -7,7 +7,7 @@
 
 use bytes::Bytes;
 
-use super::protobuf::{Decode, Encode, Field, Flaw, Output, Reader, fields};
+use super::protobuf::{Decode, Encode, Field, Output, ParseError, Reader, fields};
 use super::schema::SnapshotMetadata;
 use crate::entry::Entry;
 use crate::ids::Position;

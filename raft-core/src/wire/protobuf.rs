@@ -27,7 +27,7 @@ const END: u32 = u32::MAX;
 
 /// The reason why the input is not valid protobuf.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
-pub(crate) enum Flaw {
+pub(crate) enum ParseError {
     #[error("a field is truncated")]
     CutShort,
     #[error("a varint exceeds 64 bits")]
@@ -42,16 +42,16 @@ pub(crate) enum Flaw {
     TooDeep,
 }
 
-impl From<Flaw> for DecodeError {
+impl From<ParseError> for DecodeError {
     #[cold]
-    fn from(flaw: Flaw) -> Self {
-        Self::Invalid(flaw.to_string())
+    fn from(error: ParseError) -> Self {
+        Self::Invalid(error.to_string())
     }
 }
 
-impl From<Flaw> for Refusal {
-    fn from(flaw: Flaw) -> Self {
-        Self::Malformed(flaw.into())
+impl From<ParseError> for Refusal {
+    fn from(error: ParseError) -> Self {
+        Self::Malformed(error.into())
     }
 }
 
@@ -84,16 +84,16 @@ pub(crate) trait Decode: Default {
     const NUMBERS: &[u32];
 
     /// Reads the next fields for as long as they are in numeric order.
-    fn read_fields(&mut self, input: &mut Reader<'_>) -> Result<(), Flaw>;
+    fn read_fields(&mut self, input: &mut Reader<'_>) -> Result<(), ParseError>;
 
-    fn decode(bytes: &Bytes) -> Result<Self, Flaw> {
+    fn decode(bytes: &Bytes) -> Result<Self, ParseError> {
         let mut message = Self::default();
         message.merge(Reader::new(bytes)?)?;
         Ok(message)
     }
 
     /// Reads all fields. If a nested message occurs twice, the second is merged into the first.
-    fn merge(&mut self, mut input: Reader<'_>) -> Result<(), Flaw> {
+    fn merge(&mut self, mut input: Reader<'_>) -> Result<(), ParseError> {
         while !input.is_at_end() {
             let before = input.rest.len();
             self.read_fields(&mut input)?;
@@ -117,7 +117,7 @@ macro_rules! fields {
         impl Decode for $message {
             const NUMBERS: &[u32] = &[$($number),*];
 
-            fn read_fields(&mut self, input: &mut Reader<'_>) -> Result<(), Flaw> {
+            fn read_fields(&mut self, input: &mut Reader<'_>) -> Result<(), ParseError> {
                 $(self.$field.read($number, input)?;)*
                 Ok(())
             }
@@ -131,7 +131,7 @@ pub(crate) trait Field {
     fn write(&self, number: u32, out: &mut impl Output);
 
     /// Reads this field if it is next.
-    fn read(&mut self, number: u32, input: &mut Reader<'_>) -> Result<(), Flaw>;
+    fn read(&mut self, number: u32, input: &mut Reader<'_>) -> Result<(), ParseError>;
 }
 
 /// Implements `Field` for varint types, each with its conversion from `u64`. An enum keeps only the
@@ -147,7 +147,7 @@ macro_rules! number_fields {
             }
 
             #[inline]
-            fn read(&mut self, number: u32, input: &mut Reader<'_>) -> Result<(), Flaw> {
+            fn read(&mut self, number: u32, input: &mut Reader<'_>) -> Result<(), ParseError> {
                 if let Some(value) = input.number(number)? {
                     *self = $from(value);
                 }
@@ -173,7 +173,7 @@ impl Field for Bytes {
     }
 
     #[inline]
-    fn read(&mut self, number: u32, input: &mut Reader<'_>) -> Result<(), Flaw> {
+    fn read(&mut self, number: u32, input: &mut Reader<'_>) -> Result<(), ParseError> {
         if let Some(block) = input.block(number)? {
             *self = input.share(block);
         }
@@ -187,7 +187,7 @@ impl Field for Vec<u64> {
         self.iter().for_each(|value| out.number(number, *value));
     }
 
-    fn read(&mut self, number: u32, input: &mut Reader<'_>) -> Result<(), Flaw> {
+    fn read(&mut self, number: u32, input: &mut Reader<'_>) -> Result<(), ParseError> {
         loop {
             if let Some(value) = input.number(number)? {
                 self.push(value);
@@ -209,7 +209,7 @@ impl<M: Encode + Decode> Field for Option<M> {
         }
     }
 
-    fn read(&mut self, number: u32, input: &mut Reader<'_>) -> Result<(), Flaw> {
+    fn read(&mut self, number: u32, input: &mut Reader<'_>) -> Result<(), ParseError> {
         if let Some(block) = input.block(number)? {
             self.get_or_insert_default().merge(input.nested(block)?)?;
         }
@@ -224,7 +224,7 @@ impl<M: Encode + Decode> Field for Vec<M> {
         }
     }
 
-    fn read(&mut self, number: u32, input: &mut Reader<'_>) -> Result<(), Flaw> {
+    fn read(&mut self, number: u32, input: &mut Reader<'_>) -> Result<(), ParseError> {
         while let Some(block) = input.block(number)? {
             let mut message = M::default();
             message.merge(input.nested(block)?)?;
@@ -352,7 +352,7 @@ pub(crate) struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    pub(crate) fn new(input: &'a Bytes) -> Result<Self, Flaw> {
+    pub(crate) fn new(input: &'a Bytes) -> Result<Self, ParseError> {
         let mut reader = Self { input, key: END, rest: input, nesting: MAX_NESTING };
         reader.next_key()?;
         Ok(reader)
@@ -360,7 +360,7 @@ impl<'a> Reader<'a> {
 
     /// Creates a reader for a nested message.
     #[inline]
-    pub(crate) fn nested(&self, block: &'a [u8]) -> Result<Self, Flaw> {
+    pub(crate) fn nested(&self, block: &'a [u8]) -> Result<Self, ParseError> {
         let mut inner = Self { rest: block, nesting: self.nesting.wrapping_sub(1), ..*self };
         inner.next_key()?;
         Ok(inner)
@@ -382,7 +382,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads the field with this number if it is next; otherwise returns the default value.
-    pub(crate) fn field<F: Field + Default>(&mut self, number: u32) -> Result<F, Flaw> {
+    pub(crate) fn field<F: Field + Default>(&mut self, number: u32) -> Result<F, ParseError> {
         let mut field = F::default();
         field.read(number, self)?;
         Ok(field)
@@ -390,7 +390,7 @@ impl<'a> Reader<'a> {
 
     /// Reads the field with this number if it is next and is a varint.
     #[inline]
-    fn number(&mut self, number: u32) -> Result<Option<u64>, Flaw> {
+    fn number(&mut self, number: u32) -> Result<Option<u64>, ParseError> {
         if self.key != number << 3 | NUMBER {
             return Ok(None);
         }
@@ -401,7 +401,7 @@ impl<'a> Reader<'a> {
 
     /// Reads the field with this number if it is next and is length-delimited.
     #[inline]
-    pub(crate) fn block(&mut self, number: u32) -> Result<Option<&'a [u8]>, Flaw> {
+    pub(crate) fn block(&mut self, number: u32) -> Result<Option<&'a [u8]>, ParseError> {
         if self.key != number << 3 | BLOCK {
             return Ok(None);
         }
@@ -411,7 +411,7 @@ impl<'a> Reader<'a> {
     }
 
     #[inline]
-    fn next_key(&mut self) -> Result<(), Flaw> {
+    fn next_key(&mut self) -> Result<(), ParseError> {
         (self.key, self.rest) = match *self.rest {
             [] => (END, self.rest),
             [key @ ..0x80, ref rest @ ..] => (key.into(), rest),
@@ -423,19 +423,19 @@ impl<'a> Reader<'a> {
     /// Skips the next field. If its number is in `known`, it has the wrong wire type, which is an
     /// error.
     #[cold]
-    fn skip_field(&mut self, known: &[u32]) -> Result<(), Flaw> {
+    fn skip_field(&mut self, known: &[u32]) -> Result<(), ParseError> {
         if known.contains(&(self.key >> 3)) {
-            return Err(Flaw::WrongType(self.key >> 3));
+            return Err(ParseError::WrongType(self.key >> 3));
         }
         self.skip_value(self.nesting)?;
         self.next_key()
     }
 
-    fn skip_value(&mut self, nesting: u32) -> Result<(), Flaw> {
-        let inner = nesting.checked_sub(1).ok_or(Flaw::TooDeep)?;
+    fn skip_value(&mut self, nesting: u32) -> Result<(), ParseError> {
+        let inner = nesting.checked_sub(1).ok_or(ParseError::TooDeep)?;
         let number = self.key >> 3;
         match self.key & 7 {
-            _ if number == 0 => Err(Flaw::BadKey),
+            _ if number == 0 => Err(ParseError::BadKey),
             NUMBER => take_number(&mut self.rest).map(drop),
             EIGHT_BYTES => take(&mut self.rest, 8).map(drop),
             FOUR_BYTES => take(&mut self.rest, 4).map(drop),
@@ -443,30 +443,30 @@ impl<'a> Reader<'a> {
             GROUP => loop {
                 self.next_key()?;
                 if self.is_at_end() {
-                    return Err(Flaw::CutShort);
+                    return Err(ParseError::CutShort);
                 } else if self.key == number << 3 | END_OF_GROUP {
                     return Ok(());
                 }
                 self.skip_value(inner)?;
             },
-            END_OF_GROUP => Err(Flaw::LooseEnd(number)),
-            _ => Err(Flaw::BadKey),
+            END_OF_GROUP => Err(ParseError::LooseEnd(number)),
+            _ => Err(ParseError::BadKey),
         }
     }
 }
 
 #[cold]
-fn long_key(mut bytes: &[u8]) -> Result<(u32, &[u8]), Flaw> {
+fn long_key(mut bytes: &[u8]) -> Result<(u32, &[u8]), ParseError> {
     match u32::try_from(take_number(&mut bytes)?) {
         Ok(key) if key != END => Ok((key, bytes)),
-        _ => Err(Flaw::BadKey),
+        _ => Err(ParseError::BadKey),
     }
 }
 
 /// Reads a varint: seven bits per byte, lowest first, with the high bit set in all bytes but the
 /// last.
 #[inline]
-fn take_number(bytes: &mut &[u8]) -> Result<u64, Flaw> {
+fn take_number(bytes: &mut &[u8]) -> Result<u64, ParseError> {
     let (number, rest) = match **bytes {
         [a @ ..0x80, ref rest @ ..] => (a.into(), rest),
         [a, b @ ..0x80, ref rest @ ..] => (u64::from(a & 0x7f) | u64::from(b) << 7, rest),
@@ -476,12 +476,12 @@ fn take_number(bytes: &mut &[u8]) -> Result<u64, Flaw> {
     Ok(number)
 }
 
-fn long_number(mut bytes: &[u8]) -> Result<(u64, &[u8]), Flaw> {
+fn long_number(mut bytes: &[u8]) -> Result<(u64, &[u8]), ParseError> {
     let (mut number, mut shift) = (0, 0u32);
     while let [byte, ref rest @ ..] = *bytes {
         // The tenth byte may hold only the 64th bit.
         if shift == 63 && byte > 1 {
-            return Err(Flaw::LongNumber);
+            return Err(ParseError::LongNumber);
         }
         number |= u64::from(byte & 0x7f) << shift;
         if byte < 0x80 {
@@ -489,20 +489,20 @@ fn long_number(mut bytes: &[u8]) -> Result<(u64, &[u8]), Flaw> {
         }
         (bytes, shift) = (rest, shift.wrapping_add(7));
     }
-    Err(Flaw::CutShort)
+    Err(ParseError::CutShort)
 }
 
 #[inline]
-fn take_block<'a>(bytes: &mut &'a [u8]) -> Result<&'a [u8], Flaw> {
+fn take_block<'a>(bytes: &mut &'a [u8]) -> Result<&'a [u8], ParseError> {
     let len = take_number(bytes)?;
     take(bytes, len)
 }
 
 #[inline]
-fn take<'a>(bytes: &mut &'a [u8], len: u64) -> Result<&'a [u8], Flaw> {
+fn take<'a>(bytes: &mut &'a [u8], len: u64) -> Result<&'a [u8], ParseError> {
     // On 32-bit systems a length may not fit in `usize`. It is then certainly beyond the input.
     let len = usize::try_from(len).unwrap_or(usize::MAX);
-    let (taken, rest) = bytes.split_at_checked(len).ok_or(Flaw::CutShort)?;
+    let (taken, rest) = bytes.split_at_checked(len).ok_or(ParseError::CutShort)?;
     *bytes = rest;
     Ok(taken)
 }

@@ -7,7 +7,7 @@
 
 use bytes::Bytes;
 
-use super::protobuf::{Decode, Encode, Field, Flaw, Output, Reader, fields};
+use super::protobuf::{Decode, Encode, Field, Output, ParseError, Reader, fields};
 
 // The protobuf field numbers.
 fields!(Entry { 1 kind, 2 term, 3 index, 4 data });

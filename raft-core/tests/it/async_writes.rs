@@ -93,7 +93,7 @@ fn apply_response_reports_the_applied_index() {
 fn storage_append_carries_the_responses_that_wait_for_it() {
     let mut follower = member(1, &[1, 2, 3]);
     follower.step(append(2, 1, 1, (0, 0), &[(1, 1)], 0)).unwrap();
-    assert!(follower.drain().is_empty(), "nothing may be said yet");
+    assert!(follower.drain().is_empty(), "no message may be sent yet");
     let expected = "1->AppendThread MsgStorageAppend Term:1 Log:0/0 Entries:[1/1 EntryNormal \
                     \"1/1\"] Responses:[\n  1->2 MsgAppResp Term:1 Log:0/1\n  AppendThread->1 \
                     MsgStorageAppendResp Term:1 Log:1/1\n]";
@@ -486,7 +486,10 @@ fn group_with_a_slow_disk_still_agrees_on_the_log() {
     }
     group.assert_agreement();
     assert_eq!(group[3].payloads(), group[1].payloads());
-    assert!(group.sent.iter().all(|m| !text(m).contains("Thread")), "nothing of it leaves a node");
+    assert!(
+        group.sent.iter().all(|m| !text(m).contains("Thread")),
+        "storage messages never leave the node"
+    );
 }
 
 #[test]

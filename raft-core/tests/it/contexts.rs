@@ -57,7 +57,7 @@ fn contexts_compare_like_their_bytes() {
     let mut contexts = [&[2][..], &[], &[1, 2], &[1], &[1, 0]].map(Context::from);
     contexts.sort();
     assert_eq!(contexts, [&[][..], &[1], &[1, 0], &[1, 2], &[2]]);
-    assert_ne!(Context::from([1]), [1, 0], "what follows its end is no part of it");
+    assert_ne!(Context::from([1]), [1, 0], "the padding is not part of the context");
 }
 
 fn hash_of(hashed: &(impl Hash + ?Sized)) -> u64 {

@@ -13,7 +13,10 @@ fn with_pre_vote(config: &mut Config) {
 }
 
 /// The reason that the node reported for not campaigning, if any.
-fn why_not(member: &mut Member, act: impl FnOnce(&mut Member)) -> Option<&'static str> {
+fn reason_not_to_campaign(
+    member: &mut Member,
+    act: impl FnOnce(&mut Member),
+) -> Option<&'static str> {
     let (send, receive) = std::sync::mpsc::channel();
     member.set_observer(Some(Box::new(move |event| {
         if let Event::CannotCampaign { why } = event {
@@ -234,7 +237,7 @@ fn a_pre_candidate_that_is_refused_does_not_raise_the_term() {
 #[test]
 fn a_learner_does_not_campaign() {
     let mut node = Member::of(2, with_learners(&[1], &[2]), |_| ());
-    let why = why_not(&mut node, |node| node.campaign().unwrap());
+    let why = reason_not_to_campaign(&mut node, |node| node.campaign().unwrap());
     assert_eq!(why, Some("this node is not a voter, or a snapshot is pending"));
     node.tick_times(100);
     node.step(timeout_now(1, 2, 1)).unwrap();
@@ -268,7 +271,7 @@ fn unapplied_committed_conf_change_blocks_a_campaign() {
     for change in &forms {
         let mut node = Member::new(1, &[1, 2, 3]);
         node.step(append_one(2, 1, (0, 0), conf_entry(1, 1, change), 1)).unwrap();
-        let why = why_not(&mut node, |node| node.campaign().unwrap());
+        let why = reason_not_to_campaign(&mut node, |node| node.campaign().unwrap());
         assert_eq!(why, Some("a committed membership change is not applied yet"), "{change:?}");
         // A leadership transfer is blocked in the same way (mutant 22).
         node.step(timeout_now(2, 1, 1)).unwrap();
@@ -491,8 +494,8 @@ fn the_vote_of_a_removed_member_does_not_count() {
 }
 
 #[test]
-fn candidates_with_stale_logs_lose_until_an_up_to_date_one_wins() {
-    // Node 1 won term 2 and wrote an entry; 2 to 4 voted in term 3 for 5, which wrote none.
+fn leader_overwrites_the_newer_uncommitted_log_of_a_partitioned_member() {
+    // Node 3 has the most up-to-date log but is partitioned, so the other four elect node 1.
     let all: Vec<u64> = (1..=5).collect();
     let logs: [&[u64]; 5] = [&[1], &[1], &[2], &[], &[]];
     let mut group = Group::of((1..).zip(logs).map(|(id, log)| Member::with_log(id, &all, log, 0)));
@@ -537,7 +540,7 @@ fn pre_vote_for_the_current_term_follows_the_rules_for_a_vote() {
         assert_eq!(told, [Event::Voted { candidate, term, granted, pre_vote: true }], "{what}");
     };
     let in_term_2 = || Member::with_log(1, &[1, 2, 3], &[2], 1);
-    check("nobody leads, and nobody has its vote", &mut in_term_2(), true);
+    check("the node has no leader and no vote", &mut in_term_2(), true);
     for (candidate, granted) in [(3, true), (2, false)] {
         let mut node = in_term_2();
         node.step(vote(candidate, 1, 2, (9, 9))).unwrap();

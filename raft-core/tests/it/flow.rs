@@ -161,7 +161,7 @@ fn unreachable_member_is_probed() {
 }
 
 #[test]
-fn delivery_reports_are_ignored_on_a_follower() {
+fn unreachable_report_is_ignored_on_a_follower() {
     let mut follower = Member::new(1, &[1, 2, 3]);
     follower.report_unreachable(id(2)).unwrap();
     assert!(!follower.has_ready());
@@ -408,7 +408,7 @@ fn oversized_proposal_is_accepted_when_nothing_is_uncommitted() {
     let mut leader = leader_with(|c| c.max_uncommitted_bytes = 100);
     leader.propose(payload(5000)).unwrap();
     assert!(leader.propose("x").is_err());
-    assert!(leader.propose("").is_ok(), "what has no payload passes however much waits");
+    assert!(leader.propose("").is_ok(), "an empty proposal is accepted above the limit");
     leader.drain();
     leader.acknowledge(2);
     leader.drain();
@@ -524,7 +524,7 @@ fn a_commit_index_that_was_sent_is_not_sent_again() {
     leader.drain();
     leader.step(accepted(2, 1, 1, 3)).unwrap();
     let sent = leader.drain();
-    assert_eq!(appended(&sent, 3), [(0, 0)], "news of the commit index goes to all");
+    assert_eq!(appended(&sent, 3), [(0, 0)], "all members get the new commit index");
     // An append has already sent commit index 3 to node 3.
     leader.step(accepted(3, 1, 1, 2)).unwrap();
     leader.step(accepted(3, 1, 1, 3)).unwrap();
@@ -599,7 +599,7 @@ fn response_that_needs_no_reaction_produces_no_ready() {
     leader.propose("a").unwrap();
     leader.drain();
     leader.step(accepted(2, 1, 1, 2)).unwrap();
-    assert!(!leader.has_ready(), "it has all, and that commits nothing");
+    assert!(!leader.has_ready(), "the member has all entries, which commits nothing");
 }
 
 #[test]

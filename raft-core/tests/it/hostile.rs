@@ -17,7 +17,7 @@ use crate::oracle;
 use crate::support::{
     Member, accepted, append, at, echo, fingerprint, heartbeat, heartbeat_response, id, install,
     joint, message, pre_vote, pre_vote_response, proposal, read_request, rejected, snapshot,
-    stored_terms, text, texts, transfer_order, vote, vote_response, voters,
+    stored_terms, text, texts, transfer_request, vote, vote_response, voters,
 };
 
 /// A follower of node 2 in term 3. Its entries have the terms 1, 1, 3, 3; three are committed.
@@ -205,7 +205,7 @@ fn message_with_the_receivers_id_as_sender_is_refused() {
     let mut leader = leader();
     leader.step(proposal(1, 1, &["x"])).unwrap();
     leader.step(read_request(1, 1, "a")).unwrap();
-    leader.step(transfer_order(1, 1, 3)).unwrap();
+    leader.step(transfer_request(1, 1, 3)).unwrap();
     assert_eq!(leader.role(), RoleKind::Leader);
 }
 

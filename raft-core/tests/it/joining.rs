@@ -230,7 +230,7 @@ fn prior_membership_in_a_reproposed_entry_is_ignored() {
 // Changes in encoded form, and logs of earlier releases.
 
 /// A group that members 4 and 5 joined through encoded changes, so they do not know the founders.
-fn with_unknowing_joiners() -> Group {
+fn with_joiners_lacking_founders() -> Group {
     let mut group = founders();
     for joiner in [4, 5] {
         start(&mut group, joiner);
@@ -303,7 +303,7 @@ fn a_joiner_that_cannot_know_the_founders_stores_no_members_in_a_snapshot() {
 
 #[test]
 fn joiner_learns_unknown_founders_from_an_update_or_a_stored_list() {
-    let mut group = with_unknowing_joiners();
+    let mut group = with_joiners_lacking_founders();
     group[4].storage_mut().inner.set_conf_state(voters(&[1, 2, 3]));
     group[4].restart();
     group.settle();
@@ -344,7 +344,7 @@ fn restart_without_vote(member: &mut Member) {
 
 #[test]
 fn upgraded_joiner_drops_its_partial_membership_when_a_founder_leads() {
-    let mut group = with_unknowing_joiners();
+    let mut group = with_joiners_lacking_founders();
     for joiner in [4, 5] {
         restart_without_vote(&mut group[joiner]);
     }
@@ -358,7 +358,7 @@ fn upgraded_joiner_drops_its_partial_membership_when_a_founder_leads() {
 
 #[test]
 fn upgraded_joiners_do_not_campaign_before_contact_with_a_founder() {
-    let mut group = with_unknowing_joiners();
+    let mut group = with_joiners_lacking_founders();
     group.members.values_mut().for_each(restart_without_vote);
     let errors = errors(&mut group[5]);
     assert!(!campaigns_apart(&mut group, &[4, 5]));
@@ -367,7 +367,7 @@ fn upgraded_joiners_do_not_campaign_before_contact_with_a_founder() {
 
 #[test]
 fn replay_in_small_pages_never_returns_a_partial_membership() {
-    let mut group = with_unknowing_joiners();
+    let mut group = with_joiners_lacking_founders();
     group.elect(2);
     group[5].config.max_committed_bytes_per_ready = 1;
     group[5].restart();
@@ -379,7 +379,7 @@ fn replay_in_small_pages_never_returns_a_partial_membership() {
 
 #[test]
 fn reapplied_changes_are_not_mistaken_for_the_founders() {
-    let mut group = with_unknowing_joiners();
+    let mut group = with_joiners_lacking_founders();
     for step in ["v4", "v5"] {
         group[5].apply_conf_change(&one(step).into()).unwrap();
     }
@@ -388,7 +388,7 @@ fn reapplied_changes_are_not_mistaken_for_the_founders() {
 
 #[test]
 fn snapshot_from_before_the_joiner_learned_the_members_has_no_membership() {
-    let mut group = with_unknowing_joiners();
+    let mut group = with_joiners_lacking_founders();
     change(&mut group, "u1");
     let storage = &mut group[4].storage_mut().inner;
     assert_eq!(storage.create_snapshot(Index(4), None, "").unwrap().conf_state, voters(&[]));
@@ -581,7 +581,7 @@ fn recovery_entry_at_index_one_is_not_mistaken_for_a_bootstrap() {
 
 #[test]
 fn a_survivor_that_has_compacted_its_log_without_knowing_the_members_is_recovered() {
-    let mut group = with_unknowing_joiners();
+    let mut group = with_joiners_lacking_founders();
     group[4].compact();
     recover(&mut group, 4);
 }

@@ -45,10 +45,10 @@ fn leader_without_an_active_quorum_steps_down_in_the_same_term() {
     let mut leader = Member::with(1, &[1, 2, 3, 4, 5], with_check_quorum);
     leader.lead_all();
     leader.tick_times(TIMEOUT);
-    assert_eq!(leader.role(), RoleKind::Leader, "they were heard in this interval");
+    assert_eq!(leader.role(), RoleKind::Leader, "the members responded in this interval");
     leader.step(heartbeat_response(2, 1, 1, b"")).unwrap();
     leader.tick_times(TIMEOUT - 1);
-    assert_eq!(leader.role(), RoleKind::Leader, "not before the time is over");
+    assert_eq!(leader.role(), RoleKind::Leader, "not before the election timeout");
     leader.tick_times(1);
     assert_eq!((leader.role(), leader.term()), (RoleKind::Follower, 1));
     assert_eq!((leader.leader(), leader.vote()), (None, Some(1)));
@@ -248,7 +248,7 @@ fn a_follower_that_forgets_its_leader_votes_at_once() {
     node.step(pre_vote(3, 1, 2, (0, 0))).unwrap();
     assert_eq!(texts(&node.drain()), ["1->3 MsgPreVoteResp Term:2 Log:0/0"]);
     node.step(heartbeat(2, 1, 1, 0)).unwrap();
-    assert_eq!(node.leader(), Some(2), "a word from it, and it is remembered");
+    assert_eq!(node.leader(), Some(2), "a message from the leader makes it known again");
 }
 
 #[test]
@@ -267,7 +267,7 @@ fn forget_leader_changes_the_soft_state_unless_the_leader_reappears() {
     node.forget_leader().unwrap();
     node.step(heartbeat(2, 1, 1, 0)).unwrap();
     let ready = node.take_ready();
-    assert_eq!((ready.soft_state, ready.messages.len()), (None, 1), "all is as it was");
+    assert_eq!((ready.soft_state, ready.messages.len()), (None, 1), "the soft state is unchanged");
     node.handle(ready);
     assert!(!node.has_ready());
 }
@@ -336,7 +336,7 @@ fn answers_at_once(leader: &mut Member) -> bool {
 #[test]
 fn lease_needs_a_quorum_response_and_counts_from_the_heartbeat() {
     let (mut leader, asked) = leader_with_lease();
-    assert!(!answers_at_once(&mut leader), "elected, but nobody has promised anything");
+    assert!(!answers_at_once(&mut leader), "elected, but no heartbeat was acknowledged yet");
     leader.step(answer(2, &asked)).unwrap();
     assert!(answers_at_once(&mut leader));
     // The lease lasts ten ticks, minus one for clock drift and two for rounding to ticks.
@@ -412,7 +412,7 @@ fn learner_removed_and_readded_as_voter_does_not_count_for_the_lease() {
     leader.step(answer(2, &asked)).unwrap();
     leader.step(answer(4, &asked)).unwrap();
     leader.apply_conf_change(&change_v2(Transition::JointExplicit, "r4 v4")).unwrap();
-    assert!(!answers_at_once(&mut leader), "what 4 echoed was another's word: two of four");
+    assert!(!answers_at_once(&mut leader), "the echo of 4 is from before its removal: two of four");
     leader.step(answer(4, &asked)).unwrap();
     assert!(answers_at_once(&mut leader));
 }
@@ -429,7 +429,7 @@ fn lease_heartbeat_context_must_be_echoed_in_full() {
         let before = fingerprint(&leader);
         let refused = leader.step(heartbeat_response(2, 1, 1, context));
         if context.is_empty() {
-            assert_eq!(refused, Ok(()), "a sign of life without a promise");
+            assert_eq!(refused, Ok(()), "an empty context is accepted but gives no lease");
         } else {
             assert_eq!(refused, Err(Refusal::BadReadPosition.into()), "{context:?}");
             assert_eq!(fingerprint(&leader), before);

@@ -119,7 +119,7 @@ fn one_ready_buffer_can_be_shared_by_many_nodes() {
             buffers = node.give_back().unwrap();
             assert_eq!((&buffers.hard_state, &buffers.soft_state), (&None, &None));
             assert!(buffers.entries.is_empty() && buffers.committed.is_empty());
-            assert_eq!(buffers.number(), 0, "nothing is left for who has it next");
+            assert_eq!(buffers.number(), 0, "the Ready is empty for its next user");
         }
         assert_eq!(written.iter().map(Entry::position).collect::<Vec<_>>(), [at(1, 1)]);
     }

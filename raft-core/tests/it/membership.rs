@@ -9,7 +9,7 @@ use raftcore::{
 use crate::support::{
     Group, Member, accepted, append, append_one, at, change_v2, conf_entry, conf_proposal,
     fingerprint, heartbeat_response, id, install, joint, many, one, proposal, snapshot, texts,
-    transfer_order, vote_response, voters, with_learners,
+    transfer_request, vote_response, voters, with_learners,
 };
 
 use Transition::{Auto, JointExplicit, JointImplicit};
@@ -51,7 +51,7 @@ fn acknowledge_all(leader: &mut Member) {
 fn replaced(outcome: ConfChangeOutcome) -> ReplaceReason {
     match outcome {
         ConfChangeOutcome::Replaced { reason, .. } => reason,
-        other => panic!("it was to be replaced: {other:?}"),
+        other => panic!("the change should have been replaced: {other:?}"),
     }
 }
 
@@ -437,7 +437,7 @@ fn auto_leave_is_retried_after_an_aborted_transfer() {
     let mut leader = leader_of(&[1, 2, 3]);
     propose(&mut leader, &many(JointImplicit, "l3"));
     leader.drain();
-    leader.step(transfer_order(2, 1, 1)).unwrap();
+    leader.step(transfer_request(2, 1, 1)).unwrap();
     leader.acknowledge(2);
     leader.drain();
     // A leader proposes nothing during a transfer, not even to leave a joint configuration.

@@ -15,7 +15,7 @@ const ALL: [u64; 3] = [1, 2, 3];
 
 fn refused(config: &Config, storage: MemoryStorage) -> Error {
     match Node::new(config, FaultyStorage::new(storage)) {
-        Ok(_) => panic!("{config:?} was to be refused"),
+        Ok(_) => panic!("{config:?} should have been refused"),
         Err(error) => error,
     }
 }
@@ -373,7 +373,7 @@ fn appending_entries_with_a_gap_fails() {
     assert_eq!(log.append(&entries(&[(1, 4), (1, 4)])), gap(5, 4), "twice the same");
     log.compact(Index(3)).unwrap();
     log.append(&entries(&[(2, 2), (2, 3)])).unwrap();
-    assert_eq!(stored_terms(&node), [0; 0], "what is compacted stays so");
+    assert_eq!(stored_terms(&node), [0; 0], "compacted entries stay compacted");
 }
 
 #[test]
@@ -422,7 +422,7 @@ fn faulted_node_returns_its_fault_from_every_call() {
     assert_eq!(node.bootstrap(&[]), Err(faulted.clone()));
     assert_eq!(node.forget_leader(), Err(faulted));
     assert!(!node.has_ready());
-    assert_eq!(node.role(), RoleKind::Follower, "it can still be looked at");
+    assert_eq!(node.role(), RoleKind::Follower, "the node's state can still be read");
 }
 
 #[test]

@@ -148,7 +148,7 @@ fn committed_invalid_conf_change_is_skipped_and_reported() {
         node.drain();
         assert_eq!(node.skipped, vec![error.clone()]);
         assert_eq!(node.members(), "voters=(1 2 3)");
-        assert_eq!((node.commit(), node.status().applied.0), (1, 1), "and the node goes on");
+        assert_eq!((node.commit(), node.status().applied.0), (1, 1), "the node keeps working");
         assert!(receive.try_iter().any(|event| event == Event::ConfChangeSkipped(error.clone())));
     }
 }

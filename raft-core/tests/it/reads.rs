@@ -162,7 +162,11 @@ fn learners_heartbeat_response_confirms_no_read() {
     let mut leader = Member::of(1, with_learners(&[1, 2], &[3, 4]), |_| ());
     leader.lead_all();
     leader.read_index("a").unwrap();
-    assert_eq!(positions(&leader.drain(), 3), [Some(1)], "it is asked like everybody");
+    assert_eq!(
+        positions(&leader.drain(), 3),
+        [Some(1)],
+        "the learner gets heartbeats like every member"
+    );
     leader.step(echo(3, 1, 1, 1)).unwrap();
     leader.step(echo(4, 1, 1, 1)).unwrap();
     leader.drain();
@@ -217,7 +221,7 @@ fn heartbeat_responses_from_an_earlier_term_confirm_no_read() {
     leader.become_leader();
     leader.acknowledge(2);
     leader.drain();
-    assert_eq!((leader.term(), leader.status().pending_reads), (3, 0), "its asker asks again");
+    assert_eq!((leader.term(), leader.status().pending_reads), (3, 0), "the requester must retry");
     leader.read_index("b").unwrap();
     // This response is from term 1, for a different read with the same position (mutant 34).
     leader.step(echo(2, 1, 1, 1)).unwrap();
@@ -257,7 +261,7 @@ fn reads_are_confirmed_by_the_quorum_of_the_new_membership() {
     leader.apply_conf_change(&change_v2(Transition::JointExplicit, "v4 v5 r2 r3")).unwrap();
     leader.step(echo(2, 1, 1, 1)).unwrap();
     leader.drain();
-    assert!(leader.reads.is_empty(), "1, 4 and 5 have a say too");
+    assert!(leader.reads.is_empty(), "the majority of 1, 4 and 5 is needed too");
     leader.apply_conf_change(&ConfChangeV2::leave_joint()).unwrap();
     leader.step(echo(4, 1, 1, 1)).unwrap();
     leader.drain();

@@ -26,7 +26,11 @@ fn sent_and_received_messages_are_counted_by_kind() {
     let count =
         |leader: &Member, kind| (leader.metrics().sent(kind), leader.metrics().received(kind));
     assert_eq!(count(&leader, MessageKind::Append), (2, 0), "its first entry, to the two others");
-    assert_eq!(count(&leader, MessageKind::AppendResponse), (0, 0), "its own is no message");
+    assert_eq!(
+        count(&leader, MessageKind::AppendResponse),
+        (0, 0),
+        "the leader's own acknowledgement is not a message"
+    );
     leader.acknowledge(2);
     assert_eq!(count(&leader, MessageKind::AppendResponse), (0, 1));
 }

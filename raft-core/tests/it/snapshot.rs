@@ -160,7 +160,7 @@ fn compaction_during_a_full_window_leads_to_a_snapshot() {
     leader.step(heartbeat_response(3, 1, term, b"")).unwrap();
     leader.drain();
     assert_eq!(leader.progress_of(3), "StateSnapshot match=1 next=5 paused pendingSnap=4");
-    assert_eq!(leader.term_at(Index(3)), None, "the terms of what is gone are forgotten");
+    assert_eq!(leader.term_at(Index(3)), None, "the terms of compacted entries are dropped");
 }
 
 #[test]
@@ -170,7 +170,7 @@ fn temporarily_unavailable_snapshot_is_retried() {
     leader.storage().lie(Call::Snapshot, 0, 1, later);
     leader.step(heartbeat_response(3, 1, 1, b"")).unwrap();
     assert!(leader.drain().is_empty());
-    assert_eq!(leader.metrics().sends_skipped, 0, "that is no failure");
+    assert_eq!(leader.metrics().sends_skipped, 0, "this does not count as a failure");
     leader.step(heartbeat_response(3, 1, 1, b"")).unwrap();
     assert_eq!(leader.drain().len(), 1);
 }
@@ -184,7 +184,7 @@ fn retry_appends_sends_loaded_entries_without_waiting_for_a_heartbeat() {
         leader.storage().lie(call, 0, 1, Lie::Fail(later));
         leader.step(heartbeat_response(3, 1, 1, b"")).unwrap();
         assert!(leader.drain().is_empty());
-        assert_eq!(leader.metrics().sends_skipped, 0, "that is no failure");
+        assert_eq!(leader.metrics().sends_skipped, 0, "this does not count as a failure");
         leader.retry_appends().unwrap();
         assert_eq!(leader.drain().len(), 1);
     }

@@ -195,7 +195,7 @@ fn wrong_entries_from_the_storage_are_detected() {
         assert_eq!(node.ready(), Err(Error::Storage(expected)));
         assert_eq!(fingerprint(&node), before);
         node.drain();
-        assert_eq!(node.payloads(), ["1/1", "1/2", "1/3"], "it tells the truth again");
+        assert_eq!(node.payloads(), ["1/1", "1/2", "1/3"], "the storage is correct again");
     }
 }
 
@@ -418,7 +418,7 @@ fn a_group_on_flaky_disks_agrees_in_the_end() {
                 if round % 30 == 29 && member.status().applied > member.status().first_index {
                     member.compact();
                 }
-                let sent = stubborn_drain(member);
+                let sent = drain_with_retries(member);
                 group.wire.extend(sent);
             }
             for _ in 0..group.wire.len() {
@@ -448,7 +448,7 @@ fn a_group_on_flaky_disks_agrees_in_the_end() {
 
 /// Handles Readies on a storage that sometimes fails: retries `advance` until it succeeds, and
 /// leaves other failed reads for later.
-fn stubborn_drain(member: &mut Member) -> Vec<raftcore::Message> {
+fn drain_with_retries(member: &mut Member) -> Vec<raftcore::Message> {
     let mut sent = Vec::new();
     for _ in 0..10 {
         let Ok(Some(mut ready)) = member.node.ready() else { continue };

@@ -4,7 +4,7 @@ use raftcore::{Body, Config, DropReason, Error, MessageKind, Misuse, RoleKind, T
 
 use crate::support::{
     Group, Member, accepted, append, change_v2, fingerprint, heartbeat, id, message, texts,
-    timeout_now, transfer_order, vote, with_learners,
+    timeout_now, transfer_request, vote, with_learners,
 };
 
 fn leader_of_three() -> Member {
@@ -24,7 +24,7 @@ fn up_to_date_transfer_target_gets_timeout_now_immediately() {
     leader.transfer_leader(id(2)).unwrap();
     assert_eq!(texts(&leader.drain()), ["1->2 MsgTimeoutNow Term:1 Log:0/0"]);
     assert_eq!(leader.status().transferring_to, Some(id(2)));
-    assert_eq!(leader.role(), RoleKind::Leader, "until somebody else is elected");
+    assert_eq!(leader.role(), RoleKind::Leader, "until another member is elected");
 }
 
 #[test]
@@ -78,7 +78,7 @@ fn follower_forwards_a_transfer_request_with_the_target_as_sender() {
     follower.drain();
     follower.transfer_leader(id(2)).unwrap();
     assert_eq!(texts(&follower.drain()), ["2->1 MsgTransferLeader Term:1 Log:0/0"]);
-    follower.step(transfer_order(3, 3, 1)).unwrap();
+    follower.step(transfer_request(3, 3, 1)).unwrap();
     assert_eq!(texts(&follower.drain()), ["3->1 MsgTransferLeader Term:1 Log:0/0"]);
 
     let mut group = Group::new(3);
@@ -98,7 +98,7 @@ fn transfer_request_without_a_leader_is_dropped() {
     assert_eq!(node.transfer_leader(id(2)), Err(Error::Dropped(DropReason::NoLeader)));
     // The same request from a peer is ignored.
     let mut node = Member::new(1, &[1, 2, 3]);
-    node.step(transfer_order(2, 1, 1)).unwrap();
+    node.step(transfer_request(2, 1, 1)).unwrap();
     assert!(node.drain().is_empty());
     assert_ne!(fingerprint(&node), before, "but for the term");
 }
@@ -181,7 +181,7 @@ fn joint_configuration_is_left_after_a_transfer_times_out() {
     leader.tick_times(10);
     leader.drain();
     assert_eq!(leader.status().transferring_to, None);
-    assert_eq!(leader.last_index(), last + 1, "the order to leave");
+    assert_eq!(leader.last_index(), last + 1, "the leave-joint entry");
 }
 
 #[test]
@@ -191,7 +191,7 @@ fn joint_configuration_is_left_after_a_transfer_is_cancelled() {
     leader.transfer_leader(id(1)).unwrap();
     leader.drain();
     assert_eq!(leader.status().transferring_to, None);
-    assert_eq!(leader.last_index(), last + 1, "the order to leave");
+    assert_eq!(leader.last_index(), last + 1, "the leave-joint entry");
 }
 
 #[test]
@@ -205,7 +205,7 @@ fn second_transfer_request_replaces_the_first_only_for_a_new_target() {
     leader.transfer_leader(id(2)).unwrap();
     assert_eq!(fingerprint(&leader), before);
     leader.tick_times(5);
-    assert_eq!(leader.status().transferring_to, None, "the first order's time is over");
+    assert_eq!(leader.status().transferring_to, None, "the first transfer has timed out");
 
     leader.transfer_leader(id(2)).unwrap();
     leader.drain();
@@ -234,7 +234,7 @@ fn transfer_to_a_learner_or_non_member_is_refused() {
     for nobody in [3, 9] {
         let misuse = Misuse::UnknownPeer(nobody);
         assert_eq!(leader.transfer_leader(id(nobody)), Err(misuse.into()));
-        leader.step(transfer_order(nobody, 1, 1)).unwrap();
+        leader.step(transfer_request(nobody, 1, 1)).unwrap();
     }
     assert_eq!(fingerprint(&leader), before);
 }
@@ -256,7 +256,7 @@ fn removing_or_demoting_the_target_cancels_the_transfer() {
         assert_eq!(leader.status().transferring_to, None, "{text}");
         leader.propose("x").unwrap();
     }
-    // A member that will become a learner still votes.
+    // An outgoing voter of a joint configuration still votes, so the transfer continues.
     let mut leader = leader_of_three();
     leader.transfer_leader(id(2)).unwrap();
     leader.apply_conf_change(&change_v2(Transition::JointExplicit, "r2")).unwrap();

@@ -62,14 +62,17 @@ impl Group {
             let Some(message) = self.wire.pop_front() else { return };
             self.deliver(message);
         }
-        panic!("the group never comes to rest: {:?}", self.wire.front().map(text));
+        panic!("the group never stops sending: {:?}", self.wire.front().map(text));
     }
 
     /// Delivers messages until `goal` is true.
     pub(crate) fn settle_until(&mut self, goal: impl Fn(&Self) -> bool) {
         while !goal(self) {
             self.collect();
-            let message = self.wire.pop_front().expect("the goal is reached before all is quiet");
+            let message = self
+                .wire
+                .pop_front()
+                .expect("the goal must be reached before the messages run out");
             self.deliver(message);
         }
     }
@@ -115,7 +118,7 @@ impl Group {
                 return;
             }
         }
-        panic!("nobody is elected in a hundred election timeouts");
+        panic!("no leader was elected in a hundred election timeouts");
     }
 
     /// As [`run`](Self::run), but only this member ticks.

@@ -9,8 +9,8 @@ use raftcore::{
     StorageApply, Term, wire,
 };
 
-use super::words::{id, pre_vote_response, vote_response, voters};
-use super::{FaultyStorage, words};
+use super::builders::{id, pre_vote_response, vote_response, voters};
+use super::{FaultyStorage, builders};
 
 /// A node, its storage and its application. Dereferences to the node.
 pub(crate) struct Member {
@@ -81,7 +81,7 @@ impl Member {
     /// A stored log with these terms from index 1 on. The last one is the stored term.
     pub(crate) fn storage_with(members: &[u64], terms: &[u64], commit: u64) -> MemoryStorage {
         let mut storage = MemoryStorage::with_conf_state(voters(members));
-        let log: Entries = (1..).zip(terms).map(|(i, term)| words::entry(*term, i)).collect();
+        let log: Entries = (1..).zip(terms).map(|(i, term)| builders::entry(*term, i)).collect();
         storage.append(&log).unwrap();
         let term = Term(terms.last().copied().unwrap_or_default());
         storage.set_hard_state(HardState { term, vote: None, commit: Index(commit) });
@@ -140,11 +140,11 @@ impl Member {
             }
             return sent;
         }
-        self.node.storage_mut().inner.persist(&ready).expect("a storage that takes it");
+        self.node.storage_mut().inner.persist(&ready).expect("the storage accepts the Ready");
         sent.append(&mut ready.messages_after_sync);
         self.restored.extend(ready.snapshot.as_deref().cloned());
         self.apply(&ready.committed);
-        self.node.advance(ready).expect("a Ready that was done");
+        self.node.advance(ready).expect("advance succeeds");
         sent
     }
 
@@ -178,7 +178,7 @@ impl Member {
     pub(crate) fn run_append(&mut self) -> Vec<Message> {
         let (sent, local) = self.write_append();
         for response in local {
-            self.node.storage_response(response).expect("a response that is awaited");
+            self.node.storage_response(response).expect("the node accepts the storage response");
         }
         sent
     }
@@ -210,7 +210,7 @@ impl Member {
     pub(crate) fn run_apply(&mut self) {
         let work = self.applies.pop_front().expect("work for the apply thread");
         self.apply(&work.entries);
-        self.node.storage_response(work.reply).expect("a response that is awaited");
+        self.node.storage_response(work.reply).expect("the node accepts the storage response");
     }
 
     /// Campaigns and receives all votes, with pre-votes if it requests them. Its messages are
@@ -256,7 +256,7 @@ impl Member {
     pub(crate) fn acknowledge(&mut self, from: u64) {
         let (own, last) = (self.node.id().get(), self.last_index());
         let term = self.term();
-        self.node.step(words::accepted(from, own, term, last)).unwrap();
+        self.node.step(builders::accepted(from, own, term, last)).unwrap();
     }
 
     pub(crate) fn tick_times(&mut self, times: u32) {

@@ -3,12 +3,12 @@
 //!
 //! Nothing here is random: a message is delivered in the order in which it was sent.
 
+mod builders;
 mod faulty;
 mod group;
 mod member;
-mod words;
 
+pub(crate) use builders::*;
 pub(crate) use faulty::{Call, FaultyStorage, Lie, failure};
 pub(crate) use group::Group;
 pub(crate) use member::{Member, plain_config};
-pub(crate) use words::*;

@@ -13,7 +13,7 @@ use raftcore::{
 use super::Member;
 
 pub(crate) fn id(number: u64) -> NodeId {
-    NodeId::new(number).expect("an id that a member can have")
+    NodeId::new(number).expect("a valid node id")
 }
 
 pub(crate) fn at(term: u64, index: u64) -> Position {
@@ -143,7 +143,7 @@ pub(crate) fn read_request(from: u64, to: u64, context: &str) -> Message {
     message(from, to, 0, Body::ReadIndex { context: context.into() })
 }
 
-pub(crate) fn transfer_order(target: u64, to: u64, term: u64) -> Message {
+pub(crate) fn transfer_request(target: u64, to: u64, term: u64) -> Message {
     message(target, to, term, Body::TransferLeader)
 }
 
