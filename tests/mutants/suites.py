@@ -1,4 +1,4 @@
-"""The known mistakes of core, log and host: how each is planted, and which tests look for it."""
+"""The known bugs of the core, log and host: how each is injected, and which tests catch it."""
 
 import re
 import runpy
@@ -10,11 +10,11 @@ from pathlib import Path
 from workspace import ROOT, Program, Trial
 
 Changes = dict[Path, str]
-"""The new text of each file that a mistake changes. Paths are relative to the workspace."""
+"""The new content of each file that a bug changes. Paths are relative to the workspace."""
 
 
 class DoesNotApply(Exception):
-    """The text that a mistake replaces, or its test, is not in the sources exactly once."""
+    """The text that a bug replaces, or its test, does not occur exactly once in the sources."""
 
 
 @dataclass(frozen=True)
@@ -23,16 +23,16 @@ class Mistake:
     title: str
     changes: Callable[[], Changes]
     trials: tuple[Trial, ...]
-    """The tests that should find it. They run in this order, until one fails."""
+    """The tests that should catch the bug. They run in this order, until one fails."""
 
 
 @dataclass(frozen=True)
 class Suite:
     mistakes: Callable[[], Iterator[Mistake]]
     baseline: tuple[Trial, ...]
-    """The tests that must pass without a mistake."""
+    """The tests that must pass without any injected bug."""
     fallback: tuple[Trial, ...] = ()
-    """The tests that run if a mistake's own trials pass."""
+    """The tests that run if a bug's own trials do not catch it."""
     hang_is_failure: bool = False
 
 
@@ -110,7 +110,7 @@ def core_texts() -> Changes:
 
 
 def edit_core(edits: list[tuple[str, str]]) -> Changes:
-    """Looks for each text in the whole core outside unit tests, however rustfmt breaks it."""
+    """Applies each edit to the core's non-test sources, ignoring differences in whitespace."""
     changed: Changes = {}
     for find, plant in edits:
         pattern = re.compile(r"\s+".join(re.escape(word) for word in find.split()))
@@ -156,7 +156,7 @@ HOST_MEMORY = replace(
 
 
 def host_search(features: str, seconds: int) -> Trial:
-    """The simulator with these features of its operator. It ends at the first failed seed."""
+    """A trial that runs the host's simulator with these features, until the first seed fails."""
     variables: dict[str, str | None] = {
         "HOST_SIM_OPERATOR": features,
         "HOST_SIM_SECONDS": str(seconds),
@@ -175,7 +175,7 @@ def host_mistakes() -> Iterator[Mistake]:
 
 SUITES = {
     "core": Suite(core_mistakes, CORE_TESTS, fallback=(*CORE_TESTS, CORE_SIM)),
-    # Some mistakes of the log are deadlocks.
+    # Some of the log's bugs cause deadlocks, so a hang counts as caught.
     "log": Suite(log_mistakes, LOG_TESTS, hang_is_failure=True),
     "host": Suite(host_mistakes, (host_search("all", 0),)),
 }

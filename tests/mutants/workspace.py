@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-# Each mistake needs a build, so the time to compile matters more than the speed of the program.
+# Each injected bug needs a build, so compile time matters more than run time.
 QUICK_BUILDS = {
     "CARGO_INCREMENTAL": "1",
     "CARGO_PROFILE_DEV_DEBUG": "0",
@@ -22,7 +22,7 @@ QUICK_BUILDS = {
 
 
 class BuildFailed(Exception):
-    """The compiler refused the copy. The text has its errors."""
+    """The copy does not compile. The message has the compiler's errors."""
 
 
 @dataclass(frozen=True)
@@ -68,7 +68,8 @@ class Workspace:
         }
 
     def update(self) -> None:
-        """Makes the copy equal to the repository. Unchanged files keep their times, for cargo."""
+        """Syncs the copy with the repository. Unchanged files keep their mtime, to avoid
+        rebuilds."""
         command = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]
         listing = subprocess.check_output(command, cwd=ROOT, text=True)
         names = {name for name in listing.split("\0") if (ROOT / name).is_file()}
