@@ -170,7 +170,7 @@ def test_storage_threads_take_the_place_of_advance():
             for reply in ready.append.replies:
                 if isinstance(reply, raft.StorageResponse):
                     node.storage_response(reply)
-                    with pytest.raises(raft.ReadyOrderError, match="waits for"):
+                    with pytest.raises(raft.ReadyOrderError, match="already delivered"):
                         node.storage_response(reply)
         if ready.apply is not None:
             applied += ready.apply.entries.payloads()
