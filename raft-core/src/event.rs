@@ -289,13 +289,7 @@ impl fmt::Display for Event {
             Self::SnapshotRestored(at) => {
                 write!(f, "restored the snapshot at {}", describe_position(*at))
             }
-            Self::SnapshotWithoutThisNode(at) => {
-                write!(
-                    f,
-                    "ignored the snapshot at {}: its membership does not include this node",
-                    describe_position(*at)
-                )
-            }
+            Self::SnapshotWithoutThisNode(at) => write_snapshot_ignored(f, *at),
             Self::SnapshotSent { to, at } => {
                 write!(f, "sent the snapshot at {} to node {to}", describe_position(*at))
             }
@@ -305,11 +299,7 @@ impl fmt::Display for Event {
             Self::TransferAborted { to } => {
                 write!(f, "aborted the leadership transfer to node {to}")
             }
-            Self::CommitBeyondLog { commit, last } => write!(
-                f,
-                "the leader's commit index {commit} is beyond this node's last index {last}: this \
-                 member may have lost its disk"
-            ),
+            Self::CommitBeyondLog { commit, last } => write_beyond_log(f, *commit, *last),
             Self::MembershipFromLog { indexes, membership } => {
                 write_from_log(f, indexes, membership)
             }
@@ -318,16 +308,8 @@ impl fmt::Display for Event {
                 "the snapshot at index {index} took membership changes from the log and has \
                  {membership}: if the application vetoed one, pass the membership with the snapshot"
             ),
-            Self::SnapshotMembershipTooNew { index, change } => write!(
-                f,
-                "the snapshot at index {index} took the stored membership, which may contain the \
-                 later change at index {change}: pass the membership with the snapshot"
-            ),
-            Self::MembershipAssumed { index } => write!(
-                f,
-                "assuming that the stored membership is current as of index {index}: store its \
-                 index as membership_index to be sure"
-            ),
+            Self::SnapshotMembershipTooNew { index, change } => write_too_new(f, *index, *change),
+            Self::MembershipAssumed { index } => write_assumed(f, *index),
             Self::LogLacksFounders { to } => write_lacks_founders(f, *to),
             Self::MembershipUnknown => f.write_str(MEMBERSHIP_UNKNOWN),
             Self::MembershipDiffers { index, own, leaders } => {
@@ -360,6 +342,38 @@ impl RepeatFilter {
 
 fn describe_position(at: Position) -> String {
     format!("index {} (term {})", at.index, at.term)
+}
+
+fn write_snapshot_ignored(f: &mut fmt::Formatter<'_>, at: Position) -> fmt::Result {
+    write!(
+        f,
+        "ignored the snapshot at {}: its membership does not include this node",
+        describe_position(at)
+    )
+}
+
+fn write_beyond_log(f: &mut fmt::Formatter<'_>, commit: Index, last: Index) -> fmt::Result {
+    write!(
+        f,
+        "the leader's commit index {commit} is beyond this node's last index {last}: this \
+         member may have lost its disk"
+    )
+}
+
+fn write_too_new(f: &mut fmt::Formatter<'_>, index: Index, change: Index) -> fmt::Result {
+    write!(
+        f,
+        "the snapshot at index {index} took the stored membership, which may contain the \
+         later change at index {change}: pass the membership with the snapshot"
+    )
+}
+
+fn write_assumed(f: &mut fmt::Formatter<'_>, index: Index) -> fmt::Result {
+    write!(
+        f,
+        "assuming that the stored membership is current as of index {index}: store its \
+         index as membership_index to be sure"
+    )
 }
 
 fn write_from_log(f: &mut fmt::Formatter<'_>, indexes: &[Index], membership: &str) -> fmt::Result {

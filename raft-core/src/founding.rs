@@ -4,7 +4,7 @@
 //! the storage, the log does not list them, and a joining member cannot tell who they are. Two
 //! rules close that gap:
 //!
-//! * A leader stores the previous membership in the entry of each membership change
+//! * A leader stores the prior membership (the one before a change) in each change entry
 //!   (`wire::prior_membership`), unless it knows that the log begins with a bootstrap.
 //! * A node that has no membership yet (`membership::Joiner`) votes and replicates, but does not
 //!   campaign.
@@ -52,7 +52,7 @@ pub(crate) struct Founding {
     /// Whether the node derived its whole membership from bootstrap entries and later changes. If
     /// so, a joining member can do the same.
     is_in_log: bool,
-    /// Whether the node has, since it started, applied a change whose entry carries the previous
+    /// Whether the node has, since it started, applied a change whose entry carries the prior
     /// membership.
     has_seen_prior: bool,
     bootstrap: Bootstrap,
@@ -109,7 +109,7 @@ impl Founding {
         self.joiner.as_deref()
     }
 
-    /// Whether the log lists the founders, so that changes need not carry the previous membership.
+    /// Whether the log lists the founders, so that changes need not carry the prior membership.
     pub(crate) const fn is_in_log(&self) -> bool {
         self.is_in_log
     }
@@ -156,7 +156,7 @@ impl Founding {
         entry: Option<&Entry>,
     ) -> (Membership, Option<ChangeError>) {
         let Some(joiner) = &mut self.joiner else {
-            // For changes from before this node joined, trust the previous membership in the entry:
+            // For changes from before this node joined, trust the prior membership in the entry:
             // the member list that the node was started with may be from a later time.
             let prior = entry.and_then(prior_membership::read);
             self.has_seen_prior |= prior.is_some();
@@ -164,7 +164,7 @@ impl Founding {
             return prior.as_ref().unwrap_or(now).apply_or_skip(change);
         };
         // Prefer the node's own copy of the entry: a program that re-encodes an entry loses the
-        // previous membership.
+        // prior membership.
         let handed_out = joiner.take_entry(change, entry.map(|entry| entry.index));
         let prior = match handed_out.as_ref().or(entry) {
             Some(entry) if begins_bootstrap(entry) => Some(Membership::default()),

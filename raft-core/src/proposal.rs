@@ -71,8 +71,8 @@ fn check_decodable(entries: &Entries) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Removes the request for the previous membership from an entry. A bootstrapped group does not
-/// need that field.
+/// Removes the request for the prior membership from an entry. A bootstrapped group does not need
+/// that field.
 fn without_request(entry: &Entry) -> Entry {
     let change = prior_membership::without_request(&entry.data).filter(|_| entry.is_conf_change());
     Entry { data: change.unwrap_or_else(|| entry.data.clone()), ..*entry }

@@ -1,6 +1,6 @@
 //! How a node without a stored membership derives one from the membership changes in its log.
 //!
-//! Bootstrap entries, or an entry that carries the previous membership, determine the membership.
+//! Bootstrap entries, or an entry that carries the prior membership, determine the membership.
 //! Without either, the log lists all members only if the program has explicitly added its founders
 //! again. The log does not show whether it has, and such programs must keep working. So the node
 //! assumes that the log lists all members, unless:

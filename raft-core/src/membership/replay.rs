@@ -142,7 +142,7 @@ impl Membership {
     }
 
     /// Returns the configuration after a committed entry that the program has not vetoed. If the
-    /// entry carries the previous membership, the change is applied to that instead of `self`. For
+    /// entry carries the prior membership, the change is applied to that instead of `self`. For
     /// storages that derive a snapshot's membership from the log.
     #[doc(hidden)]
     #[must_use]
@@ -158,7 +158,7 @@ impl Membership {
     }
 
     /// Returns the changes that make this node the only member. `tail` holds the unapplied changes
-    /// at the end of the log, and `priors` the previous memberships that their entries carry.
+    /// at the end of the log, and `priors` the prior memberships that their entries carry.
     ///
     /// The program may still reject any change in the tail. So the result removes every node that
     /// could be a member after the tail, and leaves the joint configuration if there could be one.

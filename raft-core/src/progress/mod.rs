@@ -315,7 +315,7 @@ impl Progress {
                 self.paused = inflights.is_full(limits);
             }
             State::Snapshot { .. } => {
-                debug_assert!(false, "an append was sent while a snapshot is pending")
+                debug_assert!(false, "an append was sent while a snapshot is pending");
             }
         }
         self.debug_check();

@@ -37,7 +37,7 @@ pub(crate) fn without_request(change: &Bytes) -> Option<Bytes> {
     is_field.then(|| change.slice(..rest.len()))
 }
 
-/// Appends the previous membership to the encoded change for the entry at this position.
+/// Appends the prior membership to the encoded change for the entry at this position.
 pub(crate) fn write(change: &Bytes, at: Position, prior: &Membership) -> Bytes {
     let conf_state = Some((&prior.to_conf_state()).into());
     let prior = Some(SnapshotMetadata { conf_state, index: at.index.0, term: at.term.0 });
@@ -46,7 +46,7 @@ pub(crate) fn write(change: &Bytes, at: Position, prior: &Membership) -> Bytes {
     data.into()
 }
 
-/// Returns the previous membership from this entry, if it carries a valid one.
+/// Returns the prior membership from this entry, if it carries a valid one.
 pub(crate) fn read(entry: &Entry) -> Option<Membership> {
     if !entry.is_conf_change() {
         return None;
