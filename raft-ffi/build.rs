@@ -1,4 +1,4 @@
-//! Gives the shared library its name for the dynamic linker, which carries the ABI's major version.
+//! Sets the shared library's soname, which contains the ABI's major version.
 
 fn main() {
     println!("cargo:rerun-if-changed=build.rs");

@@ -1,7 +1,8 @@
 /* ------------------------------------------------------------------------------------------------
  * Initialisers and arrays of a host.
  *
- * Values to begin with, and the _at and _next functions of the arrays, as in raftcore.h.
+ * Initialisers for the host's structs, and the _at and _next functions of its arrays, as in
+ * raftcore.h. They are macros and inline functions: the library does not export them.
  * --------------------------------------------------------------------------------------------- */
 
 #define RAFTCORE_STATE_MACHINE_INIT \

@@ -1,7 +1,7 @@
 /* ------------------------------------------------------------------------------------------------
  * Initialisers.
  *
- * Values to begin with: everything zero or empty, sizes and strides set.
+ * These macros set struct_size and stride, and zero all other fields.
  *
  *     raftcore_error error = RAFTCORE_ERROR_INIT;
  *     raftcore_conf_change change = RAFTCORE_CONF_CHANGE_INIT;
@@ -35,14 +35,15 @@
     {sizeof(raftcore_metrics), 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, {0}, {0}, {0}}
 
 /* ------------------------------------------------------------------------------------------------
- * Walking through arrays.
+ * Iterating over arrays.
  *
- * _at finds an element: i counts from 0 and is below count. _next finds the one after an element,
- * the first one after NULL, and NULL after the last:
+ * _at returns element i, which counts from 0 and must be below count. _next returns the element
+ * after item: the first element if item is NULL, and NULL after the last.
  *
  *     for (const raftcore_message *m = NULL; (m = raftcore_message_next(messages, m));)
  *
- * These functions are part of the program, not of the library.
+ * These functions are inline: the library does not export them. Through an FFI, compute the address
+ * of element i as items + i * stride.
  * --------------------------------------------------------------------------------------------- */
 
 static inline const void *raftcore_array_at(const void *items, size_t stride, size_t i)

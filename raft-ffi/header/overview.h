@@ -92,7 +92,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* How initialisers end that have a field `unused` on 32-bit ARM. */
+/* Initialises the padding field `unused`, which some structs have only on 32-bit ARM. */
 #ifdef __arm__
 # define RAFTCORE_UNUSED , 0
 #else

@@ -1,5 +1,6 @@
-//! The structs have the same layout in C as here, and no padding at their end, in which a field
-//! that is added later could hide from `struct_size`. On 64-bit systems they have none at all.
+//! Tests that the structs have the same layout in C and in Rust. They must have no trailing
+//! padding, because a field added there would not change `struct_size`. On 64-bit systems they have
+//! no padding at all.
 
 use std::fmt::Write as _;
 use std::process::Command;
@@ -60,7 +61,8 @@ macro_rules! layouts {
                 fields: [$($(#[$when])? (
                     stringify!($field),
                     std::mem::offset_of!($name, $field),
-                    // SAFETY: the address of a field of a value that is there; it is not read.
+                    // SAFETY: this takes the address of a field of an allocated value, and does not
+                    // read it.
                     size_behind(unsafe { &raw const (*at).$field }),
                 )),+].to_vec(),
             }
@@ -214,7 +216,7 @@ fn no_struct_has_padding() {
 }
 
 #[test]
-fn no_struct_that_grows_ends_in_padding() {
+fn no_extensible_struct_ends_in_padding() {
     for layout in layouts() {
         let end = layout.fields.last().map_or(0, |(_, offset, size)| offset + size);
         let never_grows = layout.name == "raftcore_address";
@@ -222,10 +224,10 @@ fn no_struct_that_grows_ends_in_padding() {
     }
 }
 
-/// The numbers that `make abi` compares with what C compilers say of the header.
+/// `make abi` compares the same file with the layouts that C compilers report for the header.
 #[test]
 #[cfg(target_pointer_width = "64")]
-fn the_layout_is_the_committed_one() {
+fn layout_matches_the_committed_abi_file() {
     let committed = include_str!("../../tests/releases/abi/abi.txt");
     let of_structs = |line: &&str| line.starts_with("struct ") || line.starts_with("  ");
     let mut committed = committed.lines().filter(of_structs);
@@ -246,7 +248,7 @@ fn the_layout_is_the_committed_one() {
 }
 
 #[test]
-fn every_struct_of_the_headers_is_here() {
+fn every_struct_in_the_headers_has_a_layout_test() {
     let header =
         [include_str!("../../include/raftcore.h"), include_str!("../../include/raftcore_host.h")];
     let header = header.concat();

@@ -1,10 +1,10 @@
 //! Errors.
 //!
-//! Every call that can fail takes a raftcore_error last, which may be NULL. The call writes the
-//! text into memory of the caller: it needs no free, and it is still right when a goroutine or a
-//! coroutine continues on another thread. A program that stays on one thread can pass NULL and call
-//! raftcore_last_error afterwards. That also has the whole of a text that is too long for the
-//! struct.
+//! Every call that can fail takes a raftcore_error as its last argument, which may be NULL. The
+//! call writes the message into that struct, so nothing needs to be freed, and the message stays
+//! correct when a goroutine or a coroutine moves to another thread. A program that stays on one
+//! thread can pass NULL and call raftcore_last_error afterwards. raftcore_last_error also returns
+//! the full message if it is too long for the struct.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 
@@ -16,7 +16,7 @@ use crate::abi::status::{self, raftcore_status};
 use crate::abi::text::{self, TEXT_SIZE};
 use crate::abi::{guard, sized};
 
-/// Runs the body of an export.
+/// Runs the body of an exported function and catches panics.
 ///
 /// `guard!(error, { .. })` is for the calls that return a status: the body returns
 /// `Result<(), Failure>`. `guard!(else value, { .. })` is for the few others; they return `value`
@@ -33,13 +33,13 @@ macro_rules! guard {
     }};
 }
 
-/// The length of the text in a raftcore_error in bytes, the NUL at its end included.
+/// The size of raftcore_error.message in bytes, including the terminating NUL.
 pub const RAFTCORE_ERROR_MESSAGE_SIZE: usize = 256;
 
 const _: () = assert!(RAFTCORE_ERROR_MESSAGE_SIZE == TEXT_SIZE);
 
-/// Why a call failed. The caller provides it: set struct_size, pass its address, read it when the
-/// call returned something other than RAFTCORE_OK. It is written only then.
+/// Describes why a call failed. The caller sets struct_size and passes the struct's address. A call
+/// writes to it only if it returns something other than RAFTCORE_OK.
 ///
 ///     raftcore_error error = {.struct_size = sizeof error};
 ///     if (raftcore_node_tick(node, &error) != RAFTCORE_OK) fputs(error.message, stderr);
@@ -48,28 +48,29 @@ const _: () = assert!(RAFTCORE_ERROR_MESSAGE_SIZE == TEXT_SIZE);
 pub struct raftcore_error {
     /// sizeof(raftcore_error), set by the caller.
     pub struct_size: usize,
-    /// What the call returned.
+    /// The status that the call returned.
     pub status: raftcore_status,
-    /// More about it: a RAFTCORE_REFUSAL_, RAFTCORE_DROP_, RAFTCORE_MISUSE_ or RAFTCORE_CONFIG_
-    /// number or an errno, as the status says; otherwise zero.
+    /// Depending on the status: a RAFTCORE_REFUSAL_, RAFTCORE_DROP_, RAFTCORE_MISUSE_ or
+    /// RAFTCORE_CONFIG_ constant, or an errno. Otherwise zero.
     pub detail: i32,
-    /// A sentence for a log, in UTF-8 and ended by NUL. Its wording may change. One that does not
-    /// fit is cut between two characters and ends with "[...]": raftcore_last_error has all of it.
+    /// The error message, in UTF-8 and NUL-terminated. Its wording may change. A message that does
+    /// not fit is truncated at a character boundary and ends with "[...]"; raftcore_last_error
+    /// returns the full message.
     pub message: [c_char; RAFTCORE_ERROR_MESSAGE_SIZE],
 }
 
 sized!(raftcore_error);
 
-/// What a status means, in a few words: a constant text, never NULL, not to be freed. An unknown
-/// number gives "unknown status".
+/// Returns a short description of a status: a static string that is never NULL and must not be
+/// freed. Returns "unknown status" for an unknown code.
 #[unsafe(no_mangle)]
 pub extern "C" fn raftcore_status_text(status: raftcore_status) -> *const c_char {
     guard!(else UNKNOWN.as_ptr(), { status::text(status).unwrap_or(UNKNOWN).as_ptr() })
 }
 
-/// The whole text of the last call that failed on this thread, or "" if none did. It can have any
-/// length. It is valid until another call fails on this thread, raftcore_error_set_message is
-/// called on it, or the thread ends; it is not to be freed.
+/// Returns the full error message of the last call that failed on this thread, or "" if none has
+/// failed. The string can have any length and must not be freed. It is valid until this thread
+/// fails another call, calls raftcore_error_set_message, or exits.
 #[unsafe(no_mangle)]
 pub extern "C" fn raftcore_last_error() -> *const c_char {
     guard!(else UNKNOWN.as_ptr(), {
@@ -78,20 +79,21 @@ pub extern "C" fn raftcore_last_error() -> *const c_char {
     })
 }
 
-/// Gives the error of a storage callback a text of any length, which is copied. The call that
-/// needed the callback then fails with all of it. The text also becomes that of
-/// raftcore_last_error. Does nothing if an argument is NULL.
+/// Sets the error message of a storage callback. text is copied and can have any length. The call
+/// that invoked the callback then fails with the full message, which raftcore_last_error also
+/// returns. Does nothing if an argument is NULL.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_error_set_message(
     error: *mut raftcore_error,
     text: *const c_char,
 ) {
     guard!(else (), {
-        // SAFETY: the caller's promise for `error`.
+        // SAFETY: the caller guarantees that `error` is valid or NULL.
         if !error.is_null() && !text.is_null() && unsafe { check_argument(error) }.is_ok() {
-            // SAFETY: the caller's promise for `text`. It is copied, as it may be the last error.
+            // SAFETY: the caller guarantees that `text` is a C string. It is copied because it may
+            // point into the last error.
             let text = unsafe { CStr::from_ptr(text) }.to_string_lossy().into_owned();
-            // SAFETY: its size was checked.
+            // SAFETY: the size of `error` was checked above.
             unsafe { (*error).message = remember(&text) };
         }
     });
@@ -102,18 +104,18 @@ const UNKNOWN: &CStr = c"unknown status";
 type Message = [c_char; RAFTCORE_ERROR_MESSAGE_SIZE];
 
 thread_local! {
-    /// The text of the last failure on this thread, cut to fit. It has no destructor, so that it
-    /// can be read whatever else the thread is just tearing down.
+    /// This thread's last error message, truncated to fit. It has no destructor, so it can still be
+    /// read while the thread's other thread-locals are being destroyed.
     static LAST: Cell<Message> = const { Cell::new([0; RAFTCORE_ERROR_MESSAGE_SIZE]) };
-    /// The whole of that text, if it was cut.
+    /// The full last error message, if `LAST` holds a truncated one.
     static LONG: RefCell<Option<CString>> = const { RefCell::new(None) };
 }
 
-/// Makes a text this thread's last error, and returns what fits into a `raftcore_error`.
+/// Stores `text` as this thread's last error, and returns it truncated for a `raftcore_error`.
 fn remember(text: &str) -> Message {
     let text = text::without_nul(text);
     let long = (text.len() >= TEXT_SIZE).then(|| CString::new(&*text).unwrap_or_default());
-    // A thread that is ending keeps only what fits.
+    // A thread that is exiting keeps only the truncated message.
     let _ = LONG.try_with(|kept| kept.replace(long));
     let message = text::fitted(&text);
     LAST.set(message);
@@ -129,19 +131,19 @@ pub(crate) unsafe fn report(
     error: *mut raftcore_error,
     body: impl FnOnce() -> Result<(), Failure>,
 ) -> raftcore_status {
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     let result = guard::run(|| unsafe { check_argument(error) }.and_then(|()| body()));
     let failure = match result {
         Some(Ok(())) => return status::RAFTCORE_OK,
         Some(Err(failure)) => failure,
         None => Failure::new(status::RAFTCORE_ERR_PANIC, guard::panic_text()),
     };
-    // SAFETY: as promised by the caller; a struct_size that is wrong is seen and left alone.
+    // SAFETY: guaranteed by the caller. A struct with a wrong struct_size is not written.
     unsafe { deliver(error, &failure) };
     failure.status()
 }
 
-/// Whether an error argument can be written to.
+/// Checks that the `error` argument is NULL or has a valid struct_size.
 ///
 /// # Safety
 /// `error` is NULL or points to a `raftcore_error` whose `struct_size` is set.
@@ -149,19 +151,19 @@ pub(crate) unsafe fn check_argument(error: *const raftcore_error) -> Result<(), 
     if error.is_null() {
         return Ok(());
     }
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     unsafe { sized::check(error, "error") }.map(drop)
 }
 
-/// Tells a failure to the caller: in its error argument, and as this thread's last error.
+/// Writes a failure to the caller's `error` argument and to this thread's last error.
 ///
 /// # Safety
 /// As for [`check_argument`].
 pub(crate) unsafe fn deliver(error: *mut raftcore_error, failure: &Failure) {
     let message = remember(failure.text());
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     let error = unsafe { sized::optional_out(error, "error") };
-    // One whose size is wrong is not written.
+    // Do not write to an error struct with a wrong struct_size.
     if let Ok(Some(error)) = error {
         let (status, detail) = (failure.status(), failure.detail());
         let struct_size = size_of::<raftcore_error>();
@@ -170,13 +172,13 @@ pub(crate) unsafe fn deliver(error: *mut raftcore_error, failure: &Failure) {
 }
 
 impl raftcore_error {
-    /// One that can be filled.
+    /// Returns an empty error with struct_size set.
     pub(crate) const fn empty() -> Self {
         let struct_size = size_of::<Self>();
         Self { struct_size, status: 0, detail: 0, message: [0; RAFTCORE_ERROR_MESSAGE_SIZE] }
     }
 
-    /// The text, up to its NUL; all of it if this thread has just cut it.
+    /// Returns the message, or its full version if this thread has just truncated it.
     pub(crate) fn text(&self) -> String {
         if self.message == LAST.get()
             && let Ok(Some(long)) = LONG.try_with(|long| long.borrow().clone())
@@ -194,7 +196,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_panic_becomes_a_status_with_its_text_and_place() {
+    fn panic_becomes_a_status_with_message_and_location() {
         let mut error = raftcore_error::empty();
         let status = guard!(&raw mut error, { panic!("seven") });
         assert_eq!(status, status::RAFTCORE_ERR_PANIC);

@@ -1,15 +1,15 @@
-//! Why a call fails, as every export returns it.
+//! The error type that the bodies of all exported functions return.
 
 use std::borrow::Cow;
 use std::{fmt, io};
 
 use crate::abi::status::{self, raftcore_status};
 
-/// Why an export fails. One word, because it travels with every result, and most are none.
+/// The error of an exported function. It is boxed to keep the `Result` of a successful call small.
 #[derive(Debug)]
 pub(crate) struct Failure(Box<Reason>);
 
-/// What `raftcore_error` says, before it is cut to size.
+/// The contents of a `raftcore_error`, before the message is truncated.
 #[derive(Debug)]
 struct Reason {
     status: raftcore_status,
@@ -28,25 +28,25 @@ impl Failure {
         self
     }
 
-    /// Something was NULL.
+    /// The required pointer `name` is NULL.
     #[cold]
     pub(crate) fn null(name: &str) -> Self {
         Self::new(status::RAFTCORE_ERR_NULL, format!("{name} is NULL"))
     }
 
-    /// A number means nothing.
+    /// The argument or field `name` has an invalid value.
     #[cold]
     pub(crate) fn number(name: &str, got: impl fmt::Display) -> Self {
         Self::new(status::RAFTCORE_ERR_ENUM, format!("{name}: {got} has no meaning here"))
     }
 
-    /// The operating system said no just now.
+    /// The last system call failed: uses the current errno.
     #[cfg(unix)]
     pub(crate) fn os(what: &str) -> Self {
         Self::io(what, &io::Error::last_os_error())
     }
 
-    /// The operating system said no.
+    /// A system call failed with `error`.
     pub(crate) fn io(what: &str, error: &io::Error) -> Self {
         let errno = error.raw_os_error().unwrap_or_default();
         Self::new(status::RAFTCORE_ERR_OS, format!("{what}: {error}")).with_detail(errno)

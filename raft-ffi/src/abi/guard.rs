@@ -1,6 +1,6 @@
-//! Catches panics: none leaves the library. What a panic said is kept for the caller.
+//! Catches panics so that none unwinds into C, and keeps the panic message for the caller.
 //!
-//! The node of a call that panicked is faulted by `locked_node`, which holds it at that moment.
+//! If the call had locked a node, `locked_node` marks that node as faulted.
 
 use std::cell::Cell;
 use std::panic::{self, AssertUnwindSafe};
@@ -21,11 +21,11 @@ pub(crate) fn run<T>(body: impl FnOnce() -> T) -> Option<T> {
     };
     let result = panic::catch_unwind(AssertUnwindSafe(body));
     INSIDE.set(was_inside);
-    // The payload's own drop could panic: it is forgotten.
+    // Leak the panic payload, because dropping it could panic again.
     result.map_err(std::mem::forget).ok()
 }
 
-/// What the last panic of this thread inside an export said.
+/// Returns the message of this thread's last panic inside an exported function.
 pub(crate) fn panic_text() -> String {
     PANIC_TEXT.try_with(Cell::take).unwrap_or_else(|_| BUG.to_owned())
 }
@@ -35,12 +35,13 @@ const BUG: &str = "a bug in raftcore, please report it";
 thread_local! {
     /// Whether this thread is inside an export.
     static INSIDE: Cell<bool> = const { Cell::new(false) };
-    /// What the last panic inside an export said.
+    /// The message of the last panic inside an exported function.
     static PANIC_TEXT: Cell<String> = const { Cell::new(String::new()) };
 }
 
-/// A panic inside an export becomes a status with a text: nothing is printed. All other panics,
-/// for example of a Rust program that links the static library, go where they went before.
+/// Installs a panic hook that records a panic inside an exported function instead of printing it.
+/// All other panics, for example those of a Rust program that links the static library, go to the
+/// previous hook.
 #[inline]
 fn quieten() {
     static HOOK: Once = Once::new();
@@ -69,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_payload_that_panics_when_dropped_does_no_harm() {
+    fn panic_payload_that_panics_on_drop_is_contained() {
         struct Bomb;
         impl Drop for Bomb {
             fn drop(&mut self) {

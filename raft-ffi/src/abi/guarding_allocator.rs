@@ -1,7 +1,8 @@
-//! The allocator of a build for tests (`--features guarding-allocator`): it counts, and ends the
-//! process when memory comes back through the wrong function. A piece that C's `free` gets is none
-//! that C handed out; one that the library gets must be its own, of the size and alignment that it
-//! is said to have, and whole behind its end. Valgrind sees neither of the latter two.
+//! The allocator for test builds (`--features guarding-allocator`). It counts allocations, and
+//! aborts when memory is freed with the wrong function. C's `free` rejects these allocations,
+//! because `malloc` never returned their addresses. The library may only free its own allocations,
+//! with the original size and alignment and with the guard bytes at the end intact. Valgrind checks
+//! neither of the last two.
 
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -11,16 +12,16 @@ struct Guarding;
 #[global_allocator]
 static ALLOCATOR: Guarding = Guarding;
 
-/// How many pieces of memory the library has.
+/// The number of live allocations.
 static LIVE: AtomicUsize = AtomicUsize::new(0);
 
-/// For the tests: not in the header, not in any other build.
+/// Returns the number of live allocations. Only test builds export it, and it is not in the header.
 #[unsafe(export_name = "raftcore_guarding_live")]
 extern "C" fn live() -> usize {
     LIVE.load(Ordering::Relaxed)
 }
 
-/// What stands before each piece.
+/// The header in front of each allocation.
 #[repr(C)]
 struct Header {
     size: usize,
@@ -33,7 +34,7 @@ const LIVING: u64 = 0x6c69_7669_6e67_2121;
 const DEAD: u64 = 0x6465_6164_6465_6164;
 const TAIL: usize = size_of::<u64>();
 
-/// Where the piece begins in the block that contains it, and the block.
+/// Returns the offset of the allocation in its enclosing block, and the layout of that block.
 fn around(layout: Layout) -> Option<(usize, Layout)> {
     let offset = size_of::<Header>().max(layout.align());
     let size = offset.checked_add(layout.size())?.checked_add(TAIL)?;
@@ -41,7 +42,8 @@ fn around(layout: Layout) -> Option<(usize, Layout)> {
     Some((offset, Layout::from_size_align(size, align).ok()?))
 }
 
-// SAFETY: pieces lie inside blocks of the system's allocator, behind their header and aligned.
+// SAFETY: each allocation is aligned and lies inside a block of the system allocator, after its
+// header.
 unsafe impl GlobalAlloc for Guarding {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         let Some((offset, block)) = around(layout) else { return std::ptr::null_mut() };
@@ -62,8 +64,8 @@ unsafe impl GlobalAlloc for Guarding {
 
     unsafe fn dealloc(&self, piece: *mut u8, layout: Layout) {
         let Some((offset, block)) = around(layout) else { std::process::abort() };
-        // SAFETY: a piece of ours has a header before it; of another's we look at bytes that are
-        // there in all but the worst case, and then end the process.
+        // SAFETY: our allocations are preceded by a header. For a foreign pointer this reads bytes
+        // that are almost always mapped, and then aborts.
         unsafe {
             let header = piece.cast::<Header>().sub(1);
             let Header { size, align, mark, .. } = header.read();

@@ -1,5 +1,5 @@
-//! In a debug build: which nodes and storages live, so that using one that was destroyed is told
-//! and not suffered. In a release build none of this is there.
+//! Tracks live nodes and storages in debug builds, so that use after destroy is reported as an
+//! error. Release builds track nothing.
 
 use crate::abi::failure::Failure;
 
@@ -7,15 +7,15 @@ use crate::abi::failure::Failure;
 static LIVING: parking_lot::Mutex<std::collections::BTreeSet<usize>> =
     parking_lot::Mutex::new(std::collections::BTreeSet::new());
 
-/// An object that the program may use from now on.
+/// Registers a new object as live.
 pub(crate) fn born<T>(object: *mut T) -> *mut T {
     #[cfg(debug_assertions)]
     LIVING.lock().insert(object.addr());
     object
 }
 
-/// An object that is destroyed. If it was before, or never lived, the process ends here: whatever
-/// came next would be worse.
+/// Unregisters a destroyed object. Aborts if the object is not live, because a double free would
+/// corrupt memory.
 pub(crate) fn dies<T>(object: *mut T) {
     #[cfg(debug_assertions)]
     if !LIVING.lock().remove(&object.addr()) {
@@ -24,7 +24,7 @@ pub(crate) fn dies<T>(object: *mut T) {
     let _ = object;
 }
 
-/// Whether the object lives, as far as this build can tell.
+/// Fails if the object is not live. Always succeeds in a release build.
 pub(crate) fn check<T>(object: *const T, name: &str) -> Result<(), Failure> {
     #[cfg(debug_assertions)]
     if !object.is_null() && !LIVING.lock().contains(&object.addr()) {

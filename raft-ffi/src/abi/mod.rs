@@ -1,4 +1,5 @@
-//! What every call needs: status codes, errors, the panic guard, structs that grow, byte slices.
+//! Code that all calls share: status codes, errors, the panic guard, extensible structs, byte
+//! slices.
 
 #[macro_use]
 pub(crate) mod sized;

@@ -1,16 +1,16 @@
-//! Objects that a call returns for the caller to own: a plain C struct for the caller to read, and
-//! behind it, in the same allocation, what its pointers point to.
+//! Objects that the caller owns. Each is one allocation: a plain C struct, followed by the Rust
+//! data that the struct points into.
 
 use std::mem::MaybeUninit;
 
-/// The struct, and behind it what it points into.
+/// A C struct, followed by the data that it points into.
 #[repr(C)]
 struct Owned<V, B> {
     view: MaybeUninit<V>,
     backing: B,
 }
 
-/// Puts `backing` where it will stay and makes the struct that points into it.
+/// Moves `backing` to the heap, then builds the C struct that points into it.
 pub(crate) fn give<V, B>(backing: B, view: impl FnOnce(&B) -> V) -> *mut V {
     let owned = Box::into_raw(Box::new(Owned { view: MaybeUninit::uninit(), backing }));
     // SAFETY: just allocated, and the two fields do not overlap. The struct comes first, so its
@@ -22,13 +22,13 @@ pub(crate) fn give<V, B>(backing: B, view: impl FnOnce(&B) -> V) -> *mut V {
     owned.cast()
 }
 
-/// Frees what [`give`] made. NULL is allowed.
+/// Frees an object that [`give`] returned. NULL is allowed.
 ///
 /// # Safety
 /// `ptr` is NULL or came from `give` with the same two types, and is not used again.
 pub(crate) unsafe fn take_back<V, B>(ptr: *mut V) {
     if !ptr.is_null() {
-        // SAFETY: as promised by the caller.
+        // SAFETY: the caller upholds this function's safety contract.
         drop(unsafe { Box::from_raw(ptr.cast::<Owned<V, B>>()) });
     }
 }

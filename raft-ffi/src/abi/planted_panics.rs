@@ -1,19 +1,19 @@
-//! A panic on demand, in a build for tests (`--features planted-panics`): what the header promises
-//! of a mistake of the library's own is shown with a real one. In no build that is shipped.
+//! Injects panics in test builds (`--features planted-panics`), so that tests can check the
+//! header's promises about bugs in the library. Shipped builds do not contain it.
 
 use std::cell::Cell;
 
-/// Where the panic is: inside the guard of an export, before its body.
+/// Injection point: inside the guard of an exported function, before its body.
 pub(crate) const IN_THE_GUARD: i32 = 1;
-/// In a call that has just locked its node.
+/// Injection point: right after a call has locked its node.
 pub(crate) const IN_THE_NODE: i32 = 2;
 
 thread_local! {
     static NEXT: Cell<i32> = const { Cell::new(0) };
 }
 
-/// For the tests: the next call of this thread that comes to this place panics there. Returns the
-/// place that no call came to since.
+/// Makes this thread panic the next time it reaches the injection point `place`. Returns the
+/// previous injection point if no call has reached it. For tests only.
 #[unsafe(export_name = "raftcore_planted_panic")]
 extern "C" fn plant(place: i32) -> i32 {
     NEXT.replace(place)

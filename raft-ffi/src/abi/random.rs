@@ -2,7 +2,8 @@
 
 use std::hash::{BuildHasher, RandomState};
 
-/// A random number. Its keys are random, and a forked child, which has the same, has another id.
+/// Returns a random number. The process id is mixed in, because a forked child inherits the hash
+/// keys.
 pub(crate) fn random() -> u64 {
     RandomState::new().hash_one(std::process::id())
 }

@@ -1,17 +1,17 @@
-//! Structs that grow: reading one that an older or a newer program filled, and filling one that an
-//! older or a newer program will read.
+//! Reads and writes extensible structs, whose size in an older or newer program differs from the
+//! library's.
 
 use crate::abi::failure::Failure;
 use crate::abi::status::RAFTCORE_ERR_STRUCT_SIZE;
 
-/// No struct of ours comes near this size: a larger one is a struct_size that was never set.
+/// No struct comes near this size, so a larger struct_size must be uninitialised.
 const SIZE_MAX: usize = 4096;
 
 /// A struct that begins with its `struct_size`.
 ///
 /// # Safety
-/// `repr(C)`, `usize` first, valid for any bytes in its fields, and without padding from there on
-/// (asserted in `layout`): a new field can never hide in what was padding before.
+/// The type is `repr(C)`, starts with a `usize`, is valid for any bytes in its fields, and has no
+/// padding after that field (`layout` asserts this). So a new field never occupies former padding.
 pub(crate) unsafe trait Growing: Copy {
     /// The name in the header.
     const NAME: &'static str;
@@ -20,7 +20,7 @@ pub(crate) unsafe trait Growing: Copy {
     const FIRST_SIZE: usize = size_of::<Self>();
 }
 
-/// Declares structs that grow; `since` names the first field that is newer than the first release.
+/// Declares extensible structs. `since` names the first field added after the first release.
 macro_rules! sized {
     ($($name:ident $(since $field:ident)?),+ $(,)?) => {
         $(
@@ -34,21 +34,21 @@ macro_rules! sized {
     };
 }
 
-/// Reads a struct that a program filled. What an older program does not know stays as in
-/// `defaults`; what a newer one knows must be zero.
+/// Reads a struct that the program filled. Fields that an older program lacks come from `defaults`.
+/// Fields that only a newer program has must be zero.
 ///
 /// # Safety
-/// `ptr` is NULL, or points to as many bytes as its first field says.
+/// `ptr` is NULL, or points to at least struct_size bytes.
 pub(crate) unsafe fn read<T: Growing>(
     ptr: *const T,
     name: &str,
     defaults: T,
 ) -> Result<T, Failure> {
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     let size = unsafe { check(ptr, name) }?;
     let known = size.min(size_of::<T>());
     for at in known..size {
-        // SAFETY: `at` is below the size that the caller vouches for.
+        // SAFETY: `at` is below the struct_size that the caller guarantees.
         if unsafe { ptr.cast::<u8>().add(at).read() } != 0 {
             return Err(wrong_size::<T>(name, size));
         }
@@ -59,18 +59,18 @@ pub(crate) unsafe fn read<T: Growing>(
     Ok(value)
 }
 
-/// Checks a struct that is to be filled.
+/// Validates an output struct.
 ///
 /// # Safety
 /// As for [`read`], and the bytes may be written.
 #[inline(never)]
 pub(crate) unsafe fn out<T: Growing>(ptr: *mut T, name: &str) -> Result<SizedOut<T>, Failure> {
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     let size = unsafe { check(ptr, name) }?;
     Ok(SizedOut { ptr, size })
 }
 
-/// As [`out`], where NULL says that the caller is not interested.
+/// As [`out`], but NULL is allowed and means that the caller does not want the result.
 ///
 /// # Safety
 /// As for [`out`].
@@ -82,23 +82,24 @@ pub(crate) unsafe fn optional_out<T: Growing>(
     if ptr.is_null() {
         return Ok(None);
     }
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     unsafe { out(ptr, name) }.map(Some)
 }
 
-/// A struct of the program's that may be filled.
+/// A validated output struct of the caller.
 pub(crate) struct SizedOut<T> {
     ptr: *mut T,
     size: usize,
 }
 
 impl<T: Growing> SizedOut<T> {
-    /// Fills what the program knows of it, and zeroes what only the program knows.
+    /// Writes the fields that fit the caller's struct_size, and zeroes any bytes beyond the
+    /// library's struct.
     pub(crate) fn write(self, value: T) {
         let first = size_of::<usize>();
         let known = self.size.min(size_of::<T>());
-        // SAFETY: `out` was promised `size` bytes, which are at least the struct_size; the
-        // source has `known`.
+        // SAFETY: the caller of `out` guaranteed `size` bytes, which cover the struct_size field,
+        // and the source has `known` bytes.
         unsafe {
             let from = (&raw const value).cast::<u8>().add(first);
             let to = self.ptr.cast::<u8>();
@@ -108,16 +109,16 @@ impl<T: Growing> SizedOut<T> {
     }
 }
 
-/// The size of a struct of the program's.
+/// Validates the struct_size of the caller's struct, and returns it.
 ///
 /// # Safety
-/// `ptr` is NULL, or points to as many bytes as its first field says.
+/// `ptr` is NULL, or points to at least struct_size bytes.
 #[inline]
 pub(crate) unsafe fn check<T: Growing>(ptr: *const T, name: &str) -> Result<usize, Failure> {
     if ptr.is_null() {
         return Err(Failure::null(name));
     }
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     let size = unsafe { ptr.cast::<usize>().read() };
     let is_whole = size.is_multiple_of(align_of::<T>());
     if !(T::FIRST_SIZE..=SIZE_MAX).contains(&size) || !is_whole {
@@ -126,7 +127,7 @@ pub(crate) unsafe fn check<T: Growing>(ptr: *const T, name: &str) -> Result<usiz
     Ok(size)
 }
 
-/// A switch: 1 or 0.
+/// Converts a flag that must be 1 or 0.
 pub(crate) fn switch(number: u32, name: &str) -> Result<bool, Failure> {
     match number {
         0 => Ok(false),
@@ -135,13 +136,13 @@ pub(crate) fn switch(number: u32, name: &str) -> Result<bool, Failure> {
     }
 }
 
-/// A field that has no meaning yet: it must be zero, so that it can get one.
+/// Checks that a reserved field is zero, so that a later release can give it a meaning.
 #[inline]
 pub(crate) fn reserved(number: u32) -> Result<(), Failure> {
     if number == 0 { Ok(()) } else { Err(Failure::number("reserved", number)) }
 }
 
-/// What to say of a struct_size that cannot be.
+/// Builds the error for an invalid struct_size.
 pub(crate) fn wrong_size<T: Growing>(name: &str, size: usize) -> Failure {
     let (first, own) = (T::FIRST_SIZE, size_of::<T>());
     let what = if size < first || !size.is_multiple_of(align_of::<T>()) {
@@ -166,7 +167,7 @@ mod tests {
         new: u64,
     }
 
-    // SAFETY: as `sized!` says.
+    // SAFETY: the struct meets the conditions that `sized!` lists.
     unsafe impl Growing for grown {
         const NAME: &'static str = "grown";
         const FIRST_SIZE: usize = std::mem::offset_of!(Self, new);
@@ -176,12 +177,12 @@ mod tests {
 
     fn read_from(words: &[u64]) -> Result<grown, i32> {
         let defaults = grown { struct_size: SIZE, old: 7, new: 8 };
-        // SAFETY: each case has as many bytes as its first word says, or is refused for it.
+        // SAFETY: in each case the buffer has struct_size bytes, or that size is rejected.
         unsafe { read(words.as_ptr().cast(), "it", defaults) }.map_err(|f| f.status())
     }
 
     #[test]
-    fn older_and_newer_programs_are_understood() {
+    fn shorter_and_longer_structs_are_read_correctly() {
         let size = |words: usize| (words * 8) as u64;
         let old = read_from(&[size(2), 1]).unwrap();
         assert_eq!((old.old, old.new), (1, 8));
@@ -197,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn an_output_is_never_longer_than_the_program_says() {
+    fn output_is_not_written_beyond_struct_size() {
         let value = grown { struct_size: 0, old: 1, new: 2 };
         for (size, expected) in [(16, [16, 1, 9, 9]), (24, [24, 1, 2, 9]), (32, [32, 1, 2, 0])] {
             let mut words = [size, 9, 9, 9u64];

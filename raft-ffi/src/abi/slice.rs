@@ -17,34 +17,34 @@ use crate::abi::status::{RAFTCORE_ERR_MISUSE, RAFTCORE_ERR_STRUCT_SIZE, RAFTCORE
 pub struct raftcore_slice {
     /// The first byte; may be NULL when len is 0.
     pub data: *const u8,
-    /// How many bytes.
+    /// The length in bytes.
     pub len: usize,
 }
 
-/// Borrowed ids of members. Never grows.
+/// A borrowed array of member ids. Never grows.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_ids {
-    /// The first; may be NULL when count is 0.
+    /// The first id; may be NULL when count is 0.
     pub items: *const u64,
-    /// How many.
+    /// The number of ids.
     pub count: usize,
 }
 
-/// Bytes that the library made for the caller, who owns them and frees them with
-/// raftcore_buffer_free. A zero byte follows them that len does not count, so that text can be
-/// read as a C string. Never grows.
+/// Bytes that the library allocated. The caller owns them and frees them with raftcore_buffer_free.
+/// They are followed by a NUL that len does not count, so text can be read as a C string. Never
+/// grows.
 #[repr(C)]
 pub struct raftcore_buffer {
     /// The first byte. Not NULL in a buffer that a call filled.
     pub data: *const u8,
-    /// How many bytes.
+    /// The length in bytes.
     pub len: usize,
-    /// The library's own.
+    /// Private to the library.
     pub owner: *mut c_void,
 }
 
-/// Frees what a call put into a buffer, and empties it. NULL and an empty buffer are allowed.
+/// Frees the contents of a buffer and resets it to empty. NULL and an empty buffer are allowed.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_buffer_free(buffer: *mut raftcore_buffer) {
     guard!(else (), {
@@ -64,14 +64,14 @@ pub unsafe extern "C" fn raftcore_buffer_free(buffer: *mut raftcore_buffer) {
 impl raftcore_slice {
     pub(crate) const EMPTY: Self = Self { data: ptr::null(), len: 0 };
 
-    /// A view of bytes that somebody else keeps alive.
+    /// Borrows `bytes`, which must outlive the result.
     pub(crate) const fn of(bytes: &[u8]) -> Self {
         if bytes.is_empty() { Self::EMPTY } else { Self { data: bytes.as_ptr(), len: bytes.len() } }
     }
 }
 
 impl raftcore_ids {
-    /// A view of ids that somebody else keeps alive.
+    /// Borrows `ids`, which must outlive the result.
     pub(crate) const fn of(ids: &[u64]) -> Self {
         Self { items: if ids.is_empty() { ptr::null() } else { ids.as_ptr() }, count: ids.len() }
     }
@@ -80,7 +80,7 @@ impl raftcore_ids {
 impl raftcore_buffer {
     const EMPTY: Self = Self { data: ptr::null(), len: 0, owner: ptr::null_mut() };
 
-    /// A buffer with these bytes and a NUL behind them.
+    /// Returns a buffer that owns these bytes, followed by a NUL.
     pub(crate) fn owning(bytes: impl Into<Vec<u8>>) -> Self {
         let mut bytes: Vec<u8> = bytes.into();
         let len = bytes.len();
@@ -90,11 +90,11 @@ impl raftcore_buffer {
     }
 }
 
-/// So many bytes are not copied before it is known that there is memory for them: without it the
-/// process would end.
+/// Before copying this many bytes, check that the memory is available: a failed allocation aborts
+/// the process.
 const LARGE: usize = 1 << 30;
 
-/// Whether there is memory for a copy of so many bytes.
+/// Checks that `bytes` bytes can be allocated.
 #[cold]
 fn find_room(bytes: usize, name: &str) -> Result<(), Failure> {
     let no_room = |_| {
@@ -104,7 +104,7 @@ fn find_room(bytes: usize, name: &str) -> Result<(), Failure> {
     Vec::<u8>::new().try_reserve_exact(bytes).map_err(no_room)
 }
 
-/// An array of a program's.
+/// Borrows the caller's array as a slice.
 ///
 /// # Safety
 /// `(NULL, 0)`, or `items` points to `count` valid elements that stay as they are for `'a`.
@@ -122,14 +122,14 @@ pub(crate) unsafe fn array<'a, T>(
     if count > LARGE / size_of::<T>().max(1) {
         find_room(count.saturating_mul(size_of::<T>()), name)?;
     }
-    // SAFETY: not NULL, not larger than memory, and the rest as promised by the caller.
+    // SAFETY: not NULL, not larger than memory, and the caller guarantees the rest.
     Ok(unsafe { std::slice::from_raw_parts(items, count) })
 }
 
-/// Room of a program's for an array, which it may have left uninitialised.
+/// Borrows the caller's output array, which may be uninitialised.
 ///
 /// # Safety
-/// As for [`array`], and nobody else uses it for `'a`.
+/// As for [`array`], and no other code accesses the array during `'a`.
 pub(crate) unsafe fn array_mut<'a, T: Copy>(
     items: *mut T,
     count: usize,
@@ -144,27 +144,27 @@ pub(crate) unsafe fn array_mut<'a, T: Copy>(
     if count > LARGE / size_of::<T>().max(1) {
         find_room(count.saturating_mul(size_of::<T>()), name)?;
     }
-    // SAFETY: not NULL, not larger than memory, and the rest as promised by the caller.
+    // SAFETY: not NULL, not larger than memory, and the caller guarantees the rest.
     unsafe {
         items.write_bytes(0, count);
         Ok(std::slice::from_raw_parts_mut(items, count))
     }
 }
 
-/// What stands in arrays that carry their stride, and may grow at its end.
+/// An element of an array that has a stride. Later releases may append fields to it.
 ///
 /// # Safety
 /// `repr(C)`, valid for any bytes in its fields.
 pub(crate) unsafe trait Element: Copy {
     /// The name in the header.
     const NAME: &'static str;
-    /// What an older program does not say.
+    /// The defaults for fields that an older program lacks.
     const EMPTY: Self;
     /// The size in the first release. When a field is added, this becomes its offset.
     const FIRST_SIZE: usize = size_of::<Self>();
 }
 
-/// An array of a program's whose elements may be shorter or longer than this library knows them.
+/// Reads the caller's array, whose elements may be shorter or longer than the library's.
 ///
 /// # Safety
 /// `(NULL, 0)`, or `items` points to `count` valid elements, `stride` bytes apart, that stay as
@@ -183,10 +183,10 @@ pub(crate) unsafe fn strided<'a, T: Element>(
         return Err(Failure::new(RAFTCORE_ERR_STRUCT_SIZE, text));
     }
     if stride == size_of::<T>() {
-        // SAFETY: as promised by the caller.
+        // SAFETY: the caller upholds this function's safety contract.
         return unsafe { array(items, count, name) }.map(Cow::Borrowed);
     }
-    // SAFETY: as promised by the caller; the bytes are not read here.
+    // SAFETY: the caller upholds this function's safety contract; the bytes are not read here.
     let bytes = unsafe { array(items.cast::<u8>(), count.saturating_mul(stride), name) }?;
     let known = stride.min(size_of::<T>());
     let element = |at: usize| {
@@ -201,25 +201,25 @@ pub(crate) unsafe fn strided<'a, T: Element>(
     Ok((0..count).map(element).collect())
 }
 
-/// Bytes of a program's, copied.
+/// Copies the caller's bytes.
 ///
 /// # Safety
 /// As for [`array`].
 pub(crate) unsafe fn copy(data: *const c_void, len: usize, name: &str) -> Result<Bytes, Failure> {
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     unsafe { array(data.cast::<u8>(), len, name) }.map(Bytes::copy_from_slice)
 }
 
-/// The bytes of a slice of a program's, copied.
+/// Copies the bytes of the caller's slice.
 ///
 /// # Safety
 /// As for [`array`].
 pub(crate) unsafe fn copy_slice(slice: raftcore_slice, name: &str) -> Result<Bytes, Failure> {
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     unsafe { copy(slice.data.cast(), slice.len, name) }
 }
 
-/// Many slices of a program's, copied into one block of memory that they share.
+/// Copies the caller's slices into one shared allocation.
 ///
 /// # Safety
 /// As for [`array`], for the array and for each slice in it.
@@ -228,7 +228,7 @@ pub(crate) unsafe fn copy_many(
     count: usize,
     name: &str,
 ) -> Result<Vec<Bytes>, Failure> {
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     let (slices, mut block) = unsafe {
         let slices = array(slices, count, name)?;
         (slices, gather(slices.iter().copied(), name)?)
@@ -236,9 +236,9 @@ pub(crate) unsafe fn copy_many(
     Ok(cut(&mut block, slices.iter().map(|slice| slice.len)).collect())
 }
 
-/// Cuts a block into pieces of these lengths, whose sum is its own, each when it is asked for. A
-/// `BytesMut`, because a clone of a `Bytes` costs a call through a table. It stays where it is: it
-/// was just written in words, and a copy would wait for them.
+/// Lazily splits a block into chunks of these lengths, which must add up to the block's length. The
+/// block is a `BytesMut`, because cloning a `Bytes` costs an indirect call. It is borrowed, because
+/// its fields were just written and a move would stall on those stores.
 #[inline]
 pub(crate) fn cut(
     block: &mut BytesMut,
@@ -247,7 +247,7 @@ pub(crate) fn cut(
     lengths.map(|length| block.split_to(length).freeze())
 }
 
-/// Many slices of a program's, copied into one block of memory, one behind the other.
+/// Concatenates the caller's slices into one allocation.
 ///
 /// # Safety
 /// As for [`array`], for each slice.
@@ -255,11 +255,11 @@ pub(crate) unsafe fn gather(
     slices: impl Iterator<Item = raftcore_slice> + Clone,
     name: &str,
 ) -> Result<BytesMut, Failure> {
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     unsafe { gather_into(slices, name, BytesMut::with_capacity) }
 }
 
-/// As [`gather`], into memory that `take` has: an empty buffer with room for so many bytes.
+/// As [`gather`], but `take` supplies the memory: an empty buffer with the requested capacity.
 ///
 /// # Safety
 /// As for [`array`], for each slice.
@@ -274,7 +274,7 @@ pub(crate) unsafe fn gather_into(
         if slice.data.is_null() || slice.len > isize::MAX as usize {
             check(slice, name)?;
         }
-        // Two lengths that memory can hold do not wrap.
+        // The sum cannot overflow, because both lengths fit in memory.
         total += slice.len;
         if total > LARGE {
             find_room(total, name)?;
@@ -283,44 +283,44 @@ pub(crate) unsafe fn gather_into(
     let mut block = take(total);
     let mut end = block.as_mut_ptr();
     for slice in slices.filter(|slice| slice.len > 0) {
-        // SAFETY: checked above, and the room for all of them is there.
+        // SAFETY: the slices were checked above, and the block has capacity for all of them.
         unsafe {
             end.copy_from_nonoverlapping(slice.data, slice.len);
             end = end.add(slice.len);
         }
     }
-    // SAFETY: as many were copied.
+    // SAFETY: exactly `total` bytes were copied.
     unsafe { block.set_len(total) };
     Ok(block)
 }
 
-/// Whether a slice that most are not like is one at all.
+/// Validates an unusual slice, off the fast path.
 #[cold]
 fn check(slice: raftcore_slice, name: &str) -> Result<(), Failure> {
     // SAFETY: the bytes are not read.
     unsafe { array(slice.data, slice.len, name) }.map(drop)
 }
 
-/// Pieces of a program's that lie one behind the other.
+/// The caller's payloads, stored back to back in one buffer.
 pub(crate) struct Packed<'a> {
     bytes: &'a [u8],
     lengths: &'a [u64],
 }
 
 impl Packed<'_> {
-    /// A copy, in memory that `take` has: an empty buffer with room for so many bytes.
+    /// Copies the payloads into the empty buffer that `take` returns for the requested capacity.
     pub(crate) fn gather_into(&self, take: impl FnOnce(usize) -> BytesMut) -> BytesMut {
         let mut block = take(self.bytes.len());
         block.extend_from_slice(self.bytes);
         block
     }
 
-    /// How long each piece is.
+    /// Returns the length of each payload.
     pub(crate) fn lengths(&self) -> impl ExactSizeIterator<Item = usize> {
         self.lengths.iter().map(|length| *length as usize)
     }
 
-    /// A copy in one block that they share.
+    /// Copies the payloads into one shared allocation.
     pub(crate) fn copy(&self) -> Vec<Bytes> {
         cut(&mut self.gather_into(BytesMut::with_capacity), self.lengths()).collect()
     }
@@ -334,7 +334,7 @@ pub(crate) unsafe fn packed<'a>(
     lengths: *const u64,
     count: usize,
 ) -> Result<Packed<'a>, Failure> {
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     let (lengths, bytes): (_, &[u8]) =
         unsafe { (array(lengths, count, "lengths")?, array(bytes.cast(), len, "bytes")?) };
     let total = lengths.iter().try_fold(0u64, |sum, length| sum.checked_add(*length));
@@ -345,16 +345,16 @@ pub(crate) unsafe fn packed<'a>(
     Ok(Packed { bytes, lengths })
 }
 
-/// Ids of a program's, copied.
+/// Copies the caller's ids.
 ///
 /// # Safety
 /// As for [`array`].
 pub(crate) unsafe fn copy_ids(ids: raftcore_ids, name: &str) -> Result<Vec<u64>, Failure> {
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     unsafe { array(ids.items, ids.count, name) }.map(<[u64]>::to_vec)
 }
 
-/// A place of a program's for one result.
+/// An output pointer of the caller.
 pub(crate) struct Out<T>(*mut T);
 
 impl<T> Out<T> {
@@ -374,10 +374,10 @@ impl<T> Out<T> {
         !self.0.is_null()
     }
 
-    /// Writes the result, if it is wanted.
+    /// Writes the result, unless the pointer is NULL.
     pub(crate) fn write(self, value: T) {
         if self.is_wanted() {
-            // SAFETY: who made this promised that it can be written to.
+            // SAFETY: the constructor's caller guaranteed that the pointer is writable.
             unsafe { self.0.write(value) }
         }
     }
@@ -388,7 +388,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn null_is_empty_only_without_a_length() {
+    fn null_array_is_accepted_only_with_length_zero() {
         // SAFETY: neither pointer is read.
         unsafe {
             assert!(array::<u8>(ptr::null(), 0, "it").is_ok_and(<[u8]>::is_empty));
@@ -398,10 +398,10 @@ mod tests {
     }
 
     #[test]
-    fn packed_pieces_fill_their_block_exactly() {
+    fn packed_lengths_must_add_up_to_the_buffer_length() {
         let cut = |lengths: &[u64]| {
             let bytes = b"abc";
-            // SAFETY: constants and their lengths.
+            // SAFETY: the pointers and lengths are those of constants.
             unsafe { packed(bytes.as_ptr().cast(), 3, lengths.as_ptr(), lengths.len()) }
                 .map(|packed| packed.copy())
         };
@@ -418,7 +418,7 @@ mod tests {
         let copies = unsafe { copy_many(slices.as_ptr(), 3, "it") }.unwrap();
         assert_eq!(copies, ["ab", "", "c"]);
         let huge = [raftcore_slice { data: ptr::dangling(), len: usize::MAX }; 2];
-        // SAFETY: refused by its length, not read.
+        // SAFETY: the slices are rejected for their length before they are read.
         assert!(unsafe { copy_many(huge.as_ptr(), 2, "it") }.is_err());
     }
 
@@ -438,10 +438,10 @@ mod tests {
     }
 
     #[test]
-    fn shorter_and_longer_elements_are_understood() {
+    fn shorter_and_longer_strides_are_read_correctly() {
         let words = [1u64, 2, 3, 4, 5, 6];
         let read = |count, stride| {
-            // SAFETY: each case has as many words as it says, or is refused for its stride.
+            // SAFETY: in each case the buffer has count * stride bytes, or the stride is rejected.
             let list = unsafe { strided::<grown>(words.as_ptr().cast(), count, stride, "it") };
             list.map(|list| list.iter().map(|one| (one.old, one.new)).collect::<Vec<_>>())
         };

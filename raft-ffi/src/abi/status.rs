@@ -1,7 +1,7 @@
 //! Status codes.
 //!
-//! Every call that can fail returns a raftcore_status: zero is success, everything below zero is
-//! an error. The hundreds tell whose fault it is, and so what to do:
+//! Every call that can fail returns a raftcore_status: zero for success, and a negative code for an
+//! error. The hundreds digit gives the source of the error and the remedy:
 //!
 //!   -1xx  a peer's, or the network's: drop the message and go on
 //!   -2xx  nobody's: try again later, or at the leader
@@ -12,9 +12,10 @@
 //!   -7xx  unknown: a command of a host may have been applied, or may still be
 //!   -8xx  the state machine's: it refused a command
 //!
-//! Except for -5xx, a call that failed left the node as it was, except that a message of a higher
-//! term still ends the present term, and a heartbeat still counts as a sign of its leader. The
-//! numbers are stable. New ones may come: treat an unknown one by its hundred.
+//! Except for -5xx, a failed call leaves the node unchanged. Two exceptions come from Raft: a
+//! message with a higher term still ends the current term, and a heartbeat still counts as contact
+//! with its leader. The codes are stable. Later releases may add codes: handle an unknown code by
+//! its hundreds digit.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 
@@ -40,82 +41,81 @@ pub const RAFTCORE_ERR_DROPPED: raftcore_status = -200;
 /// A host did not accept a call: nothing happened and nothing will. It can be repeated.
 pub const RAFTCORE_ERR_NOT_ACCEPTED: raftcore_status = -201;
 
-/// A misuse that has no number of its own yet.
+/// A misuse of the API that has no specific status code.
 pub const RAFTCORE_ERR_MISUSE: raftcore_status = -300;
-/// A pointer is NULL that must not be.
+/// A required pointer is NULL.
 pub const RAFTCORE_ERR_NULL: raftcore_status = -301;
-/// A struct_size or stride is smaller than the first released form of the struct, or no multiple of
-/// its alignment; or a struct_size is larger than this library's with something other than zero in
-/// the part that it does not know, or above 4096, which is one that was never set.
+/// A struct_size or stride is smaller than in the first release, or is not a multiple of the
+/// struct's alignment. Or a struct_size is above 4096, which means that it was not set. Or the
+/// struct is larger than this library's and its extra bytes are not zero.
 pub const RAFTCORE_ERR_STRUCT_SIZE: raftcore_status = -302;
-/// A number that stands for a kind, a flag or a choice has no such meaning, or a field that must
-/// be zero is not.
+/// A kind, flag or option has an invalid value, or a reserved field is not zero.
 pub const RAFTCORE_ERR_ENUM: raftcore_status = -303;
-/// The configuration cannot be used, or does not fit what the storage holds. The error's detail
-/// is one of the RAFTCORE_CONFIG_ numbers.
+/// The configuration is invalid, or does not match the stored state. The error's detail is one of
+/// the RAFTCORE_CONFIG_ numbers.
 pub const RAFTCORE_ERR_CONFIG: raftcore_status = -304;
-/// A Ready was asked for while the last one is not advanced.
+/// A Ready was requested before the previous one was advanced.
 pub const RAFTCORE_ERR_READY_OUTSTANDING: raftcore_status = -305;
 /// The Ready is not the one that is outstanding.
 pub const RAFTCORE_ERR_STALE_READY: raftcore_status = -306;
-/// A Ready is to be advanced whose entries or snapshot are not in the storage. It stays
+/// The Ready cannot be advanced, because its entries or snapshot are not in the storage. It stays
 /// outstanding: store them and advance again.
 pub const RAFTCORE_ERR_NOT_PERSISTED: raftcore_status = -307;
 /// A callback called back into the node that is calling it.
 pub const RAFTCORE_ERR_REENTRY: raftcore_status = -308;
 /// The storage is already in use by a node that is not destroyed yet.
 pub const RAFTCORE_ERR_STORAGE_IN_USE: raftcore_status = -309;
-/// The call is for a memory storage, and this is not one.
+/// The call requires a memory storage.
 pub const RAFTCORE_ERR_NOT_MEMORY: raftcore_status = -310;
-/// A group is to be bootstrapped on a storage that is not empty.
+/// Bootstrapping requires an empty storage.
 pub const RAFTCORE_ERR_BOOTSTRAPPED: raftcore_status = -311;
-/// A group is to be bootstrapped without members, or with the same member twice.
+/// The list of members for bootstrapping is empty or contains a duplicate.
 pub const RAFTCORE_ERR_PEERS: raftcore_status = -312;
 /// The node id is not that of a voter: only a voter can become leader.
 pub const RAFTCORE_ERR_UNKNOWN_PEER: raftcore_status = -313;
-/// No member can have this id: it is zero or one of the two highest numbers.
+/// The member id is reserved: it is zero or one of the two highest values.
 pub const RAFTCORE_ERR_ID: raftcore_status = -314;
 /// A membership change that cannot be decoded or applied.
 pub const RAFTCORE_ERR_CONF_CHANGE: raftcore_status = -315;
 /// A proposal, a read's context or an array is larger than a message or the memory can hold, or a
 /// write or an index is larger than the durable log can store.
 pub const RAFTCORE_ERR_TOO_LARGE: raftcore_status = -316;
-/// The call does not belong to the way in which this node persists.
+/// The call does not match this node's async_storage_writes setting.
 pub const RAFTCORE_ERR_ASYNC_STORAGE_WRITES: raftcore_status = -317;
-/// A storage response that this node does not wait for.
+/// The node does not expect this storage response.
 pub const RAFTCORE_ERR_STORAGE_RESPONSE: raftcore_status = -318;
 /// The call must be the first one on a new node.
 pub const RAFTCORE_ERR_NOT_NEW: raftcore_status = -319;
-/// The storage names no members of a group.
+/// The storage contains no membership.
 pub const RAFTCORE_ERR_NO_GROUP: raftcore_status = -320;
-/// The call is for a storage in a folder, and this is not one.
+/// The call requires a storage in a folder.
 pub const RAFTCORE_ERR_NOT_DURABLE: raftcore_status = -321;
 
 /// The storage itself failed. A storage callback that cannot read returns this.
 pub const RAFTCORE_ERR_STORAGE: raftcore_status = -400;
-/// The entries asked for are gone: a snapshot has taken their place.
+/// The requested entries were compacted into a snapshot.
 pub const RAFTCORE_ERR_COMPACTED: raftcore_status = -401;
-/// The entries asked for are not there yet.
+/// The requested entries are beyond the end of the log.
 pub const RAFTCORE_ERR_UNAVAILABLE: raftcore_status = -402;
-/// A snapshot is being made: ask again later.
+/// The snapshot is still being created: try again later.
 pub const RAFTCORE_ERR_SNAPSHOT_UNAVAILABLE: raftcore_status = -403;
 /// The snapshot is not newer than the one that is stored.
 pub const RAFTCORE_ERR_SNAPSHOT_OUT_OF_DATE: raftcore_status = -404;
 /// Entries would leave a gap in the log.
 pub const RAFTCORE_ERR_GAP: raftcore_status = -405;
-/// The storage's answers contradict each other.
+/// The storage returned inconsistent data.
 pub const RAFTCORE_ERR_INCONSISTENT: raftcore_status = -406;
-/// The entries asked for are being read from a disk: ask again later.
+/// The requested entries are being read from disk: try again later.
 pub const RAFTCORE_ERR_TEMPORARILY_UNAVAILABLE: raftcore_status = -407;
 /// A write or a sync of the folder failed, so what the disk holds is unknown. The folder accepts
 /// nothing more: fix the cause, for example free some space, destroy its nodes and storages, and
 /// open it again. Nothing that was durable is lost.
 pub const RAFTCORE_ERR_STOPPED: raftcore_status = -408;
-/// The disk is full and nothing was written. What is to be written stays in memory: free some
-/// space, for example by compaction, and repeat the call.
+/// The disk is full and nothing was written. The pending data stays in memory: free some space, for
+/// example by compaction, and repeat the call.
 pub const RAFTCORE_ERR_DISK_FULL: raftcore_status = -409;
-/// Stored data is not what was written. Restore the folder from a copy or, in a group with other
-/// members, replace this one.
+/// Stored data is corrupt. Restore the folder from a copy or, if the group has other members,
+/// replace this member.
 pub const RAFTCORE_ERR_DAMAGED: raftcore_status = -410;
 /// A file of the folder is missing.
 pub const RAFTCORE_ERR_MISSING_FILE: raftcore_status = -411;
@@ -129,49 +129,50 @@ pub const RAFTCORE_ERR_NEWER_FORMAT: raftcore_status = -414;
 pub const RAFTCORE_ERR_READ_ONLY: raftcore_status = -415;
 /// The folder has no such group.
 pub const RAFTCORE_ERR_UNKNOWN_GROUP: raftcore_status = -416;
-/// The folder has such a group already.
+/// The group already exists in the folder.
 pub const RAFTCORE_ERR_GROUP_EXISTS: raftcore_status = -417;
-/// A stored snapshot is gone: a newer one took its place, or it was never stored here.
+/// The snapshot is not stored here: a newer one replaced it, or it never existed.
 pub const RAFTCORE_ERR_UNKNOWN_SNAPSHOT: raftcore_status = -418;
 /// The folder was opened before this process was forked: only the parent may use it.
 pub const RAFTCORE_ERR_FORKED: raftcore_status = -419;
 
 /// The node has stopped: its storage returned contradictory data or failed in the middle of a step,
-/// or the library found an error of its own. The stored state is intact: destroy the node and
+/// or the library detected an internal error. The stored state is intact: destroy the node and
 /// create one from it.
 pub const RAFTCORE_ERR_FAULTED: raftcore_status = -500;
-/// This call met a bug in the library. The node that it was for is faulted: every later call
-/// returns RAFTCORE_ERR_FAULTED. Please report the text.
+/// The call hit a bug in the library. Its node is faulted: every later call returns
+/// RAFTCORE_ERR_FAULTED. Please report the error message.
 pub const RAFTCORE_ERR_PANIC: raftcore_status = -501;
 /// A host cannot continue, in this group or in all of them: restart the process when the cause is
 /// removed.
 pub const RAFTCORE_ERR_CANNOT_CONTINUE: raftcore_status = -502;
 
-/// The operating system refused something. The error's detail is its errno. With EMFILE, ENFILE or
-/// ENOMEM from a folder nothing is lost: repeat the call later, as after RAFTCORE_ERR_DISK_FULL.
+/// A system call failed. The error's detail is its errno. With EMFILE, ENFILE or ENOMEM from a
+/// folder nothing is lost: repeat the call later, as after RAFTCORE_ERR_DISK_FULL.
 pub const RAFTCORE_ERR_OS: raftcore_status = -600;
 
-/// A command of a host may have been applied, or may still be. Repeat it only in a session.
+/// A host's command may have been applied, or may still be applied. Repeat it only with a request
+/// id or in a session.
 pub const RAFTCORE_ERR_OUTCOME_UNKNOWN: raftcore_status = -700;
 
-/// The state machine refused a command of a host, before it changed anything.
+/// A host's state machine rejected the command without changing its state.
 pub const RAFTCORE_ERR_REJECTED: raftcore_status = -800;
 
-/// Detail of RAFTCORE_ERR_REFUSED: a reason that has no number of its own yet.
+/// Detail of RAFTCORE_ERR_REFUSED: a reason that has no specific code.
 pub const RAFTCORE_REFUSAL_OTHER: i32 = 0;
-/// Detail of RAFTCORE_ERR_REFUSED: the bytes are no message.
+/// Detail of RAFTCORE_ERR_REFUSED: the bytes cannot be decoded as a message.
 pub const RAFTCORE_REFUSAL_MALFORMED: i32 = 1;
-/// Detail of RAFTCORE_ERR_REFUSED: this kind is never sent between members.
+/// Detail of RAFTCORE_ERR_REFUSED: this message kind is never sent between members.
 pub const RAFTCORE_REFUSAL_LOCAL_KIND: i32 = 2;
-/// Detail of RAFTCORE_ERR_REFUSED: a response from a node that is no member.
+/// Detail of RAFTCORE_ERR_REFUSED: a response from a node that is not a member.
 pub const RAFTCORE_REFUSAL_NOT_A_MEMBER: i32 = 3;
-/// Detail of RAFTCORE_ERR_REFUSED: it claims to come from the receiver itself.
+/// Detail of RAFTCORE_ERR_REFUSED: the sender's id is the receiver's own.
 pub const RAFTCORE_REFUSAL_FROM_SELF: i32 = 4;
-/// Detail of RAFTCORE_ERR_REFUSED: it is addressed to another node.
+/// Detail of RAFTCORE_ERR_REFUSED: the message is addressed to another node.
 pub const RAFTCORE_REFUSAL_MISADDRESSED: i32 = 5;
-/// Detail of RAFTCORE_ERR_REFUSED: a kind that needs a term, without one.
+/// Detail of RAFTCORE_ERR_REFUSED: the message kind requires a term, but the term is zero.
 pub const RAFTCORE_REFUSAL_MISSING_TERM: i32 = 6;
-/// Detail of RAFTCORE_ERR_REFUSED: a kind that has no term, with one.
+/// Detail of RAFTCORE_ERR_REFUSED: the message kind carries no term, but a term is set.
 pub const RAFTCORE_REFUSAL_UNEXPECTED_TERM: i32 = 7;
 /// Detail of RAFTCORE_ERR_REFUSED: a proposal without entries.
 pub const RAFTCORE_REFUSAL_NO_ENTRIES: i32 = 8;
@@ -181,33 +182,35 @@ pub const RAFTCORE_REFUSAL_BAD_CONF_CHANGE: i32 = 9;
 pub const RAFTCORE_REFUSAL_ENTRY_GAP: i32 = 10;
 /// Detail of RAFTCORE_ERR_REFUSED: the terms of the entries decrease.
 pub const RAFTCORE_REFUSAL_TERM_REGRESSION: i32 = 11;
-/// Detail of RAFTCORE_ERR_REFUSED: an entry is newer than its message.
+/// Detail of RAFTCORE_ERR_REFUSED: an entry's term is above the message's term.
 pub const RAFTCORE_REFUSAL_TERM_ABOVE_MESSAGE: i32 = 12;
 /// Detail of RAFTCORE_ERR_REFUSED: an entry contradicts one that is committed here.
 pub const RAFTCORE_REFUSAL_CONFLICT_WITH_COMMITTED: i32 = 13;
-/// Detail of RAFTCORE_ERR_REFUSED: a heartbeat commits beyond this node's log. The usual cause is
-/// that this member lost its disk: it must come back under a new id.
+/// Detail of RAFTCORE_ERR_REFUSED: a heartbeat's commit index is beyond this node's log. The usual
+/// cause is that this member lost its disk: it must rejoin under a new id.
 pub const RAFTCORE_REFUSAL_COMMIT_BEYOND_LOG: i32 = 14;
-/// Detail of RAFTCORE_ERR_REFUSED: an index that no log can have reached.
+/// Detail of RAFTCORE_ERR_REFUSED: an index is implausibly large.
 pub const RAFTCORE_REFUSAL_INDEX_LIMIT: i32 = 15;
-/// Detail of RAFTCORE_ERR_REFUSED: a term that no group can have reached.
+/// Detail of RAFTCORE_ERR_REFUSED: a term is implausibly large.
 pub const RAFTCORE_REFUSAL_TERM_LIMIT: i32 = 16;
 /// Detail of RAFTCORE_ERR_REFUSED: a snapshot without content.
 pub const RAFTCORE_REFUSAL_EMPTY_SNAPSHOT: i32 = 17;
-/// Detail of RAFTCORE_ERR_REFUSED: a snapshot of a later term than its message.
+/// Detail of RAFTCORE_ERR_REFUSED: the snapshot's term is above the message's term.
 pub const RAFTCORE_REFUSAL_SNAPSHOT_ABOVE_MESSAGE: i32 = 18;
-/// Detail of RAFTCORE_ERR_REFUSED: a snapshot whose membership is impossible.
+/// Detail of RAFTCORE_ERR_REFUSED: the snapshot's membership is invalid.
 pub const RAFTCORE_REFUSAL_BAD_MEMBERSHIP: i32 = 19;
-/// Detail of RAFTCORE_ERR_REFUSED: it acknowledges what this leader never had.
+/// Detail of RAFTCORE_ERR_REFUSED: the response acknowledges an index beyond the leader's log.
 pub const RAFTCORE_REFUSAL_ACKNOWLEDGED_BEYOND_LOG: i32 = 20;
-/// Detail of RAFTCORE_ERR_REFUSED: the context of a heartbeat response was never sent.
+/// Detail of RAFTCORE_ERR_REFUSED: a heartbeat response echoes a context that this leader never
+/// sent.
 pub const RAFTCORE_REFUSAL_BAD_READ_POSITION: i32 = 21;
-/// Detail of RAFTCORE_ERR_REFUSED: a read request without exactly one context or a sender.
+/// Detail of RAFTCORE_ERR_REFUSED: a read request has no sender, or does not have exactly one
+/// context.
 pub const RAFTCORE_REFUSAL_BAD_READ_REQUEST: i32 = 22;
-/// Detail of RAFTCORE_ERR_REFUSED: too many reads wait already.
+/// Detail of RAFTCORE_ERR_REFUSED: too many reads are pending.
 pub const RAFTCORE_REFUSAL_TOO_MANY_READS: i32 = 23;
 
-/// Detail of RAFTCORE_ERR_DROPPED: a reason that has no number of its own yet.
+/// Detail of RAFTCORE_ERR_DROPPED: a reason that has no specific code.
 pub const RAFTCORE_DROP_OTHER: i32 = 0;
 /// Detail of RAFTCORE_ERR_DROPPED: this node knows no leader.
 pub const RAFTCORE_DROP_NO_LEADER: i32 = 1;
@@ -215,21 +218,22 @@ pub const RAFTCORE_DROP_NO_LEADER: i32 = 1;
 pub const RAFTCORE_DROP_TRANSFERRING: i32 = 2;
 /// Detail of RAFTCORE_ERR_DROPPED: too many bytes are proposed and not applied yet.
 pub const RAFTCORE_DROP_TOO_MUCH_UNCOMMITTED: i32 = 3;
-/// Detail of RAFTCORE_ERR_DROPPED: this node leads but was removed from the group.
+/// Detail of RAFTCORE_ERR_DROPPED: this node is the leader but was removed from the group.
 pub const RAFTCORE_DROP_NOT_A_MEMBER: i32 = 4;
-/// Detail of RAFTCORE_ERR_DROPPED: this node does not lead and may not forward.
+/// Detail of RAFTCORE_ERR_DROPPED: this node is not the leader, and proposal forwarding is
+/// disabled.
 pub const RAFTCORE_DROP_FORWARDING_DISABLED: i32 = 5;
-/// Detail of RAFTCORE_ERR_DROPPED: too many reads wait already.
+/// Detail of RAFTCORE_ERR_DROPPED: too many reads are pending.
 pub const RAFTCORE_DROP_TOO_MANY_READS: i32 = 6;
 
-/// Detail of RAFTCORE_ERR_MISUSE: a reason that has no number of its own yet.
+/// Detail of RAFTCORE_ERR_MISUSE: a reason that has no specific code.
 pub const RAFTCORE_MISUSE_OTHER: i32 = 0;
 /// Detail of RAFTCORE_ERR_MISUSE: the request id was used for another command.
 pub const RAFTCORE_MISUSE_REQUEST_ID_REUSED: i32 = 1;
 
-/// Detail of RAFTCORE_ERR_CONFIG: a reason that has no number of its own yet.
+/// Detail of RAFTCORE_ERR_CONFIG: a reason that has no specific code.
 pub const RAFTCORE_CONFIG_OTHER: i32 = 0;
-/// Detail of RAFTCORE_ERR_CONFIG: no member can have this id.
+/// Detail of RAFTCORE_ERR_CONFIG: the id is zero or reserved.
 pub const RAFTCORE_CONFIG_ID: i32 = 1;
 /// Detail of RAFTCORE_ERR_CONFIG: heartbeat_interval_ticks is zero.
 pub const RAFTCORE_CONFIG_HEARTBEAT: i32 = 2;
@@ -243,7 +247,7 @@ pub const RAFTCORE_CONFIG_INFLIGHT_BYTES: i32 = 5;
 pub const RAFTCORE_CONFIG_PENDING_READS: i32 = 6;
 /// Detail of RAFTCORE_ERR_CONFIG: lease-based reads without check_quorum.
 pub const RAFTCORE_CONFIG_LEASE: i32 = 7;
-/// Detail of RAFTCORE_ERR_CONFIG: the stored membership is impossible.
+/// Detail of RAFTCORE_ERR_CONFIG: the stored membership is invalid.
 pub const RAFTCORE_CONFIG_STORED_MEMBERSHIP: i32 = 8;
 /// Detail of RAFTCORE_ERR_CONFIG: the stored commit index is outside the stored log.
 pub const RAFTCORE_CONFIG_STORED_COMMIT: i32 = 9;
@@ -258,7 +262,7 @@ pub const RAFTCORE_CONFIG_MEMBERSHIP_INDEX: i32 = 12;
 /// index.
 pub const RAFTCORE_CONFIG_MEMBERSHIP_OUTDATED: i32 = 13;
 
-/// The text of `raftcore_status_text`.
+/// Returns the description that `raftcore_status_text` gives for a status.
 pub(crate) const fn text(status: raftcore_status) -> Option<&'static CStr> {
     Some(match status {
         RAFTCORE_OK => c"success",
@@ -317,10 +321,10 @@ pub(crate) const fn text(status: raftcore_status) -> Option<&'static CStr> {
     })
 }
 
-/// The status and the detail of an error of the core.
+/// Maps an error of the core to a status and a detail.
 pub(crate) fn of(error: &Error) -> (raftcore_status, i32) {
     match error {
-        // Zero stands for what has no number: the core's count from zero too.
+        // Add one: detail zero means "other", and the core's reasons also count from zero.
         Error::Refused(refusal) => (RAFTCORE_ERR_REFUSED, refusal.kind() as i32 + 1),
         Error::Dropped(reason) => (RAFTCORE_ERR_DROPPED, of_drop(reason)),
         Error::Misuse(Misuse::Config(error)) => (RAFTCORE_ERR_CONFIG, of_config(error)),
@@ -401,7 +405,8 @@ fn of_storage(error: &StorageError) -> (raftcore_status, i32) {
     (status, 0)
 }
 
-/// The status and the detail of an error of the durable log: the errno, where there is one.
+/// Maps an error of the durable log to a status and a detail. The detail is the errno, if there is
+/// one.
 pub(crate) fn of_log(error: &raftcore_log::Error) -> (raftcore_status, i32) {
     let source = error.source.as_deref();
     if let Some(refusal) = source.and_then(|source| source.downcast_ref::<StorageError>()) {
@@ -433,7 +438,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn refusal_numbers_are_the_cores_plus_one() {
+    fn refusal_details_equal_the_core_codes_plus_one() {
         let source = include_str!("status.rs");
         for kind in raftcore::RefusalKind::ALL {
             // LocalKind -> LOCAL_KIND
@@ -450,7 +455,7 @@ mod tests {
     }
 
     #[test]
-    fn every_status_has_a_text_of_its_own() {
+    fn each_status_has_a_distinct_text() {
         let mut texts = std::collections::BTreeSet::new();
         for line in include_str!("status.rs").lines() {
             let Some(rest) = line.strip_prefix("pub const RAFTCORE_ERR_") else { continue };

@@ -1,20 +1,20 @@
-//! The text of an error in a fixed buffer.
+//! Fits an error message into a fixed buffer.
 
 use std::borrow::Cow;
 use std::ffi::c_char;
 
-/// The size of the buffer in bytes, the NUL at its end included.
+/// The size of the buffer in bytes, including the terminating NUL.
 pub(crate) const TEXT_SIZE: usize = 256;
 
-/// Ends a text that was cut. The bindings look for it.
+/// The suffix of a truncated message. The bindings check for it.
 const MARK: &str = "[...]";
 
-/// Replaces each NUL, where a program in C would stop reading.
+/// Replaces each NUL, which would end the string early in C.
 pub(crate) fn without_nul(text: &str) -> Cow<'_, str> {
     if text.contains('\0') { text.replace('\0', "\\x00").into() } else { text.into() }
 }
 
-/// Returns a text that is ended by NUL. One that is too long is cut between two characters.
+/// Returns `text` with a terminating NUL, truncated at a character boundary if it is too long.
 pub(crate) fn fitted(text: &str) -> [c_char; TEXT_SIZE] {
     let (mut kept, mut mark) = (text.len(), "");
     if kept >= TEXT_SIZE {
@@ -40,7 +40,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_that_is_too_long_is_cut_between_two_characters_and_marked() {
+    fn long_message_is_truncated_at_a_char_boundary_and_marked() {
         assert_eq!(shown(&"x".repeat(255)), "x".repeat(255));
         assert_eq!(shown(&"x".repeat(256)), "x".repeat(250) + MARK);
         assert_eq!(shown(&"€".repeat(200)), "€".repeat(83) + MARK);

@@ -2,25 +2,24 @@
 
 use std::ffi::{CStr, c_char};
 
-/// The version of this header: a change that breaks programs.
+/// Major version; raised for incompatible changes.
 pub const RAFTCORE_VERSION_MAJOR: u32 = 0;
-/// The version of this header: an addition.
+/// Minor version; raised for compatible additions.
 pub const RAFTCORE_VERSION_MINOR: u32 = 1;
-/// The version of this header: a fix.
+/// Patch version; raised for other compatible releases.
 pub const RAFTCORE_VERSION_PATCH: u32 = 0;
 
 const TEXT: &CStr = c"0.1.0";
 const NUMBER: u32 =
     RAFTCORE_VERSION_MAJOR * 1_000_000 + RAFTCORE_VERSION_MINOR * 1_000 + RAFTCORE_VERSION_PATCH;
 
-/// The version of the library that is linked, for example "0.1.0": a constant text.
+/// Returns the version of the linked library as a static string, "major.minor.patch".
 #[unsafe(no_mangle)]
 pub extern "C" fn raftcore_version() -> *const c_char {
     guard!(else TEXT.as_ptr(), { TEXT.as_ptr() })
 }
 
-/// The version of the library that is linked as a number that grows with it:
-/// major * 1000000 + minor * 1000 + patch.
+/// Returns the version of the linked library as major * 1000000 + minor * 1000 + patch.
 #[unsafe(no_mangle)]
 pub extern "C" fn raftcore_version_number() -> u32 {
     guard!(else NUMBER, { NUMBER })
@@ -31,7 +30,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn text_and_numbers_are_those_of_the_package() {
+    fn version_string_and_constants_match_the_package() {
         assert_eq!(TEXT.to_str(), Ok(env!("CARGO_PKG_VERSION")));
         let number = |text: &str| text.parse::<u32>().unwrap();
         assert_eq!(RAFTCORE_VERSION_MAJOR, number(env!("CARGO_PKG_VERSION_MAJOR")));

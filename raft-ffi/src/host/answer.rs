@@ -1,7 +1,7 @@
 //! Answers.
 //!
-//! A result means that the command is durable on a quorum and applied on this member. Otherwise the
-//! status says what is known:
+//! RAFTCORE_OK means that the command is durable on a quorum and applied on this member. Otherwise
+//! the status gives the outcome:
 //!
 //!   RAFTCORE_ERR_NOT_ACCEPTED     it was not and will not be applied: repeat it
 //!   RAFTCORE_ERR_OUTCOME_UNKNOWN  it may be applied, or not: repeat it only in a session, or
@@ -9,7 +9,7 @@
 //!   RAFTCORE_ERR_REJECTED         the state machine refused it
 //!   RAFTCORE_ERR_CANNOT_CONTINUE  this process must be restarted when the cause is removed
 //!
-//! The error's text says why, and names the hosts that did not answer.
+//! The error message gives the reason, and names the hosts that did not respond.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 
@@ -28,32 +28,33 @@ use crate::abi::text::without_nul;
 use crate::host::failures::unpack_read;
 use crate::host::threads::call_back;
 
-/// The answer to a call that did not wait. It is valid during the callback.
+/// The result of an _async call. It is valid only during the callback.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_answer {
     /// sizeof(raftcore_answer) in the library.
     pub struct_size: usize,
-    /// RAFTCORE_OK, or what went wrong.
+    /// RAFTCORE_OK, or an error code.
     pub status: raftcore_status,
-    /// Zero.
+    /// Reserved; always zero.
     pub reserved: u32,
-    /// What the state machine answered, or said when it rejected the command.
+    /// The state machine's result, or its reason for rejecting the command.
     pub data: raftcore_slice,
-    /// What went wrong, as text in UTF-8; "" after success. Never NULL.
+    /// The error message in UTF-8; "" after success. Never NULL.
     pub message: *const c_char,
-    /// The hosts that should have answered and did not, where that was the reason.
+    /// The hosts that did not respond, if the call failed for that reason.
     pub silent: raftcore_ids,
-    /// More about what went wrong, as in raftcore_error.
+    /// The detail of the error, as in raftcore_error.
     pub detail: i32,
-    /// Zero.
+    /// Reserved; always zero.
     pub reserved2: u32,
 }
 
 sized!(raftcore_answer since detail);
 
-/// Receives an answer, exactly once: on a thread of the host, or in the call itself if that fails
-/// at once. It cannot make calls that wait, and a slow one delays the later callbacks of its group.
+/// Receives the result of an _async call, exactly once: on a thread of the host, or inside the call
+/// itself if the host rejects it immediately. The callback cannot make blocking calls, and a slow
+/// callback delays the later callbacks of its group.
 pub type raftcore_answer_fn =
     Option<unsafe extern "C-unwind" fn(user_data: *mut c_void, answer: *const raftcore_answer)>;
 
@@ -89,7 +90,7 @@ const fn detail_of(error: &Error) -> i32 {
     }
 }
 
-/// Why a call has no result, as C is told.
+/// The error of a host call, converted for C.
 pub(super) struct Unanswered {
     status: raftcore_status,
     detail: i32,
@@ -105,7 +106,7 @@ impl From<Error> for Unanswered {
     }
 }
 
-/// The outcome of a read: the state machine may have failed.
+/// Decodes the result of a read, in which the state machine may have failed.
 pub(super) fn of_read(answer: Answer) -> Result<Vec<u8>, Unanswered> {
     unpack_read(answer?).map_err(|rejection| {
         let message = String::from_utf8_lossy(&rejection).into_owned();
@@ -114,7 +115,7 @@ pub(super) fn of_read(answer: Answer) -> Result<Vec<u8>, Unanswered> {
     })
 }
 
-/// Passes an answer on to a caller that waited for it.
+/// Returns the result of a blocking call to its caller.
 pub(super) fn give(
     answer: Result<Vec<u8>, impl Into<Unanswered>>,
     out: Out<raftcore_buffer>,
@@ -137,19 +138,19 @@ fn give_bytes(data: Vec<u8>, out: Out<raftcore_buffer>) {
     }
 }
 
-/// A whole text for C.
+/// Converts `text` to a C string without truncating it.
 pub(super) fn to_c(text: &str) -> CString {
     CString::new(&*without_nul(text)).unwrap_or_default()
 }
 
-/// What a function of the program's wants to be called with.
+/// The `user_data` argument of a C callback.
 struct UserData(*mut c_void);
 
 // SAFETY: the header says that the function is called on a thread of the host.
 unsafe impl Send for UserData {}
 
 impl UserData {
-    /// Calls a function of the program's with this, and with an answer in the form for C.
+    /// Calls a C callback with this `user_data` and the outcome as a `raftcore_answer`.
     fn pass(
         &self,
         answer: Result<&[u8], &Unanswered>,
@@ -180,7 +181,7 @@ impl UserData {
     }
 }
 
-/// The callback for a function of the program's.
+/// Wraps a C callback in a closure for the host.
 pub(super) fn callback(
     function: raftcore_answer_fn,
     user_data: *mut c_void,
@@ -188,7 +189,7 @@ pub(super) fn callback(
     converting_callback(function, user_data, |answer| Ok(answer?))
 }
 
-/// The same for a read.
+/// Wraps the C callback of a read.
 pub(super) fn read_callback(
     function: raftcore_answer_fn,
     user_data: *mut c_void,
@@ -204,12 +205,12 @@ fn converting_callback(
     let function = function.ok_or_else(|| Failure::null("callback"))?;
     let user_data = UserData(user_data);
     Ok(Box::new(move |answer| {
-        // SAFETY: the function and its user_data are the program's; the answer is ours.
+        // SAFETY: the program supplied the callback and its user_data, and we own the answer.
         user_data.pass(convert(answer).as_deref(), |it, view| unsafe { function(it, view) });
     }))
 }
 
-/// The same for a call whose answer has no data.
+/// Wraps the C callback of a call that returns no data.
 pub(super) fn callback_without_data(
     function: raftcore_answer_fn,
     user_data: *mut c_void,
@@ -218,7 +219,7 @@ pub(super) fn callback_without_data(
     Ok(Box::new(move |answer| callback(answer.map(|()| Vec::new()))))
 }
 
-/// The same for a call that returns a number.
+/// Wraps the C callback of a call that returns a number.
 pub(super) fn number_callback(
     function: raftcore_number_fn,
     user_data: *mut c_void,
@@ -226,7 +227,7 @@ pub(super) fn number_callback(
     callback_with_value(function, user_data, Option::unwrap_or_default)
 }
 
-/// The same for a function that also takes a value. `convert` gets `None` after an error.
+/// Wraps a C callback that also takes a value. `convert` gets `None` after an error.
 pub(super) fn callback_with_value<T: 'static, V: 'static>(
     function: Option<unsafe extern "C-unwind" fn(*mut c_void, *const raftcore_answer, V)>,
     user_data: *mut c_void,
@@ -237,12 +238,12 @@ pub(super) fn callback_with_value<T: 'static, V: 'static>(
     Ok(Box::new(move |answer| {
         let error = answer.as_ref().err().cloned().map(Unanswered::from);
         let (outcome, value) = (error.as_ref().map_or(Ok(&[][..]), Err), convert(answer.ok()));
-        // SAFETY: the function and its user_data are the program's; the answer is ours.
+        // SAFETY: the program supplied the callback and its user_data, and we own the answer.
         user_data.pass(outcome, |it, view| unsafe { function(it, view, value) });
     }))
 }
 
-/// The same for a function that borrows a struct during its call. It gets NULL after an error.
+/// Wraps a C callback that borrows a struct during its call. It gets NULL after an error.
 pub(super) fn callback_with_view<T: 'static, V: 'static>(
     function: Option<unsafe extern "C-unwind" fn(*mut c_void, *const raftcore_answer, *const V)>,
     user_data: *mut c_void,
@@ -255,7 +256,7 @@ pub(super) fn callback_with_view<T: 'static, V: 'static>(
         let value = answer.as_ref().ok().map(view_of);
         let value = value.as_ref().map_or(std::ptr::null(), std::ptr::from_ref);
         let outcome = answer.as_ref().map(|_| &[][..]);
-        // SAFETY: the function and its user_data are the program's; the arguments are ours.
+        // SAFETY: the program supplied the callback and its user_data, and we own the arguments.
         user_data.pass(outcome, |it, view| unsafe { function(it, view, value) });
     }))
 }

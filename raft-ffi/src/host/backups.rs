@@ -1,9 +1,9 @@
 //! Backups.
 //!
-//! A running group writes a consistent backup with checksums to a function of the program, and a
-//! new cluster starts from it. Both directions work in blocks, so the state may be larger than
-//! memory. The functions for the bytes follow the rules for those of a state machine: they cannot
-//! make calls that wait for a host, and may give a reason to raftcore_state_machine_fail.
+//! A running group streams a consistent backup with checksums to a sink callback, and a new cluster
+//! starts from that backup. Both directions work in blocks, so the state may be larger than memory.
+//! Sinks and sources follow the rules for state machine functions: they cannot make blocking calls
+//! to a host, and may report an error with raftcore_state_machine_fail.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 
@@ -23,14 +23,14 @@ use crate::host::group::{self, raftcore_group};
 use crate::host::lifecycle::folder_path;
 use crate::host::options::{addresses, raftcore_address};
 
-/// Takes the next bytes of a backup, all of them. They are at least one, and valid during the call.
-/// Anything but RAFTCORE_OK ends the backup.
+/// Consumes the next chunk of a backup completely. The chunk is not empty, and is valid only during
+/// the call. Any status other than RAFTCORE_OK aborts the backup.
 pub type raftcore_sink_fn = Option<
     unsafe extern "C-unwind" fn(user_data: *mut c_void, data: raftcore_slice) -> raftcore_status,
 >;
 
-/// Puts up to size bytes of a backup into buffer, and writes to len how many they are; 0 means the
-/// end. Anything but RAFTCORE_OK ends the restore.
+/// Reads up to size bytes of a backup into buffer, and writes their number to len; 0 means end of
+/// input. Any status other than RAFTCORE_OK aborts the restore.
 pub type raftcore_source_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -40,13 +40,15 @@ pub type raftcore_source_fn = Option<
     ) -> raftcore_status,
 >;
 
-/// Gives a backup of the group to sink, and writes the index of its last command to out, which may
-/// be NULL. It has every command that was acknowledged before this call. On a handle from
-/// raftcore_group_local it needs no quorum, and has what this member has applied.
+/// Streams a backup of the group to sink, and writes the index of its last command to out, which
+/// may be NULL. The backup contains every command that was acknowledged before this call. On a
+/// handle from raftcore_group_local the call needs no quorum, and the backup contains the commands
+/// that this member has applied.
 ///
-/// The member stores a snapshot, and this thread copies it while the group goes on. sink is never
-/// called after this call has returned. timeout_ms limits the wait for the quorum, but not the
-/// snapshot or the copy; 0 stands for the host's. Closing the host ends the backup with an error.
+/// The member stores a snapshot, and this thread copies it while the group keeps running. sink is
+/// never called after this call has returned. timeout_ms limits the wait for the quorum, but not
+/// the snapshot or the copy; 0 selects the host's default timeout. Closing the host aborts the
+/// backup with an error.
 ///
 /// RAFTCORE_ERR_NOT_ACCEPTED without a quorum, or when save, the disk or sink fails. After an
 /// error, discard what was written. The call can always be repeated.
@@ -60,7 +62,7 @@ pub unsafe extern "C" fn raftcore_group_backup(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (group, out) = unsafe { (group::of(group)?, Out::optional(out)) };
         let mut sink = Sink::new(sink, sink_data)?;
         out.write(group.to_wait(timeout_ms)?.backup(&mut sink)?);
@@ -68,9 +70,10 @@ pub unsafe extern "C" fn raftcore_group_backup(
     })
 }
 
-/// As raftcore_group_backup, without waiting. A thread of its own calls sink, and the answer goes
-/// to callback, which may run beside other callbacks of the group. sink is never called once
-/// callback has begun, so that can free sink_data. When this fails, neither is called.
+/// As raftcore_group_backup, but returns immediately. A dedicated thread calls sink, and the answer
+/// goes to callback, which may run concurrently with other callbacks of the group. sink is never
+/// called once callback has begun, so callback can free sink_data. If this call fails, neither is
+/// called.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_backup_async(
     group: *mut raftcore_group,
@@ -82,7 +85,7 @@ pub unsafe extern "C" fn raftcore_group_backup_async(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `group`.
+        // SAFETY: the caller guarantees that `group` is valid or NULL.
         let group = unsafe { group::of(group) }?.within(timeout_ms);
         let sink = Box::new(Sink::new(sink, sink_data)?);
         group.backup_with(sink, number_callback(callback, user_data)?);
@@ -98,15 +101,15 @@ pub struct raftcore_restored {
     pub struct_size: usize,
     /// The group.
     pub group: u64,
-    /// The index of the last command that it has.
+    /// The index of the last command in the backup.
     pub index: u64,
 }
 
 sized!(raftcore_restored);
 
-/// Makes the folder at path the first member of a new cluster, from a backup that it reads from
-/// source to its end, on this thread. It fills out, which may be NULL. The group has a new identity
-/// and a much higher term.
+/// Initialises the folder at path as the first member of a new cluster, from a backup. It reads
+/// source to its end on this thread, and fills out, which may be NULL. The group gets a new
+/// identity and a much higher term.
 ///
 /// Call it only on the host with the lowest id in members, while that host does not run; for more
 /// groups, repeat it on the same folder. Then start this host, and the others on empty folders:
@@ -115,10 +118,10 @@ sized!(raftcore_restored);
 /// After a crash in this call, repeat it. That succeeds also if the first call was complete, as
 /// long as the group has not run. With several groups, start the host only after the last call.
 ///
-/// RAFTCORE_ERR_MISUSE when the backup is damaged or cut, when id or members are wrong, and when
-/// the folder has the group or belongs to another host. RAFTCORE_ERR_NOT_ACCEPTED when source
-/// fails. These change nothing. RAFTCORE_ERR_CANNOT_CONTINUE when the folder is in use or its disk
-/// fails.
+/// RAFTCORE_ERR_MISUSE when the backup is damaged or truncated, when id or members are wrong, and
+/// when the folder already has the group or belongs to another host. RAFTCORE_ERR_NOT_ACCEPTED when
+/// source fails. These errors change nothing. RAFTCORE_ERR_CANNOT_CONTINUE when the folder is in
+/// use or its disk fails.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_host_restore_backup(
     source: raftcore_source_fn,
@@ -132,7 +135,7 @@ pub unsafe extern "C" fn raftcore_host_restore_backup(
 ) -> raftcore_status {
     guard!(error, {
         let function = source.ok_or_else(|| Failure::null("source"))?;
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (path, members, out) = unsafe {
             (
                 folder_path(path, "path")?,
@@ -170,7 +173,7 @@ impl Write for Sink {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         if !bytes.is_empty() {
             let data = raftcore_slice::of(bytes);
-            // SAFETY: the function and its user_data are the program's; the bytes are ours.
+            // SAFETY: the program supplied the callback and its user_data, and we own the bytes.
             call_fallible("the sink", || unsafe { (self.function)(self.user_data, data) })?;
         }
         Ok(bytes.len())
@@ -192,7 +195,7 @@ impl Read for Source {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let (size, mut len) = (buffer.len(), 0);
         if size > 0 {
-            // SAFETY: the function and its user_data are the program's; the buffer is ours.
+            // SAFETY: the program supplied the callback and its user_data, and we own the buffer.
             call_fallible("the source", || unsafe {
                 (self.function)(self.user_data, buffer.as_mut_ptr().cast(), size, &raw mut len)
             })?;

@@ -11,60 +11,62 @@ use crate::host::answer::to_c;
 use crate::host::threads::call_back;
 use crate::storage::callbacks::raftcore_finalizer_fn;
 
-/// What an event is about.
+/// The kind of an event.
 pub type raftcore_event_kind = i32;
-/// An event that has no number of its own yet.
+/// An event that has no specific kind.
 pub const RAFTCORE_EVENT_OTHER: raftcore_event_kind = 0;
-/// The group has another leader, or none: host is zero. On the leader itself this comes when its
-/// state is current.
+/// The group's leader has changed; host is zero if there is no leader. The leader itself gets this
+/// event once its state is up to date.
 pub const RAFTCORE_EVENT_LEADER: raftcore_event_kind = 1;
 /// The members of a group have changed.
 pub const RAFTCORE_EVENT_MEMBERS: raftcore_event_kind = 2;
-/// A snapshot was made, sent or received.
+/// A snapshot was created, sent or received.
 pub const RAFTCORE_EVENT_SNAPSHOT: raftcore_event_kind = 3;
-/// A group waits for hosts before its first start.
+/// A new group is waiting for its founders.
 pub const RAFTCORE_EVENT_WAITS_FOR_FOUNDERS: raftcore_event_kind = 4;
-/// A host cannot be reached, or can be again.
+/// A host has become unreachable, or reachable again.
 pub const RAFTCORE_EVENT_CONNECTION: raftcore_event_kind = 5;
-/// Something went wrong that the host copes with.
+/// A problem occurred that does not stop the host.
 pub const RAFTCORE_EVENT_WARNING: raftcore_event_kind = 6;
 /// This process cannot continue in a group.
 pub const RAFTCORE_EVENT_STOPPED: raftcore_event_kind = 7;
 
-/// Something that an operator should know. It is valid during the callback.
+/// An event for operators. It is valid only during the callback.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_event {
     /// sizeof(raftcore_event) in the library.
     pub struct_size: usize,
-    /// What it is about.
+    /// The kind of the event.
     pub kind: raftcore_event_kind,
-    /// Zero.
+    /// Reserved; always zero.
     pub reserved: u32,
-    /// The group; zero: all of them.
+    /// The group's id, or zero if the event concerns all groups.
     pub group: u64,
-    /// The host, where it is about one.
+    /// The id of the host that the event concerns, if any.
     pub host: u64,
-    /// The term of a leader, or the last entry in a snapshot.
+    /// The leader's term, or the index of the last entry in a snapshot.
     pub number: u64,
-    /// The hosts that vote, or for which a group waits.
+    /// The voters, or the founders that the group is waiting for.
     pub hosts: raftcore_ids,
     /// The hosts that are catching up.
     pub learners: raftcore_ids,
     /// The event as a line for a log, in UTF-8.
     pub text: *const c_char,
-    /// Fills the struct up, so that later fields are not in what an older program leaves unset.
+    /// Explicit padding on 32-bit ARM, so that fields added later always increase the struct's
+    /// size.
     #[cfg(target_arch = "arm")]
     pub unused: u32,
 }
 
 sized!(raftcore_event);
 
-/// Receives events, on a thread of the host. It may be slow: then it gets the latest.
+/// Receives events on a thread of the host. If the callback is slow, it gets only the latest
+/// events.
 pub type raftcore_event_fn =
     Option<unsafe extern "C-unwind" fn(user_data: *mut c_void, event: *const raftcore_event)>;
 
-/// A function of the program's that receives events.
+/// The program's event callback.
 pub(super) struct Receiver {
     pub(super) function: raftcore_event_fn,
     pub(super) user_data: *mut c_void,
@@ -121,7 +123,7 @@ impl Receiver {
             _ => {}
         }
         if let Some(function) = self.function {
-            // SAFETY: the function and its user_data are the program's; the event is ours.
+            // SAFETY: the program supplied the callback and its user_data, and we own the event.
             call_back(|| unsafe { function(self.user_data, &raw const view) });
         }
     }
@@ -130,7 +132,8 @@ impl Receiver {
 impl Drop for Receiver {
     fn drop(&mut self) {
         if let Some(finalizer) = self.finalizer {
-            // SAFETY: no event comes any more: this is the one call that the header promises.
+            // SAFETY: no more events follow, and this is the finalizer's only call, as the header
+            // promises.
             call_back(|| unsafe { finalizer(self.user_data) });
         }
     }

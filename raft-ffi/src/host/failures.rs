@@ -1,7 +1,7 @@
 //! Failures of a state machine.
 //!
-//! A function of a state machine can say in words why it fails. The text reaches the caller of a
-//! read, or the event and the errors that report a failed snapshot or a stopped member.
+//! A state machine function can give a message for its failure. The message goes to the caller of a
+//! read, or into the event and the errors that report a failed snapshot or a stopped member.
 
 use std::cell::RefCell;
 use std::ffi::{CStr, c_char};
@@ -13,9 +13,9 @@ use crate::abi::status::{self, RAFTCORE_ERR_MISUSE, RAFTCORE_OK, raftcore_status
 use crate::host::streams::{raftcore_output, with_output};
 use crate::host::threads::call_back;
 
-/// What this thread is doing for a state machine.
+/// Whether this thread is inside a callback that may call `raftcore_state_machine_fail`.
 enum Call {
-    /// It is in no function that can give a reason.
+    /// The thread is not inside such a callback.
     Outside,
     Running,
     Failed(String),
@@ -31,10 +31,10 @@ thread_local! {
 /// a raftcore_reader_fn, a raftcore_sink_fn or a raftcore_source_fn. Anywhere else it fails with
 /// RAFTCORE_ERR_MISUSE: apply writes its reason to its answer.
 ///
-/// A failed read ends with RAFTCORE_ERR_REJECTED and the reason, and the member goes on. A failed
-/// freeze is reported as a warning, and save writes the next snapshot. A failed apply_many stops
-/// this member, and none of its results counts. The other functions fail as if they had returned an
-/// error.
+/// A failed read ends with RAFTCORE_ERR_REJECTED and the reason, and the member keeps running. A
+/// failed freeze is reported as a warning, and save writes the next snapshot. A failed apply_many
+/// stops this member, and all its results are discarded. The other functions fail as if they had
+/// returned an error.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_state_machine_fail(
     reason: *const c_char,
@@ -44,7 +44,7 @@ pub unsafe extern "C" fn raftcore_state_machine_fail(
         if reason.is_null() {
             return Err(Failure::null("reason"));
         }
-        // SAFETY: the caller's promise for `reason`.
+        // SAFETY: the caller guarantees that `reason` is valid or NULL.
         let reason = unsafe { CStr::from_ptr(reason) }.to_string_lossy().into_owned();
         if CALL.with_borrow(|call| matches!(call, Call::Outside)) {
             let text = "this thread is in no function of a state machine or a backup that can give \
@@ -56,7 +56,8 @@ pub unsafe extern "C" fn raftcore_state_machine_fail(
     })
 }
 
-/// Runs the function `name` of the program. It fails if it gives a reason or returns an error.
+/// Runs the C callback `name`. Fails if the callback returns an error or calls
+/// `raftcore_state_machine_fail`.
 pub(super) fn call_fallible(name: &str, act: impl FnOnce() -> raftcore_status) -> io::Result<()> {
     let before = CALL.replace(Call::Running);
     let status = call_back(act);
@@ -71,12 +72,12 @@ pub(super) fn call_fallible(name: &str, act: impl FnOnce() -> raftcore_status) -
     }
 }
 
-/// The host passes only bytes from a read to its caller, and never to another member. A last byte
-/// tells the answer from the reason of a failure.
+/// The host passes only bytes from a read to its caller, and never to another member. A trailing
+/// tag byte distinguishes a result from an error message.
 const READ_ANSWERED: u8 = 0;
 const READ_FAILED: u8 = 1;
 
-/// Runs a read of the program, and returns the bytes that stand for its outcome.
+/// Runs a C read callback, and returns its result or error message, followed by the tag byte.
 pub(super) fn run_read(read: impl FnOnce(*mut raftcore_output)) -> Vec<u8> {
     let mut answer = Vec::new();
     let outcome = with_output(&mut answer, |output| {
@@ -93,7 +94,7 @@ pub(super) fn run_read(read: impl FnOnce(*mut raftcore_output)) -> Vec<u8> {
     bytes
 }
 
-/// Decodes what [`run_read`] returned: the answer, or the reason.
+/// Decodes the bytes from [`run_read`] into the result or the error message.
 pub(super) fn unpack_read(mut bytes: Vec<u8>) -> Result<Vec<u8>, Vec<u8>> {
     if bytes.pop() == Some(READ_FAILED) { Err(bytes) } else { Ok(bytes) }
 }

@@ -1,7 +1,8 @@
 //! Groups.
 //!
 //! A group is one replicated state machine. Several threads may use it at the same time. A call
-//! waits for its answer, or returns at once and gives the answer to a function.
+//! blocks until it has a result; its _async form returns immediately and passes the result to a
+//! callback.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 
@@ -32,13 +33,13 @@ impl raftcore_group {
         live_objects::born(Box::into_raw(Box::new(Self { group })))
     }
 
-    /// The group for a call that waits.
+    /// Returns the group for a blocking call. Fails inside a callback of the host.
     pub(super) fn to_wait(&self, timeout_ms: u32) -> Result<Group, Failure> {
         check_not_in_callback()?;
         Ok(self.within(timeout_ms))
     }
 
-    /// The group with the time-out of a call.
+    /// Returns a group handle that uses the call's timeout.
     pub(super) fn within(&self, timeout_ms: u32) -> Group {
         if timeout_ms == 0 {
             return self.group.clone();
@@ -47,12 +48,12 @@ impl raftcore_group {
     }
 }
 
-/// Opens a group with its state machine, and writes its address to out. id is above zero. The state
-/// is restored first, so this takes as long as that does; whether the group has a leader is another
-/// matter. The caller owns the handle and frees it with raftcore_group_destroy.
+/// Opens a group with its state machine, and writes its address to out. id must be above zero. The
+/// call blocks until the state is restored, but does not wait for a leader. The caller owns the
+/// handle and frees it with raftcore_group_destroy.
 ///
 /// The state machine's finalizer is called also when this fails, except when host or machine is
-/// NULL, or with RAFTCORE_ERR_STRUCT_SIZE. RAFTCORE_ERR_CANNOT_CONTINUE when what is stored cannot
+/// NULL, or with RAFTCORE_ERR_STRUCT_SIZE. RAFTCORE_ERR_CANNOT_CONTINUE when the stored data cannot
 /// be used, RAFTCORE_ERR_MISUSE when the group is open already.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_open(
@@ -63,7 +64,7 @@ pub unsafe extern "C" fn raftcore_group_open(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (machine, host, out) = unsafe {
             let host = lifecycle::of(host)?;
             (Machine::new(machine)?, host, Out::required(out, "out")?)
@@ -75,26 +76,27 @@ pub unsafe extern "C" fn raftcore_group_open(
     })
 }
 
-/// Frees a handle. The group goes on until it or its host is closed. NULL is allowed; the pointer
-/// must not be used afterwards.
+/// Frees a handle. The group keeps running until it or its host is closed. NULL is allowed; the
+/// pointer must not be used afterwards.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_destroy(group: *mut raftcore_group) {
     guard!(else (), {
         if !group.is_null() {
             live_objects::dies(group);
-            // SAFETY: came from `raftcore_group_open`, and the caller says that it is not used
+            // SAFETY: the pointer came from `raftcore_group_open`, and the caller does not use it
             // again.
             drop(unsafe { Box::from_raw(group) });
         }
     });
 }
 
-/// Replicates a command, and writes to out what the state machine answered here. It is durable on a
-/// quorum then. It waits for timeout_ms at most; 0 stands for the host's. out may be NULL. The
-/// caller owns the buffer and frees it with raftcore_buffer_free.
+/// Replicates a command, and writes the result of this member's state machine to out. On success
+/// the command is durable on a quorum. It waits for timeout_ms at most; 0 selects the host's
+/// default timeout. out may be NULL. The caller owns the buffer and frees it with
+/// raftcore_buffer_free.
 ///
-/// The status says what is known about the command. With RAFTCORE_ERR_REJECTED, out is written too:
-/// what the state machine said.
+/// The status gives the command's outcome (see "Answers"). With RAFTCORE_ERR_REJECTED, out receives
+/// the state machine's reason.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_propose(
     group: *mut raftcore_group,
@@ -105,7 +107,7 @@ pub unsafe extern "C" fn raftcore_group_propose(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (group, command, out) = unsafe {
             (of(group)?, slice::array(command.cast::<u8>(), len, "command")?, Out::optional(out))
         };
@@ -113,8 +115,8 @@ pub unsafe extern "C" fn raftcore_group_propose(
     })
 }
 
-/// As raftcore_group_propose, without waiting: the answer goes to callback. When this fails, the
-/// callback is not called.
+/// As raftcore_group_propose, but returns immediately and passes the result to callback. If this
+/// call fails, callback is not called.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_propose_async(
     group: *mut raftcore_group,
@@ -126,7 +128,7 @@ pub unsafe extern "C" fn raftcore_group_propose_async(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (group, command) =
             unsafe { (of(group)?, slice::array(command.cast::<u8>(), len, "command")?) };
         let callback = self::callback(callback, user_data)?;
@@ -156,7 +158,7 @@ pub unsafe extern "C" fn raftcore_group_propose_once(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (group, request_id, command, out) = unsafe {
             (
                 of(group)?,
@@ -169,8 +171,8 @@ pub unsafe extern "C" fn raftcore_group_propose_once(
     })
 }
 
-/// As raftcore_group_propose_once, without waiting: the answer goes to callback. When this fails,
-/// the callback is not called.
+/// As raftcore_group_propose_once, but returns immediately and passes the result to callback. If
+/// this call fails, callback is not called.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_propose_once_async(
     group: *mut raftcore_group,
@@ -184,7 +186,7 @@ pub unsafe extern "C" fn raftcore_group_propose_once_async(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (group, request_id, command) = unsafe {
             (
                 of(group)?,
@@ -198,13 +200,13 @@ pub unsafe extern "C" fn raftcore_group_propose_once_async(
     })
 }
 
-/// Lets the state machine of this host answer a query, and writes the answer to out. It has applied
-/// everything by then that was acknowledged anywhere before this call. It waits for timeout_ms at
-/// most; 0 stands for the host's. The caller owns the buffer and frees it with
+/// Runs a linearizable query on this host's state machine, and writes the result to out. The query
+/// sees every command that any member acknowledged before this call. It waits for timeout_ms at
+/// most; 0 selects the host's default timeout. The caller owns the buffer and frees it with
 /// raftcore_buffer_free. A read can always be repeated.
 ///
-/// RAFTCORE_ERR_REJECTED when the state machine called raftcore_state_machine_fail. Then out is
-/// written too: the reason.
+/// RAFTCORE_ERR_REJECTED when the state machine called raftcore_state_machine_fail. In that case
+/// out receives the reason.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_read(
     group: *mut raftcore_group,
@@ -215,7 +217,7 @@ pub unsafe extern "C" fn raftcore_group_read(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (group, query, out) = unsafe {
             (
                 of(group)?,
@@ -227,8 +229,8 @@ pub unsafe extern "C" fn raftcore_group_read(
     })
 }
 
-/// As raftcore_group_read, without waiting: the answer goes to callback. When this fails, the
-/// callback is not called.
+/// As raftcore_group_read, but returns immediately and passes the result to callback. If this call
+/// fails, callback is not called.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_read_async(
     group: *mut raftcore_group,
@@ -240,7 +242,7 @@ pub unsafe extern "C" fn raftcore_group_read_async(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (group, query) =
             unsafe { (of(group)?, slice::array(query.cast::<u8>(), len, "query")?) };
         let callback = read_callback(callback, user_data)?;
@@ -253,6 +255,6 @@ pub unsafe extern "C" fn raftcore_group_read_async(
 /// `group` is NULL or a handle that is not destroyed before the result is last used.
 pub(super) unsafe fn of<'a>(group: *const raftcore_group) -> Result<&'a raftcore_group, Failure> {
     live_objects::check(group, "group")?;
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     unsafe { group.as_ref() }.ok_or_else(|| Failure::null("group"))
 }

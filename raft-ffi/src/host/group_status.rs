@@ -1,4 +1,4 @@
-//! Looking at a group.
+//! Status of a group.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 
@@ -13,73 +13,75 @@ use crate::abi::status::raftcore_status;
 use crate::host::answer::to_c;
 use crate::host::group::{self, raftcore_group};
 
-/// How a member is. The worst state that applies counts.
+/// The health of a member. If several states apply, the worst is reported.
 pub type raftcore_health = i32;
 /// Only the leader knows the health of the members.
 pub const RAFTCORE_HEALTH_UNKNOWN: raftcore_health = 0;
-/// It applies what is committed within an election timeout.
+/// The member applies committed entries within an election timeout.
 pub const RAFTCORE_HEALTH_HEALTHY: raftcore_health = 1;
-/// It does so too, but a sync takes more than a third of an election timeout.
+/// The member keeps up, but a sync takes more than a third of an election timeout.
 pub const RAFTCORE_HEALTH_SLOW_DISK: raftcore_health = 2;
-/// It lacks entries, or they wait for its state machine.
+/// The member lacks entries, or its state machine has a backlog.
 pub const RAFTCORE_HEALTH_BEHIND: raftcore_health = 3;
-/// Only the reserve and the room for a snapshot are left of its disk.
+/// The member's disk has only the reserve and the space for a snapshot left.
 pub const RAFTCORE_HEALTH_DISK_FULL: raftcore_health = 4;
-/// Its host is connected, but has not opened the group, or has stopped in it.
+/// The member's host is connected, but the group is not open there or has stopped.
 pub const RAFTCORE_HEALTH_NOT_RUNNING: raftcore_health = 5;
-/// Its host is not connected, or is silent.
+/// The member's host is disconnected or does not respond.
 pub const RAFTCORE_HEALTH_DOWN: raftcore_health = 6;
-/// Its host runs without its data.
+/// The member's host is running, but has lost its data.
 pub const RAFTCORE_HEALTH_LOST: raftcore_health = 7;
 
 /// A member of a group.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_member {
-    /// Its host.
+    /// The id of the member's host.
     pub host: u64,
-    /// Its number in the group, which is never used again.
+    /// The member's number in the group. Numbers are never reused.
     pub number: u64,
-    /// Its replicated address.
+    /// The member's address, as replicated in the group.
     pub address: *const c_char,
-    /// On the leader: how many entries it is behind. -1: not known here, or it is lost.
+    /// On the leader: the number of entries that the member is behind. -1 if that is unknown here,
+    /// or if the member is lost.
     pub lag: i64,
-    /// How many milliseconds ago this host last heard from it. -1: never, or it is this host.
+    /// Milliseconds since this host last received a message from the member. -1 if it never has, or
+    /// if the member is this host.
     pub last_contact_ms: i64,
-    /// 1: it votes. 0: it is catching up, or never votes.
+    /// 1 for a voter; 0 for a member that is catching up or never votes.
     pub is_voter: u32,
-    /// Zero.
+    /// Reserved; always zero.
     pub reserved: u32,
-    /// 1: its host runs on another folder than this member's: it has lost its disk. It does not
+    /// 1 if the member's host has lost its disk and runs on a different folder. The member does not
     /// count until it is added again.
     pub is_lost: u32,
-    /// Zero.
+    /// Reserved; always zero.
     pub reserved2: u32,
-    /// The metadata of its host's options.
+    /// The metadata from the options of the member's host.
     pub metadata: raftcore_slice,
-    /// 1: raftcore_group_add_learner has added it, so it does not become a voter by itself.
+    /// 1 if raftcore_group_add_learner added the member, so it is not promoted automatically.
     pub never_votes: u32,
-    /// Zero.
+    /// Reserved; always zero.
     pub reserved3: u32,
-    /// On the leader: how it is.
+    /// The member's health, which only the leader knows.
     pub health: raftcore_health,
-    /// Zero.
+    /// Reserved; always zero.
     pub reserved4: u32,
 }
 
-/// The members of a group, by their number.
+/// The members of a group, sorted by member number.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_members {
-    /// The first; NULL when there is none.
+    /// The first element; NULL when there is none.
     pub items: *const raftcore_member,
-    /// How many.
+    /// The number of elements.
     pub count: usize,
-    /// The distance from one to the next in bytes.
+    /// The distance between consecutive elements in bytes.
     pub stride: usize,
 }
 
-/// The state of a group as a host sees it, a tick old at most.
+/// One host's view of a group, at most one tick old.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_group_state {
@@ -89,33 +91,33 @@ pub struct raftcore_group_state {
     pub group: u64,
     /// This host.
     pub host: u64,
-    /// The number of this host as a member of the group; zero before it is one.
+    /// This host's member number in the group; zero before it is a member.
     pub number: u64,
-    /// The host that leads; zero: none.
+    /// The id of the leader's host, or zero if there is no leader.
     pub leader: u64,
     /// The term.
     pub term: u64,
-    /// The last committed entry.
+    /// The commit index.
     pub commit: u64,
-    /// The last entry that the state machine has applied.
+    /// The index of the last entry that the state machine has applied.
     pub applied: u64,
-    /// The last entry of the log.
+    /// The index of the last entry in the log.
     pub last: u64,
-    /// How many commands were applied since the group exists.
+    /// The number of commands applied since the group was created.
     pub commands: u64,
     /// The members.
     pub members: raftcore_members,
     /// Before the first start: the founders that have not answered yet.
     pub waits_for: raftcore_ids,
-    /// Why this host has stopped in this group; NULL: it has not.
+    /// The reason why the group has stopped on this host; NULL while it runs.
     pub stopped: *const c_char,
     /// 1: this member has caught up and sees a leader, so it can serve clients.
     pub is_ready: u32,
     /// 1: the group has nothing to do, and sends nothing until a call or a fault wakes it.
     pub is_resting: u32,
-    /// The version of the state machine that is in force; zero before this host is a member.
+    /// The state machine version that the group uses; zero before this host is a member.
     pub machine_version: u32,
-    /// Zero.
+    /// Reserved; always zero.
     pub reserved: u32,
     /// The index of the command at which this member has stopped; zero: none.
     pub failed_command: u64,
@@ -125,7 +127,7 @@ pub struct raftcore_group_state {
 
 sized!(raftcore_group_state since is_ready);
 
-/// Writes the address of the state of a group to out. It never waits. The caller owns it and frees
+/// Writes the address of the state of a group to out. It never blocks. The caller owns it and frees
 /// it with raftcore_group_state_destroy.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_status(
@@ -134,21 +136,21 @@ pub unsafe extern "C" fn raftcore_group_status(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (group, out) = unsafe { (group::of(group)?, Out::required(out, "out")?) };
         out.write(owned::give(Backing::of(group.within(0).status()), Backing::view));
         Ok(())
     })
 }
 
-/// Frees what raftcore_group_status returned. NULL is allowed.
+/// Frees the result of raftcore_group_status. NULL is allowed.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_state_destroy(state: *mut raftcore_group_state) {
-    // SAFETY: it is NULL or came from `raftcore_group_status`.
+    // SAFETY: the pointer is NULL or came from `raftcore_group_status`.
     guard!(else (), { unsafe { owned::take_back::<_, Backing>(state) } });
 }
 
-/// Writes the state of a group to out as a JSON object. It never waits. The caller owns the buffer
+/// Writes the state of a group to out as a JSON object. It never blocks. The caller owns the buffer
 /// and frees it with raftcore_buffer_free.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_status_json(
@@ -157,14 +159,14 @@ pub unsafe extern "C" fn raftcore_group_status_json(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (group, out) = unsafe { (group::of(group)?, Out::required(out, "out")?) };
         out.write(raftcore_buffer::owning(group.within(0).status().to_json()));
         Ok(())
     })
 }
 
-/// What a `raftcore_group_state` points into.
+/// The data that a `raftcore_group_state` points into.
 struct Backing {
     status: Status,
     members: Vec<raftcore_member>,

@@ -1,4 +1,4 @@
-//! The number of the last call that a thread has begun, for bindings that cancel calls.
+//! The id of the last call that a thread has started, for bindings that cancel calls.
 
 use std::cell::Cell;
 
@@ -8,12 +8,12 @@ thread_local! {
     static LAST_CALL: Cell<u64> = const { Cell::new(0) };
 }
 
-/// Begins a call that only reads or waits, and notes its number.
+/// Starts a call that only reads or waits, and records its id.
 pub(super) fn cancellable(start: impl FnOnce()) {
     LAST_CALL.set(binding::number_of(start));
 }
 
-/// Returns that number once, and then zero.
+/// Returns the recorded call id, and resets it to zero.
 pub(super) fn take() -> u64 {
     LAST_CALL.take()
 }

@@ -1,7 +1,7 @@
 //! Work that only the leader does.
 //!
-//! A thread of the program watches the leadership, and works in steps while this member leads. The
-//! timeout of the watch is the pause between two steps:
+//! A thread of the program watches the leadership, and works in steps while this member is the
+//! leader. The timeout of the watch is the pause between two steps:
 //!
 //!     uint64_t term = 0;
 //!     for (;;) {
@@ -11,9 +11,9 @@
 //!         if (term != 0) do_one_step(term);
 //!     }
 //!
-//! The loop ends when the group or its host is closed. A member learns late that it leads no more,
-//! so two members can work at once for a moment. Pass the term to other systems as a fencing token:
-//! a later leader has a higher one.
+//! The loop ends when the group or its host is closed. A member notices only after a delay that it
+//! has lost leadership, so two members can work at the same time for a moment. Pass the term to
+//! other systems as a fencing token: a later leader has a higher one.
 
 use std::ffi::c_void;
 
@@ -26,8 +26,9 @@ use crate::host::answer::{
 use crate::host::group::{self, raftcore_group};
 use crate::host::last_call::cancellable;
 
-/// Writes to out the term in which this member leads with a current state, or 0 if it does not, as
-/// soon as that differs from known_term. It waits for timeout_ms at most; 0 stands for the host's.
+/// Waits until this member's leader term differs from known_term, and writes it to out. The leader
+/// term is the current term while this member is the leader and its state is up to date, and 0
+/// otherwise. It waits for timeout_ms at most; 0 selects the host's default timeout.
 /// RAFTCORE_ERR_NOT_ACCEPTED when nothing changed in time: out stays as it is, and the call can be
 /// repeated.
 #[unsafe(no_mangle)]
@@ -39,15 +40,15 @@ pub unsafe extern "C" fn raftcore_group_watch_leadership(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (group, out) = unsafe { (group::of(group)?, Out::required(out, "out")?) };
         out.write(group.to_wait(timeout_ms)?.watch_leadership(known_term)?);
         Ok(())
     })
 }
 
-/// As raftcore_group_watch_leadership, without waiting: the answer goes to callback. When this
-/// fails, the callback is not called.
+/// As raftcore_group_watch_leadership, but returns immediately and passes the result to callback.
+/// If this call fails, callback is not called.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_watch_leadership_async(
     group: *mut raftcore_group,
@@ -58,7 +59,7 @@ pub unsafe extern "C" fn raftcore_group_watch_leadership_async(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `group`.
+        // SAFETY: the caller guarantees that `group` is valid or NULL.
         let group = unsafe { group::of(group) }?.within(timeout_ms);
         let callback = number_callback(callback, user_data)?;
         cancellable(|| group.watch_leadership_with(known_term, callback));
@@ -67,8 +68,8 @@ pub unsafe extern "C" fn raftcore_group_watch_leadership_async(
 }
 
 /// Passes this member's leadership to another member that the host chooses, and returns when
-/// another member leads. It waits for timeout_ms at most; 0 stands for the host's.
-/// RAFTCORE_ERR_NOT_ACCEPTED when none has taken over in time.
+/// another member is the leader. It waits for timeout_ms at most; 0 selects the host's default
+/// timeout. RAFTCORE_ERR_NOT_ACCEPTED when no member has taken over in time.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_hand_over(
     group: *mut raftcore_group,
@@ -76,13 +77,13 @@ pub unsafe extern "C" fn raftcore_group_hand_over(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `group`.
+        // SAFETY: the caller guarantees that `group` is valid or NULL.
         Ok(unsafe { group::of(group) }?.to_wait(timeout_ms)?.hand_over()?)
     })
 }
 
-/// As raftcore_group_hand_over, without waiting: the answer goes to callback. When this fails, the
-/// callback is not called.
+/// As raftcore_group_hand_over, but returns immediately and passes the result to callback. If this
+/// call fails, callback is not called.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_hand_over_async(
     group: *mut raftcore_group,
@@ -92,7 +93,7 @@ pub unsafe extern "C" fn raftcore_group_hand_over_async(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `group`.
+        // SAFETY: the caller guarantees that `group` is valid or NULL.
         let group = unsafe { group::of(group) }?.within(timeout_ms);
         group.hand_over_with(callback_without_data(callback, user_data)?);
         Ok(())

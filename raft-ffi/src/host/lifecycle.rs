@@ -26,7 +26,7 @@ pub struct raftcore_host {
 /// Opens a host on the folder at path, which is created if it does not exist, starts its threads,
 /// and writes its address to out. The caller owns the host and frees it with raftcore_host_close.
 /// RAFTCORE_ERR_CANNOT_CONTINUE when the folder cannot be used or the network address is taken,
-/// RAFTCORE_ERR_MISUSE when the options make no sense.
+/// RAFTCORE_ERR_MISUSE when the options are invalid.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_host_open(
     path: *const c_char,
@@ -35,9 +35,9 @@ pub unsafe extern "C" fn raftcore_host_open(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (options, out) = unsafe { (options::read(options)?, Out::required(out, "out")?) };
-        // SAFETY: the caller's promise for `path`.
+        // SAFETY: the caller guarantees that `path` is valid or NULL.
         let path = unsafe { folder_path(path, "path") }?;
         adopt_stack_size();
         let host = Host::open(path, &options)?;
@@ -47,16 +47,16 @@ pub unsafe extern "C" fn raftcore_host_open(
 }
 
 /// Hands leadership over to other members, for two election timeouts at most, and closes the host.
-/// Calls that wait are answered with errors, and so are later ones on its groups, whose handles are
-/// still to be freed. After RAFTCORE_OK no function of the program runs or begins, all finalizers
-/// were called, and the folder and the port are free.
+/// Pending calls fail, and so do later calls on its groups. The group handles must still be freed.
+/// After RAFTCORE_OK no callback is running or will run, all finalizers were called, and the folder
+/// and the port are free.
 ///
-/// RAFTCORE_ERR_CANNOT_CONTINUE when a function of the program, or the disk, hangs for five
-/// seconds. The host finishes closing when that call returns: keep what the functions use until
-/// their finalizers are called. After both results the pointer must not be used any more.
+/// RAFTCORE_ERR_CANNOT_CONTINUE when a callback, or the disk, hangs for five seconds. The host
+/// finishes closing when that call returns: keep the callbacks' data alive until their finalizers
+/// are called. After either result the pointer must not be used any more.
 ///
-/// In a function that the host has called it fails with RAFTCORE_ERR_REENTRY, even for NULL, and
-/// the host stays open. In a forked process it only frees the handle.
+/// Inside a callback of the host, the call fails with RAFTCORE_ERR_REENTRY, even for NULL, and the
+/// host stays open. In a forked process it only frees the handle.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_host_close(
     host: *mut raftcore_host,
@@ -64,14 +64,14 @@ pub unsafe extern "C" fn raftcore_host_close(
 ) -> raftcore_status {
     guard!(error, {
         check_not_in_callback()?;
-        // SAFETY: the caller's promise for `host`.
+        // SAFETY: the caller guarantees that `host` is valid or NULL.
         unsafe { close(host) }
     })
 }
 
-/// Closes a host as raftcore_host_close does, for a destructor that can neither fail nor report. In
-/// a function that the host has called it returns at once, and the host closes in the background.
-/// NULL is allowed; the pointer must not be used afterwards.
+/// For bindings only. Closes a host as raftcore_host_close does, for destructors, which cannot
+/// report an error. Inside a callback of the host it returns immediately, and the host closes in
+/// the background. NULL is allowed; the pointer must not be used afterwards.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_host_destroy(host: *mut raftcore_host) {
     guard!(else (), {
@@ -79,14 +79,15 @@ pub unsafe extern "C" fn raftcore_host_destroy(host: *mut raftcore_host) {
             return;
         }
         if check_not_in_callback().is_ok() {
-            // SAFETY: the caller's promise for `host`.
+            // SAFETY: the caller guarantees that `host` is valid or NULL.
             let _ = unsafe { close(host) };
             return;
         }
         live_objects::dies(host);
-        // SAFETY: came from `raftcore_host_open`, and the caller says that it is not used again.
+        // SAFETY: the pointer came from `raftcore_host_open`, and the caller does not use it again.
         let raftcore_host { host } = *unsafe { Box::from_raw(host) };
-        // If there is no thread, the host is dropped, which closes it without a hand-over.
+        // If the thread cannot be spawned, the host is dropped, which closes it without a
+        // hand-over.
         let thread = std::thread::Builder::new().name("raftcore-close".to_owned());
         let _ = thread.spawn(move || host.close());
     });
@@ -97,16 +98,17 @@ pub unsafe extern "C" fn raftcore_host_destroy(host: *mut raftcore_host) {
 /// # Safety
 /// `host` is NULL or came from `raftcore_host_open`, and is not used after this has returned.
 unsafe fn close(host: *mut raftcore_host) -> Result<(), Failure> {
-    // SAFETY: as promised by the caller. Callbacks may use the handle until the host is closed.
+    // SAFETY: the caller upholds this function's safety contract. Callbacks may use the handle
+    // until the host is closed.
     let closed = unsafe { of(host) }?.host.try_close();
     live_objects::dies(host);
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     drop(unsafe { Box::from_raw(host) });
     Ok(closed?)
 }
 
-/// Writes to out where the host listens, as "address:port". The caller owns the buffer and frees it
-/// with raftcore_buffer_free.
+/// Writes the host's listen address to out, as "address:port". The caller owns the buffer and frees
+/// it with raftcore_buffer_free.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_host_address(
     host: *const raftcore_host,
@@ -114,7 +116,7 @@ pub unsafe extern "C" fn raftcore_host_address(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (host, out) = unsafe { (of(host)?, Out::required(out, "out")?) };
         out.write(raftcore_buffer::owning(host.host.address()));
         Ok(())
@@ -122,7 +124,7 @@ pub unsafe extern "C" fn raftcore_host_address(
 }
 
 /// Writes to out the host's counters and the state of its groups, in the text format of Prometheus.
-/// It never waits. The caller owns the buffer and frees it with raftcore_buffer_free.
+/// It never blocks. The caller owns the buffer and frees it with raftcore_buffer_free.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_host_metrics(
     host: *const raftcore_host,
@@ -130,14 +132,15 @@ pub unsafe extern "C" fn raftcore_host_metrics(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (host, out) = unsafe { (of(host)?, Out::required(out, "out")?) };
         out.write(raftcore_buffer::owning(host.host.metrics().to_string()));
         Ok(())
     })
 }
 
-/// What a host has counted since it was opened, and its present sizes, a tick old at most.
+/// A host's counters since it was opened, and its current gauges. The values are at most one tick
+/// old.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_metric_values {
@@ -151,33 +154,33 @@ pub struct raftcore_metric_values {
     pub unknown: u64,
     /// Commands that state machines have rejected.
     pub rejected: u64,
-    /// Other hosts that are connected.
+    /// The number of other hosts that are connected.
     pub connections: u64,
     /// Batches that the log has written and synced.
     pub log_syncs: u64,
-    /// What they contained, in bytes.
+    /// The bytes that the log has written in those batches.
     pub log_bytes_written: u64,
-    /// Unfinished writes that were cut off when the folder was opened.
+    /// Torn writes that were truncated when the folder was opened.
     pub log_unfinished_writes: u64,
-    /// How many log files are in use.
+    /// The number of log files in use.
     pub log_segments: u64,
-    /// How much memory recent entries take in bytes.
+    /// The memory that recent entries occupy, in bytes.
     pub log_bytes_in_memory: u64,
     /// 1: only the reserve is left of the disk, so writes are refused.
     pub is_space_short: u32,
-    /// Zero.
+    /// Reserved; always zero.
     pub reserved: u32,
-    /// Days until the certificate in use expires, or an intermediate one; below zero afterwards.
-    /// Zero without TLS.
+    /// Days until this host's certificate or an intermediate certificate expires; negative after
+    /// expiry. Zero without TLS.
     pub certificate_days: f64,
-    /// The same for the first certificate of the authority's file that expires.
+    /// Days until the earliest expiry among the certificates in the authority's file.
     pub authority_days: f64,
 }
 
 sized!(raftcore_metric_values since certificate_days);
 
-/// Writes the host's counters to out, as numbers. raftcore_group_status has those of a group. It
-/// never waits.
+/// Writes the host's counters to out, as numbers. raftcore_group_status returns a group's values.
+/// It never blocks.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_host_metric_values(
     host: *const raftcore_host,
@@ -185,7 +188,7 @@ pub unsafe extern "C" fn raftcore_host_metric_values(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (host, out) = unsafe { (of(host)?, sized::out(out, "out")?) };
         let metrics = host.host.metrics();
         out.write(raftcore_metric_values {
@@ -209,15 +212,15 @@ pub unsafe extern "C" fn raftcore_host_metric_values(
     })
 }
 
-/// A group that goes on with one member.
+/// A group that was recovered with a single member.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_recovered {
     /// The group.
     pub group: u64,
-    /// The folder of the host that it goes on with: its place in folders, counted from zero.
+    /// The index in folders of the surviving member's folder, counted from zero.
     pub folder: u64,
-    /// The last entry that is kept. What came later is lost.
+    /// The index of the last entry that is kept. Later entries are lost.
     pub last: u64,
 }
 
@@ -225,27 +228,27 @@ pub struct raftcore_recovered {
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_recoveries {
-    /// The first; NULL when there is none.
+    /// The first element; NULL when there is none.
     pub items: *const raftcore_recovered,
-    /// How many.
+    /// The number of elements.
     pub count: usize,
-    /// The distance from one to the next in bytes.
+    /// The distance between consecutive elements in bytes.
     pub stride: usize,
 }
 
-/// Lets groups go on that have lost more members than they can, with the survivors in these
-/// folders, and writes to out which they are. The hosts must be stopped, and those that are lost
-/// must never run again.
+/// Recovers groups that have lost their quorum from the surviving hosts' folders, and writes the
+/// list of recovered groups to out. The surviving hosts must be stopped, and the lost hosts must
+/// never run again.
 ///
-/// Each group that still has a quorum among the folders stays as it is. Of the others, the intact
-/// member with the newest log becomes the only one, with a new identity. What it lacks is lost,
-/// even if it was acknowledged. The other folders give the group up, after each was copied into its
-/// subfolder set-aside-1, or the next free number. Start the hosts again, add them to the group by
-/// raftcore_group_add_member, and then delete those copies. A group that no survivor can continue
-/// is left out, and named on standard error.
+/// Each group that still has a quorum among the folders stays as it is. In every other group, the
+/// intact member with the newest log becomes the only member, with a new identity. Entries that it
+/// lacks are lost, even if they were acknowledged. The group is removed from each other folder,
+/// after that folder was copied into its subfolder set-aside-1, or the next free number. Start the
+/// hosts again, add them to the group by raftcore_group_add_member, and then delete those copies. A
+/// group that no survivor can continue is left out, and named on standard error.
 ///
 /// The caller owns the list and frees it with raftcore_recoveries_destroy. After an error or an
-/// interruption, repeat the call: until then no host starts on a folder that is half done.
+/// interruption, repeat the call: until then no host starts on a folder that is partly recovered.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_host_recover_lost_quorum(
     folders: *const *const c_char,
@@ -254,12 +257,12 @@ pub unsafe extern "C" fn raftcore_host_recover_lost_quorum(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (folders, out) =
             unsafe { (slice::array(folders, count, "folders")?, Out::required(out, "out")?) };
         let mut paths = Vec::with_capacity(folders.len());
         for folder in folders {
-            // SAFETY: the caller's promise for `folders`.
+            // SAFETY: the caller guarantees that `folders` is valid or NULL.
             paths.push(unsafe { folder_path(*folder, "folders") }?);
         }
         let paths: Vec<&Path> = paths.iter().map(AsRef::as_ref).collect();
@@ -268,11 +271,11 @@ pub unsafe extern "C" fn raftcore_host_recover_lost_quorum(
     })
 }
 
-/// Frees what raftcore_host_recover_lost_quorum or raftcore_host_recover_survivor returned. NULL is
+/// Frees the result of raftcore_host_recover_lost_quorum or raftcore_host_recover_survivor. NULL is
 /// allowed.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_recoveries_destroy(recoveries: *mut raftcore_recoveries) {
-    // SAFETY: it is NULL or came from `recoveries`.
+    // SAFETY: the pointer is NULL or came from `recoveries`.
     guard!(else (), { unsafe { owned::take_back::<_, Vec<raftcore_recovered>>(recoveries) } });
 }
 
@@ -292,12 +295,12 @@ pub(super) fn recoveries(recovered: &[Recovered], folders: &[&Path]) -> *mut raf
 }
 
 /// # Safety
-/// `path` is NULL or a text that NUL ends.
+/// `path` is NULL or a NUL-terminated string.
 pub(super) unsafe fn folder_path(path: *const c_char, name: &str) -> Result<PathBuf, Failure> {
     if path.is_null() {
         return Err(Failure::null(name));
     }
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     to_path(unsafe { CStr::from_ptr(path) })
 }
 
@@ -305,6 +308,6 @@ pub(super) unsafe fn folder_path(path: *const c_char, name: &str) -> Result<Path
 /// `host` is NULL or a host that is not closed before the result is last used.
 pub(super) unsafe fn of<'a>(host: *const raftcore_host) -> Result<&'a raftcore_host, Failure> {
     live_objects::check(host, "host")?;
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     unsafe { host.as_ref() }.ok_or_else(|| Failure::null("host"))
 }

@@ -1,12 +1,12 @@
 //! State machines.
 //!
 //! The replicated part of a program. All members apply the same commands in the same order, so
-//! apply must depend on nothing else: no clock, no randomness, no files that others do not have.
+//! apply must depend on nothing else: no clock, no randomness, no files that other members lack.
 //!
-//! The host calls the functions of one table one at a time, on threads of its own. In them, calls
-//! that would wait for the host fail with RAFTCORE_ERR_REENTRY: use the forms that return at once.
-//! They must not longjmp; a C++ exception that leaves them ends the process. A function that fails
-//! gives its reason to raftcore_state_machine_fail.
+//! The host calls the functions of one raftcore_state_machine one at a time, on its own threads.
+//! Inside them, blocking calls to the host fail with RAFTCORE_ERR_REENTRY: use the _async forms.
+//! The functions must not longjmp; a C++ exception that escapes from them aborts the process. A
+//! function that fails gives its reason to raftcore_state_machine_fail.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 
@@ -28,13 +28,14 @@ use crate::host::streams::{raftcore_input, raftcore_output, with_input, with_out
 use crate::host::threads::call_back;
 use crate::storage::callbacks::raftcore_finalizer_fn;
 
-/// A command with its place in the history of its group, which is the same on all members.
+/// A command with its index and timestamp, which are the same on all members.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_command {
-    /// Its number, counted from one.
+    /// The command's index, counted from one.
     pub index: u64,
-    /// When the leader took it: microseconds since 1970. It never goes back.
+    /// The time at which the leader accepted the command, in microseconds since 1970. It never
+    /// decreases.
     pub time_us: u64,
     /// The command.
     pub data: raftcore_slice,
@@ -44,30 +45,30 @@ pub struct raftcore_command {
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_commands {
-    /// The first.
+    /// The first element.
     pub items: *const raftcore_command,
-    /// How many.
+    /// The number of elements.
     pub count: usize,
-    /// The distance from one to the next in bytes.
+    /// The distance between consecutive elements in bytes.
     pub stride: usize,
 }
 
-/// What became of a command. Never grows.
+/// The result of one command in apply_many. Never grows.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_applied {
-    /// RAFTCORE_OK, RAFTCORE_ERR_REJECTED, or another number, which stops this member. It comes as
+    /// RAFTCORE_OK or RAFTCORE_ERR_REJECTED; any other status stops this member. It is preset to
     /// RAFTCORE_OK.
     pub status: raftcore_status,
-    /// Zero.
+    /// Reserved; always zero.
     pub reserved: u32,
-    /// The answer, or why not. It comes empty.
+    /// The command's result, or the reason for rejecting it. It is preset to empty.
     pub data: raftcore_slice,
 }
 
-/// Applies a command. What it writes to answer goes to the caller of the proposal, on whichever
-/// member that is. It returns RAFTCORE_OK, or RAFTCORE_ERR_REJECTED before it has changed anything:
-/// the answer says why. Any other number stops this member.
+/// Applies a command. The bytes that it writes to answer go to the caller of the proposal, on
+/// whichever member that is. It returns RAFTCORE_OK, or RAFTCORE_ERR_REJECTED before it has changed
+/// anything, with the reason in answer. Any other status stops this member.
 pub type raftcore_apply_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -76,11 +77,11 @@ pub type raftcore_apply_fn = Option<
     ) -> raftcore_status,
 >;
 
-/// Applies commands in their order, and fills applied, which has an element for each. What an
-/// element points to must stay valid until the next call of a function of the same table. The
-/// commands after one that stops this member need not be applied. The host names that one as the
-/// failed command, so give the status to no other. If the batch fails as a whole, call
-/// raftcore_state_machine_fail: then no result counts.
+/// Applies commands in order, and fills applied, which has one element for each command. The data
+/// that an element points to must stay valid until the next call of any function of this state
+/// machine. If a command stops this member, the later commands need not be applied. The host
+/// reports that command as the failed one, so set the error status on no other element. If the
+/// batch fails as a whole, call raftcore_state_machine_fail, which discards all results.
 pub type raftcore_apply_many_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -98,8 +99,8 @@ pub type raftcore_read_fn = Option<
     ),
 >;
 
-/// Writes the whole state to output, or the copy of it that freeze returned. Anything but
-/// RAFTCORE_OK says that it could not: it is tried again later.
+/// Writes the whole state, or the copy that freeze returned, to output. Any status other than
+/// RAFTCORE_OK means failure, and the host tries again later.
 pub type raftcore_save_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -107,7 +108,7 @@ pub type raftcore_save_fn = Option<
     ) -> raftcore_status,
 >;
 
-/// Replaces the whole state by one that was saved, on this member or another. Anything but
+/// Replaces the whole state by one that was saved, on this member or another. Any status other than
 /// RAFTCORE_OK stops this member.
 pub type raftcore_restore_fn = Option<
     unsafe extern "C-unwind" fn(
@@ -116,26 +117,26 @@ pub type raftcore_restore_fn = Option<
     ) -> raftcore_status,
 >;
 
-/// Returns a point-in-time copy of the state, which is written while commands go on; NULL when
-/// there is no cheap copy now.
+/// Returns a point-in-time copy of the state, which is written while further commands are applied;
+/// NULL when there is no cheap copy now.
 pub type raftcore_freeze_fn =
     Option<unsafe extern "C-unwind" fn(user_data: *mut c_void) -> *mut c_void>;
 
-/// Makes everything that was applied durable, together with mark, in one transaction. Anything but
-/// RAFTCORE_OK stops this member.
+/// Makes everything that was applied durable, together with mark, in one transaction. Any status
+/// other than RAFTCORE_OK stops this member.
 pub type raftcore_persist_fn = Option<
     unsafe extern "C-unwind" fn(user_data: *mut c_void, mark: raftcore_slice) -> raftcore_status,
 >;
 
-/// Returns when the state machine wants on_deadline to be called next, in microseconds since 1970;
-/// 0: never. The result must depend on the state alone. The host asks after each batch of commands,
+/// Returns the time at which on_deadline is to be called next, in microseconds since 1970; 0:
+/// never. The result must depend on the state alone. The host asks after each batch of commands,
 /// and after restore.
 pub type raftcore_next_deadline_fn =
     Option<unsafe extern "C-unwind" fn(user_data: *mut c_void) -> u64>;
 
 /// Handles everything that is due at at->time_us, so that next_deadline then returns a later time
-/// or 0. All members call it at the same place among the commands. It counts as a command: at has
-/// an index of its own, and no data. Anything but RAFTCORE_OK stops this member.
+/// or 0. All members call it at the same position in the command sequence. It counts as a command:
+/// at has an index of its own, and no data. Any status other than RAFTCORE_OK stops this member.
 pub type raftcore_on_deadline_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -143,15 +144,16 @@ pub type raftcore_on_deadline_fn = Option<
     ) -> raftcore_status,
 >;
 
-/// Tells the version that is in force for all later calls. It is 1 until the first call, and only
-/// rises. The host calls this at the place in the log where the version rises, before it uses a
-/// stored state of a later version than 1, and again after restore. So convert the state only if
-/// that has not been done. Anything but RAFTCORE_OK stops this member.
+/// Announces the state machine version that applies to all later calls. The version is 1 until the
+/// first call, and only increases. The host calls this function at the log position where the
+/// version increases, before it uses a stored state of a version above 1, and again after restore.
+/// So convert the state only if it has not been converted yet. Any status other than RAFTCORE_OK
+/// stops this member.
 pub type raftcore_on_version_fn =
     Option<unsafe extern "C-unwind" fn(user_data: *mut c_void, version: u32) -> raftcore_status>;
 
-/// What a program replicates. apply or apply_many, save and restore must be there; the others may
-/// be NULL.
+/// The callbacks of a state machine. save, restore, and one of apply and apply_many are required;
+/// the others may be NULL.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_state_machine {
@@ -163,42 +165,43 @@ pub struct raftcore_state_machine {
     pub apply: raftcore_apply_fn,
     /// Answers queries. NULL: the answer is empty.
     pub read: raftcore_read_fn,
-    /// Writes the whole state, for members that are behind and for a restart. Commands wait
-    /// meanwhile.
+    /// Writes the whole state, for members that are behind and for a restart. No commands are
+    /// applied meanwhile.
     pub save: raftcore_save_fn,
     /// Replaces the whole state. It is not called on a first start.
     pub restore: raftcore_restore_fn,
     /// Called exactly once with user_data, when the host does not need it any more.
     pub finalizer: raftcore_finalizer_fn,
-    /// Applies commands in batches, for languages in which a call costs much. The host prefers it
-    /// to apply.
+    /// Applies commands in batches, for languages in which a callback is expensive. The host
+    /// prefers it to apply.
     pub apply_many: raftcore_apply_many_fn,
     /// Returns a point-in-time copy of the state, which save_frozen writes.
     pub freeze: raftcore_freeze_fn,
-    /// Writes such a copy, on another thread, while other functions run. Its user_data is the
-    /// copy.
+    /// Writes a copy that freeze returned, on another thread and concurrently with the other
+    /// functions. Its user_data is the copy.
     pub save_frozen: raftcore_save_fn,
-    /// Frees such a copy. Its user_data is the copy.
+    /// Frees a copy that freeze returned. Its user_data is the copy.
     pub free_frozen: raftcore_finalizer_fn,
-    /// For a state machine with a durable state of its own: what it has applied since the last call
-    /// must not survive a crash without it.
+    /// Commits the changes of a state machine that has its own durable storage. Commands applied
+    /// since the last call must not survive a crash unless this function has committed them.
     pub persist: raftcore_persist_fn,
-    /// Writes the mark of the last persist that succeeded, or nothing. Asked once at the start:
-    /// commands after it are applied again. Anything but RAFTCORE_OK stops this member.
+    /// Writes the mark of the last persist that succeeded, or nothing. It is called once at
+    /// startup, and the commands after the mark are applied again. Any status other than
+    /// RAFTCORE_OK stops this member.
     pub persisted: raftcore_save_fn,
-    /// Names the next deadline, for a state machine with timers. It needs on_deadline.
+    /// Returns the next deadline, for a state machine with timers. It requires on_deadline.
     pub next_deadline: raftcore_next_deadline_fn,
     /// Called when that deadline has come.
     pub on_deadline: raftcore_on_deadline_fn,
-    /// Told which version of the state machine is in force in the group.
+    /// Called with the state machine version that the group uses.
     pub on_version: raftcore_on_version_fn,
     /// Writes bytes that are equal for equal states, for raftcore_group_verify. If it is NULL or
     /// returns RAFTCORE_ERR_UNAVAILABLE, the host hashes what save writes. After another error this
-    /// member gives no digest, and goes on.
+    /// member reports no digest, and keeps running.
     pub state_digest: raftcore_save_fn,
     /// The latest version of the state machine that this program supports. 0 counts as 1.
     pub machine_version: u32,
-    /// Zero.
+    /// Reserved; always zero.
     pub reserved: u32,
 }
 
@@ -228,7 +231,7 @@ impl raftcore_state_machine {
     };
 }
 
-/// A table of the program's as the host sees it.
+/// Adapts the program's C callbacks to the host's state machine trait.
 pub(super) struct Machine {
     table: raftcore_state_machine,
     /// Whether the last call of freeze failed: then save writes the next snapshot.
@@ -240,11 +243,11 @@ unsafe impl Send for Machine {}
 
 impl Machine {
     /// # Safety
-    /// `table` is NULL or points to a table.
+    /// `table` is NULL or points to a `raftcore_state_machine`.
     pub(super) unsafe fn new(table: *const raftcore_state_machine) -> Result<Self, Failure> {
-        // SAFETY: as promised by the caller.
+        // SAFETY: the caller upholds this function's safety contract.
         let table = unsafe { sized::read(table, "machine", raftcore_state_machine::EMPTY) }?;
-        // From here on the finalizer is called, whatever is wrong.
+        // From here on, dropping `machine` calls the finalizer, also on every error path.
         let machine = Self { table, has_freeze_failed: Cell::new(false) };
         sized::reserved(table.reserved)?;
         let has_picture = table.save_frozen.is_some() && table.free_frozen.is_some();
@@ -262,7 +265,7 @@ impl Machine {
         }
     }
 
-    /// Applies a batch with the one call that there is for it.
+    /// Applies a batch with a single call of `apply_many`.
     fn apply_batch(
         &self,
         commands: &[raftcore_command],
@@ -275,18 +278,19 @@ impl Machine {
         let stride = size_of::<raftcore_command>();
         let batch = raftcore_commands { items: commands.as_ptr(), count: commands.len(), stride };
         let outcome = call_fallible("apply_many", || {
-            // SAFETY: the function and its user_data are the program's; the arguments are ours.
+            // SAFETY: the program supplied the callback and its user_data, and we own the
+            // arguments.
             unsafe { apply_many(self.table.user_data, &raw const batch, applied.as_mut_ptr()) };
             RAFTCORE_OK
         });
         if let Err(error) = outcome {
-            // A failure after all results is one of the whole batch: the host discards them.
+            // An error after the last result fails the whole batch: the host discards the results.
             results.extend(commands.iter().map(|_| Ok(Vec::new())));
             results.push(Err(ApplyError::Failed(error.to_string())));
             return;
         }
         for one in applied {
-            // SAFETY: the header says that it is valid until the next call.
+            // SAFETY: the header requires the data to stay valid until the next callback.
             let data = unsafe { slice::array(one.data.data, one.data.len, "applied->data") };
             let result = match data {
                 Ok(data) => result_of(one.status, data.to_vec()),
@@ -304,13 +308,14 @@ impl Machine {
 impl Drop for Machine {
     fn drop(&mut self) {
         if let Some(finalizer) = self.table.finalizer {
-            // SAFETY: the host is done with it: this is the one call that the header promises.
+            // SAFETY: the host has dropped the state machine, and this is the finalizer's only
+            // call.
             call_back(|| unsafe { finalizer(self.table.user_data) });
         }
     }
 }
 
-/// What a function said of a command.
+/// Converts the status and output of `apply` to the command's result.
 fn result_of(status: raftcore_status, answer: Vec<u8>) -> Result<Vec<u8>, ApplyError> {
     match status {
         RAFTCORE_OK => Ok(answer),
@@ -320,7 +325,7 @@ fn result_of(status: raftcore_status, answer: Vec<u8>) -> Result<Vec<u8>, ApplyE
     }
 }
 
-/// Lets the function `name` of the program write to `out`.
+/// Calls the C callback `name` with an output that writes to `out`.
 ///
 /// # Safety
 /// `function` is the program's, and `user_data` is what it expects.
@@ -331,7 +336,7 @@ pub(super) unsafe fn write_with(
     out: &mut dyn Write,
 ) -> io::Result<()> {
     let Some(function) = function else { return Ok(()) };
-    // SAFETY: as promised by the caller; the output is ours.
+    // SAFETY: the caller upholds this function's safety contract; the output is ours.
     with_output(out, |output| call_fallible(name, || unsafe { function(user_data, output) }))
 }
 
@@ -351,7 +356,8 @@ impl StateMachine for Machine {
         let Some(apply) = self.table.apply else { return Ok(Vec::new()) };
         let mut answer = Vec::new();
         let status = with_output(&mut answer, |output| {
-            // SAFETY: the function and its user_data are the program's; the arguments are ours.
+            // SAFETY: the program supplied the callback and its user_data, and we own the
+            // arguments.
             Ok(call_back(|| unsafe { apply(self.table.user_data, &raw const command, output) }))
         })?;
         result_of(status, answer)
@@ -472,19 +478,19 @@ impl StateMachine for Machine {
     }
 }
 
-/// A picture of the program's state.
+/// The point-in-time copy of the state that `freeze` returned.
 struct Picture {
     picture: *mut c_void,
     save: raftcore_save_fn,
     free: raftcore_finalizer_fn,
 }
 
-// SAFETY: the header says that it is written on another thread.
+// SAFETY: the header documents that `save_frozen` runs on another thread.
 unsafe impl Send for Picture {}
 
 impl Picture {
     fn save(&self, out: &mut dyn Write) -> io::Result<()> {
-        // SAFETY: the function and the picture are the program's.
+        // SAFETY: the program supplied both the callback and the copy.
         unsafe { write_with("save_frozen", self.save, self.picture, out) }
     }
 }
@@ -492,7 +498,7 @@ impl Picture {
 impl Drop for Picture {
     fn drop(&mut self) {
         if let Some(free) = self.free {
-            // SAFETY: it is dropped once.
+            // SAFETY: `drop` runs once, so the copy is freed once.
             call_back(|| unsafe { free(self.picture) });
         }
     }

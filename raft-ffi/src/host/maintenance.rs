@@ -12,7 +12,7 @@ use crate::host::group::{self, raftcore_group};
 use crate::host::last_call::cancellable;
 
 /// Stores a snapshot of this member's state, and writes the index of the last command in it to out,
-/// which may be NULL. It waits for timeout_ms at most; 0 stands for the host's.
+/// which may be NULL. It waits for timeout_ms at most; 0 selects the host's default timeout.
 /// RAFTCORE_ERR_NOT_ACCEPTED when save or the disk fails, RAFTCORE_ERR_OUTCOME_UNKNOWN at the
 /// timeout.
 #[unsafe(no_mangle)]
@@ -23,15 +23,15 @@ pub unsafe extern "C" fn raftcore_group_snapshot(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (group, out) = unsafe { (group::of(group)?, Out::optional(out)) };
         out.write(group.to_wait(timeout_ms)?.snapshot()?);
         Ok(())
     })
 }
 
-/// As raftcore_group_snapshot, without waiting: the answer goes to callback. When this fails, the
-/// callback is not called.
+/// As raftcore_group_snapshot, but returns immediately and passes the result to callback. If this
+/// call fails, callback is not called.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_snapshot_async(
     group: *mut raftcore_group,
@@ -41,16 +41,16 @@ pub unsafe extern "C" fn raftcore_group_snapshot_async(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `group`.
+        // SAFETY: the caller guarantees that `group` is valid or NULL.
         let group = unsafe { group::of(group) }?.within(timeout_ms);
         group.snapshot_with(number_callback(callback, user_data)?);
         Ok(())
     })
 }
 
-/// Waits until the other voters are a majority that is live and current, so that this member can
-/// stop without costing the group its quorum. It waits for timeout_ms at most; 0 stands for the
-/// host's. RAFTCORE_ERR_NOT_ACCEPTED when that is not so in time.
+/// Waits until the other voters that are live and up to date form a majority, so that this member
+/// can stop without costing the group its quorum. It waits for timeout_ms at most; 0 selects the
+/// host's default timeout. RAFTCORE_ERR_NOT_ACCEPTED at the timeout.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_wait_until_safe_to_stop(
     group: *mut raftcore_group,
@@ -58,13 +58,13 @@ pub unsafe extern "C" fn raftcore_group_wait_until_safe_to_stop(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `group`.
+        // SAFETY: the caller guarantees that `group` is valid or NULL.
         Ok(unsafe { group::of(group) }?.to_wait(timeout_ms)?.wait_until_safe_to_stop()?)
     })
 }
 
-/// As raftcore_group_wait_until_safe_to_stop, without waiting: the answer goes to callback. When
-/// this fails, the callback is not called.
+/// As raftcore_group_wait_until_safe_to_stop, but returns immediately and passes the result to
+/// callback. If this call fails, callback is not called.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_wait_until_safe_to_stop_async(
     group: *mut raftcore_group,
@@ -74,7 +74,7 @@ pub unsafe extern "C" fn raftcore_group_wait_until_safe_to_stop_async(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `group`.
+        // SAFETY: the caller guarantees that `group` is valid or NULL.
         let group = unsafe { group::of(group) }?.within(timeout_ms);
         let callback = callback_without_data(callback, user_data)?;
         cancellable(|| group.wait_until_safe_to_stop_with(callback));

@@ -1,6 +1,7 @@
 //! Many groups.
 //!
-//! A host opens many groups with one call, and closes or deletes each while the others go on.
+//! A host opens many groups with one call, and closes or deletes each group while the others keep
+//! running.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 
@@ -24,15 +25,16 @@ use crate::host::threads::check_not_in_callback;
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_new_group {
-    /// Its id, above zero.
+    /// The group's id, which must be above zero.
     pub id: u64,
-    /// Its state machine.
+    /// The group's state machine.
     pub machine: *const raftcore_state_machine,
-    /// Its own first members, the same on all its hosts.
+    /// The group's initial members, which must be the same on all its hosts.
     pub members: *const raftcore_address,
-    /// How many. 0: the first members are those of the host's options.
+    /// The number of members. If it is 0, the group uses the members from the host's options.
     pub member_count: usize,
-    /// Fills the struct up, so that later fields are not in what an older program leaves unset.
+    /// Explicit padding on 32-bit ARM, so that fields added later always increase the struct's
+    /// size.
     #[cfg(target_arch = "arm")]
     pub unused: u32,
 }
@@ -54,11 +56,11 @@ unsafe impl Element for raftcore_new_group {
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_new_groups {
-    /// The first.
+    /// The first element.
     pub items: *const raftcore_new_group,
-    /// How many.
+    /// The number of elements.
     pub count: usize,
-    /// The distance from one to the next in bytes: sizeof(raftcore_new_group).
+    /// The distance between consecutive elements in bytes: sizeof(raftcore_new_group).
     pub stride: usize,
 }
 
@@ -77,14 +79,14 @@ pub unsafe extern "C" fn raftcore_group_open_many(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (host, given) = unsafe {
             let host = lifecycle::of(host)?;
             let groups = groups.as_ref().ok_or_else(|| Failure::null("groups"))?;
             (host, slice::strided(groups.items, groups.count, groups.stride, "groups")?)
         };
         // Take every state machine before the first error returns, so that each is finalized.
-        // SAFETY: the caller's promise for the elements.
+        // SAFETY: the caller guarantees that the elements are valid.
         let taken: Vec<_> = given.iter().map(|group| unsafe { take(group) }).collect();
         let groups = taken.into_iter().collect::<Result<Vec<_>, _>>()?;
         if out.is_null() && !groups.is_empty() {
@@ -99,13 +101,13 @@ pub unsafe extern "C" fn raftcore_group_open_many(
     })
 }
 
-/// Closes a group on this host, for all its handles, which are still to be freed. It hands
-/// leadership over, persists, and calls the finalizer of the state machine. Calls that wait, and
-/// later ones, are answered with errors. The host stays a member, and can open the group again.
+/// Closes a group on this host, for all its handles, which must still be freed. It hands leadership
+/// over, persists, and calls the finalizer of the state machine. Pending and later calls fail. The
+/// host stays a member, and can open the group again.
 ///
-/// It waits for timeout_ms at most; 0 stands for the host's. After RAFTCORE_ERR_OUTCOME_UNKNOWN the
-/// group closes when the running function of its state machine returns, and the call can be
-/// repeated.
+/// It waits for timeout_ms at most; 0 selects the host's default timeout. After
+/// RAFTCORE_ERR_OUTCOME_UNKNOWN the group closes when the running function of its state machine
+/// returns, and the call can be repeated.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_close(
     group: *mut raftcore_group,
@@ -113,13 +115,13 @@ pub unsafe extern "C" fn raftcore_group_close(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `group`.
+        // SAFETY: the caller guarantees that `group` is valid or NULL.
         Ok(unsafe { group::of(group) }?.to_wait(timeout_ms)?.close()?)
     })
 }
 
-/// As raftcore_group_close, without waiting: the answer goes to callback. When this fails, the
-/// callback is not called.
+/// As raftcore_group_close, but returns immediately and passes the result to callback. If this call
+/// fails, callback is not called.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_close_async(
     group: *mut raftcore_group,
@@ -129,16 +131,16 @@ pub unsafe extern "C" fn raftcore_group_close_async(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `group`.
+        // SAFETY: the caller guarantees that `group` is valid or NULL.
         let group = unsafe { group::of(group) }?.within(timeout_ms);
         group.close_with(callback_without_data(callback, user_data)?);
         Ok(())
     })
 }
 
-/// As raftcore_group_close, and deletes this host's log and snapshot of the group for good. If the
-/// other members are to continue, remove this host first. This host never founds a group with this
-/// id again: if it opens one, it waits to be added.
+/// As raftcore_group_close, and deletes this host's log and snapshot of the group permanently. If
+/// the other members are to continue, remove this host first. This host never founds a group with
+/// this id again: if it opens one, it waits to be added.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_delete(
     group: *mut raftcore_group,
@@ -146,13 +148,13 @@ pub unsafe extern "C" fn raftcore_group_delete(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `group`.
+        // SAFETY: the caller guarantees that `group` is valid or NULL.
         Ok(unsafe { group::of(group) }?.to_wait(timeout_ms)?.delete()?)
     })
 }
 
-/// As raftcore_group_delete, without waiting: the answer goes to callback. When this fails, the
-/// callback is not called.
+/// As raftcore_group_delete, but returns immediately and passes the result to callback. If this
+/// call fails, callback is not called.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_delete_async(
     group: *mut raftcore_group,
@@ -162,19 +164,19 @@ pub unsafe extern "C" fn raftcore_group_delete_async(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `group`.
+        // SAFETY: the caller guarantees that `group` is valid or NULL.
         let group = unsafe { group::of(group) }?.within(timeout_ms);
         group.delete_with(callback_without_data(callback, user_data)?);
         Ok(())
     })
 }
 
-/// Takes over the state machine of a group to open.
+/// Takes ownership of a new group's state machine, and reads its members.
 ///
 /// # Safety
 /// The pointers of `given` are NULL or valid.
 unsafe fn take(given: &raftcore_new_group) -> Result<NewGroup, Failure> {
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     let (machine, members) = unsafe {
         let machine = Machine::new(given.machine)?;
         (machine, options::addresses(given.members, given.member_count, "groups->members")?)

@@ -15,10 +15,11 @@ use crate::host::group::{self, raftcore_group};
 use crate::host::last_call::cancellable;
 use crate::host::options;
 
-/// Adds a host to a group. It receives the state and votes as soon as it has caught up; until then
-/// it is in nobody's way. Its program must be running, or be started, with members that do not name
-/// it. Writes its member number to out, which may be NULL. It waits for timeout_ms at most; 0
-/// stands for the host's. Fails as raftcore_group_propose does.
+/// Adds a host to a group. The new member receives the state, and becomes a voter as soon as it has
+/// caught up; until then it does not count towards the quorum. Its program must be running, or be
+/// started, with a members option that does not include it. Writes its member number to out, which
+/// may be NULL. It waits for timeout_ms at most; 0 selects the host's default timeout. Fails as
+/// raftcore_group_propose does.
 ///
 /// For a host that is a member, the call corrects the address. If that host runs on an empty folder
 /// because its disk was lost, the group replaces the member, under a new number.
@@ -32,7 +33,7 @@ pub unsafe extern "C" fn raftcore_group_add_member(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (group, address, out) =
             unsafe { (group::of(group)?, options::text(address, "address")?, Out::optional(out)) };
         let address = address.ok_or_else(|| Failure::null("address"))?;
@@ -50,8 +51,8 @@ pub type raftcore_member_fn = Option<
     ),
 >;
 
-/// As raftcore_group_add_member, without waiting: the answer goes to callback. When this fails, the
-/// callback is not called.
+/// As raftcore_group_add_member, but returns immediately and passes the result to callback. If this
+/// call fails, callback is not called.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_add_member_async(
     group: *mut raftcore_group,
@@ -63,7 +64,7 @@ pub unsafe extern "C" fn raftcore_group_add_member_async(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (group, address) = unsafe { (group::of(group)?, options::text(address, "address")?) };
         let address = address.ok_or_else(|| Failure::null("address"))?;
         let callback = number_callback(callback, user_data)?;
@@ -85,7 +86,7 @@ pub unsafe extern "C" fn raftcore_group_add_learner(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (group, address, out) =
             unsafe { (group::of(group)?, options::text(address, "address")?, Out::optional(out)) };
         let address = address.ok_or_else(|| Failure::null("address"))?;
@@ -94,8 +95,8 @@ pub unsafe extern "C" fn raftcore_group_add_learner(
     })
 }
 
-/// As raftcore_group_add_learner, without waiting: the answer goes to callback. When this fails,
-/// the callback is not called.
+/// As raftcore_group_add_learner, but returns immediately and passes the result to callback. If
+/// this call fails, callback is not called.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_add_learner_async(
     group: *mut raftcore_group,
@@ -107,7 +108,7 @@ pub unsafe extern "C" fn raftcore_group_add_learner_async(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (group, address) = unsafe { (group::of(group)?, options::text(address, "address")?) };
         let address = address.ok_or_else(|| Failure::null("address"))?;
         let callback = number_callback(callback, user_data)?;
@@ -116,10 +117,10 @@ pub unsafe extern "C" fn raftcore_group_add_learner_async(
     })
 }
 
-/// Removes a host from a group, also one that is gone for good. After RAFTCORE_OK the host may be
-/// switched off. RAFTCORE_ERR_REJECTED when it is no member, or when the live voters would be no
-/// majority without it. It waits for timeout_ms at most; 0 stands for the host's. Otherwise it
-/// fails as raftcore_group_propose does.
+/// Removes a host from a group, also one that is permanently lost. After RAFTCORE_OK the host may
+/// be switched off. RAFTCORE_ERR_REJECTED when it is not a member, or when the live voters would
+/// not be a majority without it. It waits for timeout_ms at most; 0 selects the host's default
+/// timeout. Otherwise it fails as raftcore_group_propose does.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_remove_member(
     group: *mut raftcore_group,
@@ -128,13 +129,13 @@ pub unsafe extern "C" fn raftcore_group_remove_member(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `group`.
+        // SAFETY: the caller guarantees that `group` is valid or NULL.
         Ok(unsafe { group::of(group) }?.to_wait(timeout_ms)?.remove_member(host)?)
     })
 }
 
-/// As raftcore_group_remove_member, without waiting: the answer goes to callback. When this fails,
-/// the callback is not called.
+/// As raftcore_group_remove_member, but returns immediately and passes the result to callback. If
+/// this call fails, callback is not called.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_remove_member_async(
     group: *mut raftcore_group,
@@ -145,15 +146,15 @@ pub unsafe extern "C" fn raftcore_group_remove_member_async(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `group`.
+        // SAFETY: the caller guarantees that `group` is valid or NULL.
         let group = unsafe { group::of(group) }?.within(timeout_ms);
         group.remove_member_with(host, callback_without_data(callback, user_data)?);
         Ok(())
     })
 }
 
-/// Waits until a host that was added votes, for timeout_ms at most; 0 stands for the host's.
-/// RAFTCORE_ERR_OUTCOME_UNKNOWN when it does not vote in time. The call can be repeated.
+/// Waits until an added host is a voter, for timeout_ms at most; 0 selects the host's default
+/// timeout. RAFTCORE_ERR_OUTCOME_UNKNOWN when it is not a voter by then. The call can be repeated.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_wait_until_voter(
     group: *mut raftcore_group,
@@ -162,13 +163,13 @@ pub unsafe extern "C" fn raftcore_group_wait_until_voter(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `group`.
+        // SAFETY: the caller guarantees that `group` is valid or NULL.
         Ok(unsafe { group::of(group) }?.to_wait(timeout_ms)?.wait_until_voter(host)?)
     })
 }
 
-/// As raftcore_group_wait_until_voter, without waiting: the answer goes to callback. When this
-/// fails, the callback is not called.
+/// As raftcore_group_wait_until_voter, but returns immediately and passes the result to callback.
+/// If this call fails, callback is not called.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_wait_until_voter_async(
     group: *mut raftcore_group,
@@ -179,7 +180,7 @@ pub unsafe extern "C" fn raftcore_group_wait_until_voter_async(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `group`.
+        // SAFETY: the caller guarantees that `group` is valid or NULL.
         let group = unsafe { group::of(group) }?.within(timeout_ms);
         let callback = callback_without_data(callback, user_data)?;
         cancellable(|| group.wait_until_voter_with(host, callback));
@@ -187,13 +188,14 @@ pub unsafe extern "C" fn raftcore_group_wait_until_voter_async(
     })
 }
 
-/// Replaces the member old_host by new_host: adds it, waits until it votes, and removes old_host.
-/// If new_host takes over the address of old_host, the removal comes first. Both may be the same
-/// host, after its disk was lost. timeout_ms covers all steps, so give a large state the time to
-/// travel; 0 stands for the host's.
+/// Replaces the member old_host with new_host: adds new_host, waits until it is a voter, and
+/// removes old_host. If new_host takes over the address of old_host, the removal comes first. Both
+/// may be the same host, after its disk was lost. timeout_ms covers all steps, so allow time to
+/// transfer a large state; 0 selects the host's default timeout.
 ///
 /// Fails as raftcore_group_add_member and raftcore_group_remove_member do. After
-/// RAFTCORE_ERR_OUTCOME_UNKNOWN the call can be repeated; it continues where it was.
+/// RAFTCORE_ERR_OUTCOME_UNKNOWN the call can be repeated; it resumes at the step that it had
+/// reached.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_replace_member(
     group: *mut raftcore_group,
@@ -204,15 +206,15 @@ pub unsafe extern "C" fn raftcore_group_replace_member(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (group, address) = unsafe { (group::of(group)?, options::text(address, "address")?) };
         let address = address.ok_or_else(|| Failure::null("address"))?;
         Ok(group.to_wait(timeout_ms)?.replace_member(old_host, new_host, &address)?)
     })
 }
 
-/// As raftcore_group_replace_member, without waiting: the answer goes to callback. When this fails,
-/// the callback is not called.
+/// As raftcore_group_replace_member, but returns immediately and passes the result to callback. If
+/// this call fails, callback is not called.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_replace_member_async(
     group: *mut raftcore_group,
@@ -225,7 +227,7 @@ pub unsafe extern "C" fn raftcore_group_replace_member_async(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (group, address) = unsafe { (group::of(group)?, options::text(address, "address")?) };
         let address = address.ok_or_else(|| Failure::null("address"))?;
         let callback = callback_without_data(callback, user_data)?;
@@ -234,8 +236,9 @@ pub unsafe extern "C" fn raftcore_group_replace_member_async(
     })
 }
 
-/// Lets a host lead the group, and returns when it does. RAFTCORE_ERR_NOT_ACCEPTED when it does not
-/// vote, or has not taken over in time. It waits for timeout_ms at most; 0 stands for the host's.
+/// Transfers leadership to a host, and returns when that host is the leader.
+/// RAFTCORE_ERR_NOT_ACCEPTED when the host is not a voter, or has not taken over in time. It waits
+/// for timeout_ms at most; 0 selects the host's default timeout.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_transfer_leadership(
     group: *mut raftcore_group,
@@ -244,13 +247,13 @@ pub unsafe extern "C" fn raftcore_group_transfer_leadership(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `group`.
+        // SAFETY: the caller guarantees that `group` is valid or NULL.
         Ok(unsafe { group::of(group) }?.to_wait(timeout_ms)?.transfer_leadership(host)?)
     })
 }
 
-/// As raftcore_group_transfer_leadership, without waiting: the answer goes to callback. When this
-/// fails, the callback is not called.
+/// As raftcore_group_transfer_leadership, but returns immediately and passes the result to
+/// callback. If this call fails, callback is not called.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_transfer_leadership_async(
     group: *mut raftcore_group,
@@ -261,7 +264,7 @@ pub unsafe extern "C" fn raftcore_group_transfer_leadership_async(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `group`.
+        // SAFETY: the caller guarantees that `group` is valid or NULL.
         let group = unsafe { group::of(group) }?.within(timeout_ms);
         group.transfer_leadership_with(host, callback_without_data(callback, user_data)?);
         Ok(())

@@ -16,7 +16,7 @@ use crate::abi::status::{RAFTCORE_ERR_MISUSE, RAFTCORE_ERR_TOO_LARGE};
 use crate::host::event::{Receiver, raftcore_event_fn};
 use crate::storage::callbacks::raftcore_finalizer_fn;
 
-/// A host and where it can be reached. Never grows.
+/// A host's id and network address. Never grows.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_address {
@@ -26,110 +26,114 @@ pub struct raftcore_address {
     pub address: *const c_char,
 }
 
-/// What a host does in a group that its folder has never been a member of. Later starts ignore it.
+/// Selects whether a host founds or joins a group of which its folder has never been a member.
+/// Later starts ignore it.
 pub type raftcore_first_start = i32;
-/// It founds the group if members names it, and else waits to be added. A founder first waits 2.5
-/// election timeouts for members of an earlier group to connect: it may have lost its disk.
+/// The host founds the group if it is listed in members, and otherwise waits to be added. A founder
+/// first waits 2.5 election timeouts for members of an existing group to connect, because it may
+/// have lost its disk.
 pub const RAFTCORE_FIRST_START_AUTO: raftcore_first_start = 0;
-/// It founds the group without that wait. Pass this for the cluster's very first start only.
+/// The host founds the group without waiting for an existing one. Use this only for the cluster's
+/// very first start.
 pub const RAFTCORE_FIRST_START_FOUND: raftcore_first_start = 1;
-/// It never founds a group, and waits to be added. This is the safe choice for every start after
-/// the cluster's first.
+/// The host never founds a group, and waits to be added. This is the safe choice for every start
+/// after the cluster's first.
 pub const RAFTCORE_FIRST_START_JOIN: raftcore_first_start = 2;
 
-/// How a host is set up. A field of 0 or NULL is the default. Texts are UTF-8.
+/// The options of a host. A field that is 0 or NULL takes its default. Strings are UTF-8.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_host_options {
     /// sizeof(raftcore_host_options), set by the caller.
     pub struct_size: usize,
-    /// This process: a number above zero that no other host of its groups has.
+    /// This host's id. It must be above zero, and unique among the hosts of its groups.
     pub id: u64,
-    /// The first members, the same on all hosts. A host that is not among them waits until a member
-    /// adds it.
+    /// The initial members, which must be the same on all hosts. A host that is not among them
+    /// waits until a member adds it.
     pub members: *const raftcore_address,
-    /// How many.
+    /// The number of elements.
     pub member_count: usize,
-    /// Where to listen. Default: at this host's address in members.
+    /// The address to listen on. Default: this host's address in members.
     pub listen: *const c_char,
-    /// Under which address the others reach this host. Default: where it listens; if that is on all
-    /// interfaces, its address in members or the one that it was added with.
+    /// The address that other hosts use to reach this host. Default: the listen address; if that is
+    /// a wildcard, this host's address in members or the address that it was added with.
     pub address: *const c_char,
-    /// After how many milliseconds a call is answered in any case. Default 10,000.
+    /// The default timeout of calls, in milliseconds. Default 10,000.
     pub timeout_ms: u32,
-    /// After how many milliseconds without a leader an election begins, at least. Default 1,000.
+    /// The minimum time without a leader before an election starts, in milliseconds. Default 1,000.
     pub election_timeout_ms: u32,
-    /// After so many bytes in the log a snapshot is made, or after as many as the last one had.
-    /// Default 64 MiB.
+    /// A snapshot is taken when the log has grown by this many bytes, or by the size of the last
+    /// snapshot if that is larger. Default 64 MiB.
     pub snapshot_bytes: u64,
-    /// After so many entries a snapshot is made in any case. Default 1,000,000.
+    /// A snapshot is taken after this many entries, whatever their size. Default 1,000,000.
     pub snapshot_entries: u64,
-    /// So many bytes of a snapshot are sent in a second, at most. Default 256 MiB.
+    /// The rate limit for sending snapshots, in bytes per second. Default 256 MiB.
     pub snapshot_bytes_per_second: u64,
-    /// Calls that wait may take so much memory, for each group; others are not accepted. Default
-    /// 64 MiB.
+    /// The memory limit for the pending calls of each group, in bytes. Further calls are not
+    /// accepted. Default 64 MiB.
     pub max_waiting_bytes: u64,
     /// The size of a log file in bytes. Default 16 MiB.
     pub segment_bytes: u64,
-    /// How much space is kept ready on the disk for what was accepted before the disk was full.
+    /// Disk space in bytes that is reserved for writes accepted before the disk became full.
     /// Default 16 MiB.
     pub reserve_bytes: u64,
-    /// How much memory recent entries of the log may take in bytes. Default 64 MiB.
+    /// The memory limit for recent log entries, in bytes. Default 64 MiB.
     pub memory_bytes: u64,
-    /// Encryption and proof of identity: a file in PEM form with the certificates of the authority
-    /// that all hosts trust. Default none: then this host talks to its own machine only.
+    /// A PEM file with the certificates of the authority that all hosts trust. It enables
+    /// encryption and authentication. Default none: this host then talks only to its own machine.
     pub tls_authority: *const c_char,
     /// A file with the certificate of this host, for the name or the IP address in its address.
     pub tls_certificate: *const c_char,
-    /// A file with its private key.
+    /// A file with the private key for tls_certificate.
     pub tls_key: *const c_char,
-    /// 1: talk over a network without encryption and without knowing who is at the other end.
+    /// 1 allows connections to other machines without encryption or authentication.
     pub allow_unencrypted_network: u32,
-    /// Zero.
+    /// Reserved; always zero.
     pub reserved: u32,
-    /// Told of leaders, members, snapshots and faults. Default: warnings, stops and a first start
-    /// that waits are written to standard error.
+    /// Receives events about leaders, members, snapshots and faults. Default: warnings, stops and
+    /// waits for founders are written to standard error.
     pub on_event: raftcore_event_fn,
     /// Passed to on_event.
     pub event_user_data: *mut c_void,
-    /// Called once with event_user_data when no event comes any more, also when opening the host
-    /// fails. May be NULL.
+    /// Called once with event_user_data after the last event, also when opening the host fails. May
+    /// be NULL.
     pub event_finalizer: raftcore_finalizer_fn,
     /// Whether this host founds its groups or joins them.
     pub first_start: raftcore_first_start,
-    /// Zero.
+    /// Reserved; always zero.
     pub reserved2: u32,
     /// The name of the cluster, 1 to 255 bytes. Hosts with different names refuse each other; a
-    /// host without one talks to all. It is not stored. Default none.
+    /// host without a name accepts all. The name is not stored. Default none.
     pub cluster: *const c_char,
-    /// Fills the struct up, so that later fields are not in what an older program leaves unset.
+    /// Explicit padding on 32-bit ARM, so that fields added later always increase the struct's
+    /// size.
     #[cfg(target_arch = "arm")]
     pub unused: u32,
     /// Up to 1,024 bytes that every member shows in its status for this host, such as the address
     /// of its HTTP server. Default none.
     pub metadata: raftcore_slice,
-    /// For how many milliseconds a group remembers the id of raftcore_group_propose_once. Default
-    /// 600,000.
+    /// How long a group remembers a request id of raftcore_group_propose_once, in milliseconds.
+    /// Default 600,000.
     pub request_window_ms: u64,
-    /// How much memory those ids and their results may take in each group. Default 64 MiB, at most
-    /// 1 GiB.
+    /// The memory limit for request ids and their results in each group, in bytes. Default 64 MiB,
+    /// at most 1 GiB.
     pub max_request_bytes: u64,
-    /// After how many milliseconds a state machine with persist is asked to persist what it has
-    /// applied. Default: only with snapshots, and when the group is closed.
+    /// The interval in milliseconds at which the host calls a state machine's persist function.
+    /// Default: only with snapshots, and when the group is closed.
     pub persist_interval_ms: u32,
     /// 1: spread the leaders of the groups evenly over the hosts that are up and have this option.
     pub balance_leaders: u32,
     /// 1: the tool raftcore cannot reach this host. By default it can, through a local socket, for
     /// users who may write the folder.
     pub disable_control: u32,
-    /// Zero.
+    /// Reserved; always zero.
     pub reserved3: u32,
-    /// 1: one thread runs all state machines, readers, their finalizers and the callbacks for
-    /// answers, so a slow one delays all groups. It is the default for a program that was compiled
-    /// with the first header that had a host. 2 is for bindings whose callbacks run no code of the
-    /// program: they stay in the pool.
+    /// 1: one thread runs all state machines, readers, their finalizers and the answer callbacks,
+    /// so a slow one delays all groups. This is the default for programs compiled with the header
+    /// of 0.1.1. 2 is for bindings only: as 1, but answer callbacks stay in the thread pool, so
+    /// they must not run application code.
     pub single_thread: u32,
-    /// Zero.
+    /// Reserved; always zero.
     pub reserved4: u32,
 }
 
@@ -177,24 +181,24 @@ impl raftcore_host_options {
     };
 }
 
-/// A text of the program's; `None` for NULL.
+/// Copies the caller's C string. Returns `None` for NULL.
 ///
 /// # Safety
-/// `text` is NULL or a text that NUL ends.
+/// `text` is NULL or a NUL-terminated string.
 pub(super) unsafe fn text(text: *const c_char, name: &str) -> Result<Option<String>, Failure> {
     if text.is_null() {
         return Ok(None);
     }
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     let text = unsafe { CStr::from_ptr(text) }.to_str();
     let text = text.map_err(|_| misuse(format!("{name} is not UTF-8")))?;
     Ok(Some(text.to_owned()))
 }
 
-/// The first members of a host or a group.
+/// Reads the initial members of a host or a group.
 ///
 /// # Safety
-/// `members` points to `count` elements, whose texts are NULL or end with NUL.
+/// `members` points to `count` elements, whose strings are NULL or NUL-terminated.
 pub(super) unsafe fn addresses(
     members: *const raftcore_address,
     count: usize,
@@ -202,9 +206,9 @@ pub(super) unsafe fn addresses(
 ) -> Result<Vec<(u64, String)>, Failure> {
     let field = format!("{name}->address");
     let mut addresses = Vec::new();
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     for member in unsafe { slice::array(members, count, name) }? {
-        // SAFETY: as promised by the caller.
+        // SAFETY: the caller upholds this function's safety contract.
         let address = unsafe { text(member.address, &field) }?;
         let address = address.ok_or_else(|| Failure::null(&field))?;
         if addresses.iter().any(|(id, _)| *id == member.id) {
@@ -219,7 +223,7 @@ pub(super) fn misuse(text: impl Into<String>) -> Failure {
     Failure::new(RAFTCORE_ERR_MISUSE, text.into())
 }
 
-/// Takes a number unless it stands for the default.
+/// Sets `field` to `number`, unless `number` is zero, which selects the default.
 fn set<T: TryFrom<u64>>(field: &mut T, number: u64, name: &str) -> Result<(), Failure> {
     if number != 0 {
         let too_large = |_| {
@@ -232,20 +236,20 @@ fn set<T: TryFrom<u64>>(field: &mut T, number: u64, name: &str) -> Result<(), Fa
 }
 
 /// # Safety
-/// `options` is NULL or points to options, whose texts NUL ends.
+/// `options` is NULL or points to options whose strings are NUL-terminated.
 pub(super) unsafe fn read(options: *const raftcore_host_options) -> Result<Options, Failure> {
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     let given = unsafe { sized::read(options, "options", raftcore_host_options::EMPTY) }?;
-    // From here on the finalizer is called, whatever is wrong.
+    // From here on, dropping `receiver` calls the finalizer, also on every error path.
     let receiver = Arc::new(Receiver {
         function: given.on_event,
         user_data: given.event_user_data,
         finalizer: given.event_finalizer,
     });
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     let members = unsafe { addresses(given.members, given.member_count, "options->members") }?;
     let mut options = Options::new(given.id, members);
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     unsafe {
         options.listen = text(given.listen, "options->listen")?;
         options.address = text(given.address, "options->address")?;
@@ -300,7 +304,7 @@ pub(super) unsafe fn read(options: *const raftcore_host_options) -> Result<Optio
 
 fn choose_threads(given: &raftcore_host_options, options: &mut Options) -> Result<(), Failure> {
     options.single_thread = match given.single_thread {
-        // The header of release d8f9060, which has this size, promises one thread.
+        // The options had this size in 0.1.1, whose header promises a single thread.
         0 => given.struct_size == raftcore_host_options::FIRST_SIZE,
         1 => true,
         2 => {
@@ -313,9 +317,9 @@ fn choose_threads(given: &raftcore_host_options, options: &mut Options) -> Resul
 }
 
 /// # Safety
-/// The texts of `options` are NULL or end with NUL.
+/// The strings in `options` are NULL or NUL-terminated.
 unsafe fn tls(options: &raftcore_host_options) -> Result<Option<Tls>, Failure> {
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     let files = unsafe {
         [
             text(options.tls_authority, "options->tls_authority")?,

@@ -21,8 +21,8 @@ use crate::host::streams::raftcore_output;
 use crate::host::threads::call_back;
 use crate::storage::callbacks::raftcore_finalizer_fn;
 
-/// Reads the program's state, which it finds through user_data, and must not change it. What it
-/// writes to answer goes to the caller. It may call raftcore_state_machine_fail.
+/// Reads the program's state, which it finds through user_data, and must not change it. The bytes
+/// that it writes to answer go to the caller. It may call raftcore_state_machine_fail.
 pub type raftcore_reader_fn =
     Option<unsafe extern "C-unwind" fn(user_data: *mut c_void, answer: *mut raftcore_output)>;
 
@@ -30,11 +30,11 @@ pub type raftcore_reader_fn =
 /// on one of its threads, while no function of the group's state machine runs. out may be NULL.
 /// The caller owns the buffer and frees it with raftcore_buffer_free.
 ///
-/// The read owns reader_data, because reader may still run after this call has ended at its
-/// timeout. So reader_data must not point to the caller's stack. finalizer, which may be NULL, is
-/// called with it exactly once, on any thread: after reader has returned, or when it is certain
-/// that reader never runs. That includes every failure of this call. After RAFTCORE_OK both have
-/// returned.
+/// The read owns reader_data, because reader may still run after this call has timed out. So
+/// reader_data must not point to the caller's stack. finalizer, which may be NULL, is called with
+/// it exactly once, on any thread: after reader has returned, or when it is certain that reader
+/// never runs. That includes every failure of this call. After RAFTCORE_OK reader and finalizer
+/// have both returned.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_read_fn(
     group: *mut raftcore_group,
@@ -47,15 +47,15 @@ pub unsafe extern "C" fn raftcore_group_read_fn(
 ) -> raftcore_status {
     guard!(error, {
         let read = owning_read(reader, reader_data, finalizer)?;
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (group, out) = unsafe { (group::of(group)?, Out::optional(out)) };
         give(of_read(group.to_wait(timeout_ms)?.read_fn(read)), out)
     })
 }
 
-/// As raftcore_group_read_fn, without waiting: the answer goes to callback. When this fails, the
-/// callback is not called, but the finalizer is. After a timeout the callback can come before the
-/// finalizer.
+/// As raftcore_group_read_fn, but returns immediately and passes the result to callback. If this
+/// call fails, callback is not called, but the finalizer is. After a timeout the callback can come
+/// before the finalizer.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_read_fn_async(
     group: *mut raftcore_group,
@@ -69,7 +69,7 @@ pub unsafe extern "C" fn raftcore_group_read_fn_async(
 ) -> raftcore_status {
     guard!(error, {
         let read = owning_read(reader, reader_data, finalizer)?;
-        // SAFETY: the caller's promise for `group`.
+        // SAFETY: the caller guarantees that `group` is valid or NULL.
         let group = unsafe { group::of(group) }?.within(timeout_ms);
         let callback = read_callback(callback, user_data)?;
         cancellable(|| group.read_fn_with(read, callback));
@@ -77,10 +77,11 @@ pub unsafe extern "C" fn raftcore_group_read_fn_async(
     })
 }
 
-/// Writes to out another handle of the group, whose reads need no quorum and no message. They see
-/// this member's state, which may be old, as soon as the command min_index is applied here; 0: at
-/// once. Its other calls are those of the group. The caller owns the handle and frees it with
-/// raftcore_group_destroy, which it may do while a read that does not wait is under way.
+/// Writes to out another handle of the group, whose reads need no quorum and no message. Those
+/// reads see this member's state, which may be stale. They wait until this member has applied the
+/// command min_index; with 0 they do not wait. All other calls behave as on the original handle.
+/// The caller owns the handle and frees it with raftcore_group_destroy, which is allowed while an
+/// _async read is pending.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_local(
     group: *const raftcore_group,
@@ -89,15 +90,15 @@ pub unsafe extern "C" fn raftcore_group_local(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (group, out) = unsafe { (group::of(group)?, Out::required(out, "out")?) };
         out.write(raftcore_group::handle(group.within(0).local(min_index)));
         Ok(())
     })
 }
 
-/// Writes to out the index of the last command that was applied here. It is never below the index
-/// of a command that this member has answered. It never waits.
+/// Writes to out the index of the last command that this member has applied. It is never below the
+/// index of a command whose result this member has returned. It never blocks.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_index(
     group: *const raftcore_group,
@@ -105,7 +106,7 @@ pub unsafe extern "C" fn raftcore_group_index(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (group, out) = unsafe { (group::of(group)?, Out::required(out, "out")?) };
         out.write(group.within(0).index());
         Ok(())
@@ -114,8 +115,8 @@ pub unsafe extern "C" fn raftcore_group_index(
 
 /// Waits until this member has applied every command that any member acknowledged before this call,
 /// and writes its index to out, which may be NULL. A program that reads its own database calls this
-/// first. It waits for timeout_ms at most; 0 stands for the host's. Fails as raftcore_group_read
-/// does.
+/// first. It waits for timeout_ms at most; 0 selects the host's default timeout. Fails as
+/// raftcore_group_read does.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_barrier(
     group: *mut raftcore_group,
@@ -124,15 +125,15 @@ pub unsafe extern "C" fn raftcore_group_barrier(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (group, out) = unsafe { (group::of(group)?, Out::optional(out)) };
         out.write(group.to_wait(timeout_ms)?.barrier()?);
         Ok(())
     })
 }
 
-/// As raftcore_group_barrier, without waiting: the answer goes to callback. When this fails, the
-/// callback is not called.
+/// As raftcore_group_barrier, but returns immediately and passes the result to callback. If this
+/// call fails, callback is not called.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_barrier_async(
     group: *mut raftcore_group,
@@ -142,7 +143,7 @@ pub unsafe extern "C" fn raftcore_group_barrier_async(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `group`.
+        // SAFETY: the caller guarantees that `group` is valid or NULL.
         let group = unsafe { group::of(group) }?.within(timeout_ms);
         let callback = number_callback(callback, user_data)?;
         cancellable(|| group.barrier_with(callback));
@@ -151,8 +152,9 @@ pub unsafe extern "C" fn raftcore_group_barrier_async(
 }
 
 /// Waits until this member has applied a command above index, and writes its index to out, which
-/// may be NULL. It waits for timeout_ms at most; 0 stands for the host's. RAFTCORE_ERR_NOT_ACCEPTED
-/// when nothing newer came in time, or when 65,536 such calls wait in the group already.
+/// may be NULL. It waits for timeout_ms at most; 0 selects the host's default timeout.
+/// RAFTCORE_ERR_NOT_ACCEPTED at the timeout, or when 65,536 such calls are already pending in the
+/// group.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_wait_for_newer(
     group: *mut raftcore_group,
@@ -162,15 +164,15 @@ pub unsafe extern "C" fn raftcore_group_wait_for_newer(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (group, out) = unsafe { (group::of(group)?, Out::optional(out)) };
         out.write(group.to_wait(timeout_ms)?.wait_for_newer(index)?);
         Ok(())
     })
 }
 
-/// As raftcore_group_wait_for_newer, without waiting: the answer goes to callback. When this fails,
-/// the callback is not called.
+/// As raftcore_group_wait_for_newer, but returns immediately and passes the result to callback. If
+/// this call fails, callback is not called.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_wait_for_newer_async(
     group: *mut raftcore_group,
@@ -181,7 +183,7 @@ pub unsafe extern "C" fn raftcore_group_wait_for_newer_async(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `group`.
+        // SAFETY: the caller guarantees that `group` is valid or NULL.
         let group = unsafe { group::of(group) }?.within(timeout_ms);
         let callback = number_callback(callback, user_data)?;
         cancellable(|| group.wait_for_newer_with(index, callback));
@@ -189,7 +191,7 @@ pub unsafe extern "C" fn raftcore_group_wait_for_newer_async(
     })
 }
 
-/// The data of a read by function. Dropping it calls the finalizer.
+/// The `reader_data` of a read. Dropping it calls the finalizer.
 struct ReaderData {
     pointer: *mut c_void,
     finalizer: raftcore_finalizer_fn,
@@ -201,7 +203,8 @@ unsafe impl Send for ReaderData {}
 impl Drop for ReaderData {
     fn drop(&mut self) {
         if let Some(finalizer) = self.finalizer {
-            // SAFETY: the reader has returned or never runs: this is the one call that is promised.
+            // SAFETY: the reader has returned or will never run, and this is the finalizer's only
+            // call.
             call_back(|| unsafe { finalizer(self.pointer) });
         }
     }
@@ -218,7 +221,7 @@ fn owning_read(
     Ok(move || {
         // This moves all of `data` into the closure, not only its pointer.
         let data = data;
-        // SAFETY: the function and its data are the program's; the output is ours.
+        // SAFETY: the program supplied the callback and its data, and we own the output.
         run_read(|output| unsafe { reader(data.pointer, output) })
     })
 }

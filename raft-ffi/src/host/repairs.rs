@@ -1,8 +1,8 @@
 //! Comparing states, and skipping a command.
 //!
-//! Members whose state machine is not deterministic drift apart, which raftcore_group_verify finds.
-//! A command that fails on every member stops them all, also after a restart. failed_command in
-//! raftcore_group_state names it, and it can be shown and skipped.
+//! Members whose state machine is not deterministic diverge, which raftcore_group_verify detects. A
+//! command that fails on every member stops them all, also after a restart. failed_command in
+//! raftcore_group_state gives its index, and the calls below fetch and skip it.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 
@@ -19,7 +19,7 @@ use crate::host::answer::{
 };
 use crate::host::group::{self, raftcore_group};
 
-/// What a comparison has found. All states are equal if both lists are empty.
+/// The result of raftcore_group_verify. All states are equal if both lists are empty.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_verification {
@@ -27,9 +27,11 @@ pub struct raftcore_verification {
     pub struct_size: usize,
     /// The index of the last command in the states that were compared.
     pub index: u64,
-    /// The hosts whose digest is not the most common one. In a tie, all that gave one.
+    /// The hosts whose digest is not the most common one. In a tie, all hosts that reported a
+    /// digest.
     pub differing: raftcore_ids,
-    /// The hosts that gave no digest: they are down, stopped or behind, or state_digest has failed.
+    /// The hosts that reported no digest: they are down, stopped or behind, or state_digest has
+    /// failed.
     pub silent: raftcore_ids,
 }
 
@@ -46,7 +48,8 @@ impl raftcore_verification {
     }
 }
 
-/// As raftcore_answer_fn, with what was found, which is valid during the call; NULL after an error.
+/// As raftcore_answer_fn, with the verification result, which is valid only during the call; NULL
+/// after an error.
 pub type raftcore_verification_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -55,12 +58,13 @@ pub type raftcore_verification_fn = Option<
     ),
 >;
 
-/// Compares the members' states at one place in the log, by their state_digest, and writes the
+/// Compares the members' states at the same log index, by their state_digest, and writes the
 /// address of the result to out. The caller owns it and frees it with
-/// raftcore_verification_destroy. Commands wait while a member makes its digest.
+/// raftcore_verification_destroy. Commands wait while a member computes its digest.
 ///
-/// It waits for timeout_ms at most; 0 stands for the host's. Members without a digest by then count
-/// as silent. RAFTCORE_ERR_NOT_ACCEPTED when there is no leader, or this member's digest is late.
+/// It waits for timeout_ms at most; 0 selects the host's default timeout. Members without a digest
+/// by then count as silent. RAFTCORE_ERR_NOT_ACCEPTED when there is no leader, or this member's
+/// digest is late.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_verify(
     group: *mut raftcore_group,
@@ -69,15 +73,15 @@ pub unsafe extern "C" fn raftcore_group_verify(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (group, out) = unsafe { (group::of(group)?, Out::required(out, "out")?) };
         out.write(owned::give(group.to_wait(timeout_ms)?.verify()?, raftcore_verification::of));
         Ok(())
     })
 }
 
-/// As raftcore_group_verify, without waiting: the answer goes to callback. When this fails, the
-/// callback is not called.
+/// As raftcore_group_verify, but returns immediately and passes the result to callback. If this
+/// call fails, callback is not called.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_verify_async(
     group: *mut raftcore_group,
@@ -87,23 +91,24 @@ pub unsafe extern "C" fn raftcore_group_verify_async(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `group`.
+        // SAFETY: the caller guarantees that `group` is valid or NULL.
         let group = unsafe { group::of(group) }?.within(timeout_ms);
         group.verify_with(callback_with_view(callback, user_data, raftcore_verification::of)?);
         Ok(())
     })
 }
 
-/// Frees what raftcore_group_verify returned. NULL is allowed.
+/// Frees the result of raftcore_group_verify. NULL is allowed.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_verification_destroy(found: *mut raftcore_verification) {
-    // SAFETY: it is NULL or came from `raftcore_group_verify`.
+    // SAFETY: the pointer is NULL or came from `raftcore_group_verify`.
     guard!(else (), { unsafe { owned::take_back::<_, Verification>(found) } });
 }
 
-/// Writes to out the command at which this member has stopped; nothing if on_deadline has failed.
-/// It waits for timeout_ms at most; 0 stands for the host's. The caller owns the buffer and frees
-/// it with raftcore_buffer_free. RAFTCORE_ERR_NOT_ACCEPTED when there is no such command.
+/// Writes to out the command at which this member has stopped; out is empty if it stopped in
+/// on_deadline. It waits for timeout_ms at most; 0 selects the host's default timeout. The caller
+/// owns the buffer and frees it with raftcore_buffer_free. RAFTCORE_ERR_NOT_ACCEPTED when there is
+/// no such command.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_failed_command(
     group: *mut raftcore_group,
@@ -112,14 +117,14 @@ pub unsafe extern "C" fn raftcore_group_failed_command(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (group, out) = unsafe { (group::of(group)?, Out::required(out, "out")?) };
         give(group.to_wait(timeout_ms)?.failed_command(), out)
     })
 }
 
-/// As raftcore_group_failed_command, without waiting: the answer goes to callback. When this fails,
-/// the callback is not called.
+/// As raftcore_group_failed_command, but returns immediately and passes the result to callback. If
+/// this call fails, callback is not called.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_failed_command_async(
     group: *mut raftcore_group,
@@ -129,17 +134,18 @@ pub unsafe extern "C" fn raftcore_group_failed_command_async(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `group`.
+        // SAFETY: the caller guarantees that `group` is valid or NULL.
         let group = unsafe { group::of(group) }?.within(timeout_ms);
         group.failed_command_with(self::callback(callback, user_data)?);
         Ok(())
     })
 }
 
-/// Skips the command at which this member has stopped, for good and on all members. It keeps its
-/// index, and counts as rejected, with a text that says so. Afterwards restart the members that
-/// have stopped, or close and open their groups. Members that cannot be reached learn of the skip
-/// when they return. It waits for timeout_ms at most; 0 stands for the host's.
+/// Skips the command at which this member has stopped, permanently and on all members. The command
+/// keeps its index, and counts as rejected with a message about the skip. Afterwards restart the
+/// members that have stopped, or close and open their groups. Members that cannot be reached learn
+/// of the skip when they reconnect. It waits for timeout_ms at most; 0 selects the host's default
+/// timeout.
 ///
 /// RAFTCORE_ERR_REJECTED when another member has applied the command. RAFTCORE_ERR_NOT_ACCEPTED
 /// when this member has not stopped at index, or a connected member has not answered.
@@ -151,13 +157,13 @@ pub unsafe extern "C" fn raftcore_group_skip_command(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `group`.
+        // SAFETY: the caller guarantees that `group` is valid or NULL.
         Ok(unsafe { group::of(group) }?.to_wait(timeout_ms)?.skip_command(index)?)
     })
 }
 
-/// As raftcore_group_skip_command, without waiting: the answer goes to callback. When this fails,
-/// the callback is not called.
+/// As raftcore_group_skip_command, but returns immediately and passes the result to callback. If
+/// this call fails, callback is not called.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_skip_command_async(
     group: *mut raftcore_group,
@@ -168,7 +174,7 @@ pub unsafe extern "C" fn raftcore_group_skip_command_async(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `group`.
+        // SAFETY: the caller guarantees that `group` is valid or NULL.
         let group = unsafe { group::of(group) }?.within(timeout_ms);
         group.skip_command_with(index, callback_without_data(callback, user_data)?);
         Ok(())

@@ -1,10 +1,11 @@
 //! Sessions.
 //!
-//! The commands of a session are applied once, however often they are sent. The host sends one
-//! again until it has the answer or the time is over. After RAFTCORE_ERR_OUTCOME_UNKNOWN,
-//! raftcore_session_repeat sends it once more, with the same effect as if it had been sent once.
-//! The group forgets a session that was not used for about a million entries; its commands then
-//! fail with a status of misuse, and are not applied: stop repeating them.
+//! The commands of a session are applied once, however often they are sent. The host resends a
+//! command until it has the result or the timeout expires. After RAFTCORE_ERR_OUTCOME_UNKNOWN,
+//! raftcore_session_repeat safely sends the command again. The group expires a session that was not
+//! used for about a million entries. Its commands then fail with a misuse status and are not
+//! applied: stop repeating them. Most programs use request ids instead
+//! (raftcore_group_propose_once), which any member accepts.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 
@@ -23,14 +24,14 @@ use crate::host::answer::{
 use crate::host::group::{self, raftcore_group};
 use crate::host::threads::check_not_in_callback;
 
-/// Commands that are applied once.
+/// A client session, whose commands are applied once.
 pub struct raftcore_session {
     session: Session,
 }
 
 /// Opens a session and writes its address to out. Each of its calls waits for timeout_ms at most; 0
-/// stands for the host's. The caller owns the session and frees it with raftcore_session_destroy.
-/// Fails as raftcore_group_propose does.
+/// selects the host's default timeout. The caller owns the session and frees it with
+/// raftcore_session_destroy. Fails as raftcore_group_propose does.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_open_session(
     group: *mut raftcore_group,
@@ -39,7 +40,7 @@ pub unsafe extern "C" fn raftcore_group_open_session(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (group, out) = unsafe { (group::of(group)?, Out::required(out, "out")?) };
         let session = group.to_wait(timeout_ms)?.session()?;
         out.write(handle(session));
@@ -57,8 +58,8 @@ pub type raftcore_session_fn = Option<
     ),
 >;
 
-/// As raftcore_group_open_session, without waiting: the answer goes to callback. When this fails,
-/// the callback is not called.
+/// As raftcore_group_open_session, but returns immediately and passes the result to callback. If
+/// this call fails, callback is not called.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_open_session_async(
     group: *mut raftcore_group,
@@ -68,7 +69,7 @@ pub unsafe extern "C" fn raftcore_group_open_session_async(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `group`.
+        // SAFETY: the caller guarantees that `group` is valid or NULL.
         let group = unsafe { group::of(group) }?.within(timeout_ms);
         let convert = |session: Option<Session>| session.map_or(std::ptr::null_mut(), handle);
         group.session_with(callback_with_value(callback, user_data, convert)?);
@@ -82,16 +83,16 @@ pub unsafe extern "C" fn raftcore_session_destroy(session: *mut raftcore_session
     guard!(else (), {
         if !session.is_null() {
             live_objects::dies(session);
-            // SAFETY: came from `raftcore_group_open_session`, and the caller says that it is not
-            // used again.
+            // SAFETY: the pointer came from `raftcore_group_open_session`, and the caller does not
+            // use it again.
             drop(unsafe { Box::from_raw(session) });
         }
     });
 }
 
-/// As raftcore_group_propose, in a session. Writes the number of the command, which
-/// raftcore_session_repeat takes, to number, which may be NULL; also when the call fails after the
-/// command was sent. The caller owns the buffer and frees it with raftcore_buffer_free.
+/// As raftcore_group_propose, in a session. Writes the command's sequence number, which
+/// raftcore_session_repeat needs, to number, which may be NULL. It does so also when the call fails
+/// after the command was sent. The caller owns the buffer and frees it with raftcore_buffer_free.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_session_propose(
     session: *mut raftcore_session,
@@ -103,7 +104,7 @@ pub unsafe extern "C" fn raftcore_session_propose(
 ) -> raftcore_status {
     guard!(error, {
         check_not_in_callback()?;
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (session, command, number, out) = unsafe {
             let command = slice::array(command.cast::<u8>(), len, "command")?;
             (of(session)?, command, Out::optional(number), Out::optional(out))
@@ -114,8 +115,8 @@ pub unsafe extern "C" fn raftcore_session_propose(
     })
 }
 
-/// As raftcore_session_propose, without waiting: the answer goes to callback. When this fails, the
-/// callback is not called.
+/// As raftcore_session_propose, but returns immediately and passes the result to callback. If this
+/// call fails, callback is not called.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_session_propose_async(
     session: *mut raftcore_session,
@@ -127,7 +128,7 @@ pub unsafe extern "C" fn raftcore_session_propose_async(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (session, command, number) = unsafe {
             let command = slice::array(command.cast::<u8>(), len, "command")?;
             (of(session)?, command, Out::optional(number))
@@ -137,7 +138,7 @@ pub unsafe extern "C" fn raftcore_session_propose_async(
     })
 }
 
-/// Sends a command again whose outcome was unknown. It must be the same command. After 100,000 new
+/// Resends a command whose outcome was unknown. It must be the same command. After 100,000 new
 /// commands of the session it is too late: the outcome stays unknown. The caller owns the buffer
 /// and frees it with raftcore_buffer_free.
 #[unsafe(no_mangle)]
@@ -150,7 +151,7 @@ pub unsafe extern "C" fn raftcore_session_repeat(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (session, command, out) = unsafe {
             let command = slice::array(command.cast::<u8>(), len, "command")?;
             (of(session)?, command, Out::optional(out))
@@ -160,8 +161,8 @@ pub unsafe extern "C" fn raftcore_session_repeat(
     })
 }
 
-/// As raftcore_session_repeat, without waiting: the answer goes to callback. When this fails, the
-/// callback is not called.
+/// As raftcore_session_repeat, but returns immediately and passes the result to callback. If this
+/// call fails, callback is not called.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_session_repeat_async(
     session: *mut raftcore_session,
@@ -173,7 +174,7 @@ pub unsafe extern "C" fn raftcore_session_repeat_async(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (session, command) =
             unsafe { (of(session)?, slice::array(command.cast::<u8>(), len, "command")?) };
         session.repeat_with(number, command, self::callback(callback, user_data)?);
@@ -189,7 +190,7 @@ fn handle(session: Session) -> *mut raftcore_session {
 /// `session` is NULL or a session that is not destroyed before the result is last used.
 unsafe fn of<'a>(session: *const raftcore_session) -> Result<&'a Session, Failure> {
     live_objects::check(session, "session")?;
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     unsafe { session.as_ref() }
         .map(|session| &session.session)
         .ok_or_else(|| Failure::null("session"))

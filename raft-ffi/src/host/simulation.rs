@@ -4,10 +4,10 @@
 //! network, in virtual time. After each command and each restore it compares the result, the state
 //! and the next deadline with those of the member that applied the command first.
 //!
-//! Time passes only in these functions, and in calls on the simulation's groups. Each call runs to
-//! its answer before the next one begins, so the same seed with the same calls gives the same run.
-//! raftcore_group_wait_for_newer and raftcore_group_watch_leadership let no time pass: use their
-//! asynchronous forms.
+//! Virtual time advances only in these functions, and in calls on the simulation's groups. Each
+//! call completes before the next one begins, so the same seed with the same calls gives the same
+//! run. raftcore_group_wait_for_newer and raftcore_group_watch_leadership do not advance the time:
+//! use their asynchronous forms.
 //!
 //! One thread at a time may use a simulation. Its functions fail with RAFTCORE_ERR_MISUSE for a
 //! member that does not exist, and with RAFTCORE_ERR_REENTRY in a function that the host calls.
@@ -30,9 +30,9 @@ use crate::host::group::{raftcore_group, raftcore_group_destroy};
 use crate::host::machine::{Machine, raftcore_save_fn, raftcore_state_machine, write_with};
 use crate::host::threads::{adopt_stack_size, call_back, check_not_in_callback};
 
-/// Returns the state machine of a member as a new process would make it, or NULL if it cannot. It
-/// is called at each start of the member, on the thread of the test, after the finalizer of the
-/// member's last state machine. The table is copied at once, so it can be a static variable.
+/// Returns the state machine of a member in the initial state of a new process, or NULL on failure.
+/// It is called at each start of the member, on the thread of the test, after the finalizer of the
+/// member's previous state machine. The table is copied at once, so it can be a static variable.
 pub type raftcore_make_machine_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -40,13 +40,13 @@ pub type raftcore_make_machine_fn = Option<
     ) -> *const raftcore_state_machine,
 >;
 
-/// Makes a call or a few on group, which is valid until it returns. number is a random number from
-/// which to choose them. Calls may fail, because there are faults.
+/// Issues one or a few calls on group, which is valid until the function returns. number is a
+/// random value for choosing the calls. Calls may fail, because the simulation injects faults.
 pub type raftcore_client_fn = Option<
     unsafe extern "C-unwind" fn(user_data: *mut c_void, group: *mut raftcore_group, number: u64),
 >;
 
-/// How a simulation is set up. Begin with RAFTCORE_SIMULATION_OPTIONS_INIT.
+/// The options of a simulation. Initialise them with RAFTCORE_SIMULATION_OPTIONS_INIT.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_simulation_options {
@@ -54,12 +54,12 @@ pub struct raftcore_simulation_options {
     pub struct_size: usize,
     /// Passed to make_machine.
     pub user_data: *mut c_void,
-    /// Makes the state machines. It must be there.
+    /// Creates the state machines. Required.
     pub make_machine: raftcore_make_machine_fn,
-    /// Writes bytes that are equal for equal states, best a text. It gets the user_data of a state
-    /// machine. NULL: the members are compared by what save writes.
+    /// Writes bytes that are equal for equal states, preferably readable text. It gets the
+    /// user_data of a state machine. NULL: the members are compared by the output of save.
     pub digest: raftcore_save_fn,
-    /// Decides the timing, the elections and the faults.
+    /// The random seed, which determines the timing, the elections and the faults.
     pub seed: u64,
     /// The number of members, at most 9. Their ids count from one. 0: three.
     pub members: u32,
@@ -96,7 +96,7 @@ pub unsafe extern "C" fn raftcore_simulation_create(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (options, out) = unsafe {
             let options = sized::read(options, "options", raftcore_simulation_options::EMPTY)?;
             (options, Out::required(out, "out")?)
@@ -117,22 +117,23 @@ pub unsafe extern "C" fn raftcore_simulation_create(
     })
 }
 
-/// Ends a simulation, and calls the finalizers of its state machines. The handles of its groups
-/// answer with errors, and are still to be freed. NULL is allowed.
+/// Destroys a simulation, and calls the finalizers of its state machines. Calls on its group
+/// handles then fail, and the handles must still be freed. NULL is allowed.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_simulation_destroy(simulation: *mut raftcore_simulation) {
     guard!(else (), {
         if !simulation.is_null() {
             live_objects::dies(simulation);
-            // SAFETY: came from `raftcore_simulation_create`, and is not used again.
+            // SAFETY: the pointer came from `raftcore_simulation_create`, and the caller does not
+            // use it again.
             drop(unsafe { Box::from_raw(simulation) });
         }
     });
 }
 
-/// Lets the seed make so many steps as raftcore_simulation_step does, calls client after each, and
-/// ends with raftcore_simulation_check. RAFTCORE_ERR_CANNOT_CONTINUE when the members differ or one
-/// has stopped: raftcore_simulation_report says where.
+/// Runs the given number of random steps (see raftcore_simulation_step), calls client after each,
+/// and ends with raftcore_simulation_check. RAFTCORE_ERR_CANNOT_CONTINUE when the members differ or
+/// one has stopped: raftcore_simulation_report has the details.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_simulation_run(
     simulation: *mut raftcore_simulation,
@@ -144,24 +145,25 @@ pub unsafe extern "C" fn raftcore_simulation_run(
     guard!(error, {
         let client = client.ok_or_else(|| Failure::null("client"))?;
         for _ in 0..steps {
-            // SAFETY: the caller's promise. The client may use the simulation, so the borrow ends.
+            // SAFETY: guaranteed by the caller. The borrow ends before `client` runs, which may use
+            // the simulation.
             let this = unsafe { of(simulation) }?;
             let (member, number) = this.checked(Simulation::step)?;
             let group = raftcore_group::handle(this.simulation.group(member)?.clone());
-            // SAFETY: the function and its user_data are the program's; the handle is ours.
+            // SAFETY: the program supplied the callback and its user_data, and we own the handle.
             unsafe {
                 client(user_data, group, number);
                 raftcore_group_destroy(group);
             }
         }
-        // SAFETY: the caller's promise for `simulation`.
+        // SAFETY: the caller guarantees that `simulation` is valid or NULL.
         unsafe { of(simulation) }?.checked(Simulation::check)
     })
 }
 
-/// Lets the seed cut, heal, crash, snapshot or restart a member, or do nothing, and lets some time
-/// pass. It writes a member that runs to member, and a random number for the next command to
-/// number. It fails as raftcore_simulation_run does.
+/// Performs one random action (cut off, reconnect, crash, snapshot or restart a member, or
+/// nothing), and advances the virtual time. It writes the id of a running member to member, and a
+/// random value for choosing the next command to number. It fails as raftcore_simulation_run does.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_simulation_step(
     simulation: *mut raftcore_simulation,
@@ -170,7 +172,7 @@ pub unsafe extern "C" fn raftcore_simulation_step(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (this, member, number) = unsafe {
             (of(simulation)?, Out::required(member, "member")?, Out::required(number, "number")?)
         };
@@ -181,21 +183,21 @@ pub unsafe extern "C" fn raftcore_simulation_step(
     })
 }
 
-/// Heals all cuts, restarts the members that are down, and lets all catch up. Then each member
-/// makes a snapshot and is restarted from it. It fails as raftcore_simulation_run does, about the
-/// whole simulation, and after steps without any command.
+/// Heals all partitions, restarts the members that are down, and lets all members catch up. Then
+/// each member takes a snapshot and restarts from it. It fails as raftcore_simulation_run does, for
+/// any difference in the whole simulation, and also if steps ran without any command.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_simulation_check(
     simulation: *mut raftcore_simulation,
     error: *mut raftcore_error,
 ) -> raftcore_status {
-    // SAFETY: the caller's promise for `simulation`.
+    // SAFETY: the caller guarantees that `simulation` is valid or NULL.
     guard!(error, { unsafe { of(simulation) }?.checked(Simulation::check) })
 }
 
-/// Writes to out the whole report of a run, step or check that has failed, or nothing. It writes to
-/// index, which may be NULL, the first command after which the members differ, or 0. The caller
-/// owns the buffer and frees it with raftcore_buffer_free.
+/// Writes to out the full report of a failed run, step or check; out is empty if none has failed.
+/// It writes to index, which may be NULL, the index of the first command after which the members
+/// differ, or 0. The caller owns the buffer and frees it with raftcore_buffer_free.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_simulation_report(
     simulation: *mut raftcore_simulation,
@@ -204,7 +206,7 @@ pub unsafe extern "C" fn raftcore_simulation_report(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (this, index, out) =
             unsafe { (of(simulation)?, Out::optional(index), Out::required(out, "out")?) };
         let failure = this.failure.as_ref();
@@ -214,7 +216,7 @@ pub unsafe extern "C" fn raftcore_simulation_report(
     })
 }
 
-/// Writes to out a handle of the group on a member. It answers with errors once the member has
+/// Writes to out a handle of the group on a member. Calls on the handle fail once the member has
 /// crashed or restarted. The caller owns it and frees it with raftcore_group_destroy.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_simulation_group(
@@ -224,14 +226,14 @@ pub unsafe extern "C" fn raftcore_simulation_group(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (this, out) = unsafe { (of(simulation)?, Out::required(out, "out")?) };
         out.write(raftcore_group::handle(this.simulation.group(member)?.clone()));
         Ok(())
     })
 }
 
-/// Writes to out the member that leads in the latest term, or 0.
+/// Writes to out the id of the leader with the highest term, or 0 if there is no leader.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_simulation_leader(
     simulation: *mut raftcore_simulation,
@@ -239,14 +241,14 @@ pub unsafe extern "C" fn raftcore_simulation_leader(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (this, out) = unsafe { (of(simulation)?, Out::required(out, "out")?) };
         out.write(this.simulation.leader().unwrap_or_default());
         Ok(())
     })
 }
 
-/// Lets virtual time pass, a week at most.
+/// Advances the virtual time, by at most a week.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_simulation_advance(
     simulation: *mut raftcore_simulation,
@@ -254,57 +256,58 @@ pub unsafe extern "C" fn raftcore_simulation_advance(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `simulation`.
+        // SAFETY: the caller guarantees that `simulation` is valid or NULL.
         Ok(unsafe { of(simulation) }?.simulation.advance(Duration::from_millis(time_ms))?)
     })
 }
 
-/// Cuts a member off from all others, until raftcore_simulation_heal.
+/// Partitions a member from all others, until raftcore_simulation_heal.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_simulation_cut(
     simulation: *mut raftcore_simulation,
     member: u64,
     error: *mut raftcore_error,
 ) -> raftcore_status {
-    // SAFETY: the caller's promise for `simulation`.
+    // SAFETY: the caller guarantees that `simulation` is valid or NULL.
     guard!(error, { Ok(unsafe { of(simulation) }?.simulation.cut(member)?) })
 }
 
-/// Ends all cuts.
+/// Heals all partitions.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_simulation_heal(
     simulation: *mut raftcore_simulation,
     error: *mut raftcore_error,
 ) -> raftcore_status {
-    // SAFETY: the caller's promise for `simulation`.
+    // SAFETY: the caller guarantees that `simulation` is valid or NULL.
     guard!(error, { Ok(unsafe { of(simulation) }?.simulation.heal()?) })
 }
 
-/// Cuts the power of a member: its state machine is finalized, and its disk loses what was not
-/// synced.
+/// Simulates a power failure of a member: its state machine is finalized, and its disk loses all
+/// unsynced writes.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_simulation_crash(
     simulation: *mut raftcore_simulation,
     member: u64,
     error: *mut raftcore_error,
 ) -> raftcore_status {
-    // SAFETY: the caller's promise for `simulation`.
+    // SAFETY: the caller guarantees that `simulation` is valid or NULL.
     guard!(error, { Ok(unsafe { of(simulation) }?.simulation.crash(member)?) })
 }
 
-/// Starts a member again with a new state machine. A member that runs is crashed first.
+/// Restarts a member with a new state machine. A running member is crashed first.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_simulation_restart(
     simulation: *mut raftcore_simulation,
     member: u64,
     error: *mut raftcore_error,
 ) -> raftcore_status {
-    // SAFETY: the caller's promise for `simulation`.
+    // SAFETY: the caller guarantees that `simulation` is valid or NULL.
     guard!(error, { Ok(unsafe { of(simulation) }?.simulation.restart(member)?) })
 }
 
 impl raftcore_simulation {
-    /// Keeps the whole report of a failure: an error has room for its start only.
+    /// Runs a check and keeps its full failure report, because a `raftcore_error` holds only the
+    /// beginning.
     fn checked<T>(
         &mut self,
         act: fn(&mut Simulation) -> Result<T, testing::Failure>,
@@ -323,7 +326,7 @@ unsafe impl Send for Factory {}
 impl Factory {
     fn make(&self, member: u64) -> Result<Start<Group>, String> {
         let raftcore_simulation_options { user_data, make_machine, digest, .. } = self.0;
-        // SAFETY: the function and its user_data are the program's.
+        // SAFETY: the program supplied the callback and its user_data.
         let make = || make_machine.map(|make| unsafe { make(user_data, member) });
         let table = call_back(make).unwrap_or(std::ptr::null());
         // SAFETY: the header says that it is NULL or a table. Every table has a `user_data`.
@@ -361,13 +364,13 @@ impl Subject for Tested {
 }
 
 /// # Safety
-/// `simulation` is NULL or a simulation that nothing else uses while the result lives.
+/// `simulation` is NULL or a simulation that no other code uses while the returned reference lives.
 unsafe fn of<'a>(
     simulation: *mut raftcore_simulation,
 ) -> Result<&'a mut raftcore_simulation, Failure> {
     // The simulation is borrowed while it calls the program.
     check_not_in_callback()?;
     live_objects::check(simulation, "simulation")?;
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     unsafe { simulation.as_mut() }.ok_or_else(|| Failure::null("simulation"))
 }

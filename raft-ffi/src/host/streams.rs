@@ -1,9 +1,8 @@
 //! Outputs and inputs.
 //!
-//! What a state machine writes, answers and snapshots, goes into a raftcore_output. A snapshot that
-//! is restored comes from a raftcore_input. Both are valid during the call that received them, and
-//! belong to the host. When one of them fails, the function that received it fails with that
-//! error, whatever it returns.
+//! A state machine writes results and snapshots to a raftcore_output, and reads a snapshot from a
+//! raftcore_input. Both belong to the host, and are valid only during the callback that received
+//! them. If a write or read fails, that callback fails with the same error, whatever it returns.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 
@@ -15,7 +14,7 @@ use crate::abi::failure::Failure;
 use crate::abi::slice::{self, Out};
 use crate::abi::status::{RAFTCORE_ERR_STORAGE, raftcore_status};
 
-/// Takes bytes.
+/// A byte stream that a callback writes to with raftcore_output_write.
 pub struct raftcore_output {
     /// Points to a `&mut dyn Write`.
     to: *mut c_void,
@@ -23,7 +22,7 @@ pub struct raftcore_output {
     failure: Option<io::Error>,
 }
 
-/// Gives bytes.
+/// A byte stream that a callback reads with raftcore_input_read.
 pub struct raftcore_input {
     /// Points to a `&mut dyn Read`.
     from: *mut c_void,
@@ -31,7 +30,8 @@ pub struct raftcore_input {
     failure: Option<io::Error>,
 }
 
-/// Adds bytes to an output. It fails when a snapshot cannot be written: return what it returns.
+/// Appends bytes to an output. It fails when a snapshot cannot be written: return that status from
+/// the callback.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_output_write(
     output: *mut raftcore_output,
@@ -40,18 +40,18 @@ pub unsafe extern "C" fn raftcore_output_write(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (output, data) =
             unsafe { (output.as_mut(), slice::array(data.cast::<u8>(), len, "data")?) };
         let output = output.ok_or_else(|| Failure::null("output"))?;
-        // SAFETY: `with_output` made it, and its call has not returned.
+        // SAFETY: `with_output` created this output, and has not returned yet.
         let to = unsafe { &mut *output.to.cast::<&mut dyn Write>() };
         to.write_all(data).map_err(|error| failed(error, &mut output.failure))
     })
 }
 
-/// Writes the next size bytes of an input to buffer, and how many they are to len: they are fewer
-/// only at the end.
+/// Reads the next size bytes of an input into buffer, and writes their number to len. len is below
+/// size only at the end of the input.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_input_read(
     input: *mut raftcore_input,
@@ -61,13 +61,13 @@ pub unsafe extern "C" fn raftcore_input_read(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (input, buffer, len) = unsafe {
             let buffer = slice::array_mut(buffer.cast::<u8>(), size, "buffer")?;
             (input.as_mut(), buffer, Out::required(len, "len")?)
         };
         let input = input.ok_or_else(|| Failure::null("input"))?;
-        // SAFETY: `with_input` made it, and its call has not returned.
+        // SAFETY: `with_input` created this input, and has not returned yet.
         let from = unsafe { &mut *input.from.cast::<&mut dyn Read>() };
         let mut count = 0;
         while count < size {
@@ -83,14 +83,14 @@ pub unsafe extern "C" fn raftcore_input_read(
     })
 }
 
-/// Keeps the first error of a stream, and describes this one.
+/// Converts a stream's error for C, and records it if it is the first.
 fn failed(error: io::Error, first: &mut Option<io::Error>) -> Failure {
     let failure = Failure::new(RAFTCORE_ERR_STORAGE, error.to_string());
     first.get_or_insert(error);
     failure
 }
 
-/// Lends an output to a callback. An error of the output takes the place of the callback's result.
+/// Lends an output to a callback. A write error overrides the callback's result.
 pub(super) fn with_output<T>(
     mut to: &mut dyn Write,
     act: impl FnOnce(*mut raftcore_output) -> io::Result<T>,
@@ -100,7 +100,7 @@ pub(super) fn with_output<T>(
     output.failure.map_or(result, Err)
 }
 
-/// Lends an input to a callback. An error of the input takes the place of the callback's result.
+/// Lends an input to a callback. A read error overrides the callback's result.
 pub(super) fn with_input(
     mut from: &mut dyn Read,
     act: impl FnOnce(*mut raftcore_input) -> io::Result<()>,

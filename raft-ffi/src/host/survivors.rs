@@ -1,4 +1,4 @@
-//! A lost quorum across machines.
+//! Recovering a lost quorum across machines.
 //!
 //! raftcore_host_recover_lost_quorum needs all surviving folders on one machine. If they are on
 //! several:
@@ -17,8 +17,8 @@ use crate::abi::status::raftcore_status;
 use crate::host::lifecycle::{folder_path, raftcore_recoveries, recoveries};
 use crate::host::options::misuse;
 
-/// Writes to out a report on the folder of a stopped host: a few lines of ASCII text, with nothing
-/// of the state. The caller owns the buffer and frees it with raftcore_buffer_free.
+/// Writes to out a report on the folder of a stopped host: a few lines of ASCII text, without any
+/// application data. The caller owns the buffer and frees it with raftcore_buffer_free.
 /// RAFTCORE_ERR_CANNOT_CONTINUE when path holds no log, or the log is damaged or in use.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_host_inspect_survivor(
@@ -27,7 +27,7 @@ pub unsafe extern "C" fn raftcore_host_inspect_survivor(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (path, out) = unsafe { (folder_path(path, "path")?, Out::required(out, "out")?) };
         out.write(raftcore_buffer::owning(inspect_survivor(&path)?));
         Ok(())
@@ -39,9 +39,10 @@ pub unsafe extern "C" fn raftcore_host_inspect_survivor(
 /// counts as lost. It writes to out the groups that continue in this folder. The caller owns the
 /// list and frees it with raftcore_recoveries_destroy.
 ///
-/// RAFTCORE_ERR_MISUSE for a report that is cut, changed, known to be outdated, or of another
-/// history of a group: nothing is changed then. After an error of the folder or an interruption,
-/// repeat the call. If it was complete, that changes nothing and returns the same.
+/// RAFTCORE_ERR_MISUSE for a report that is truncated, modified, known to be outdated, or from a
+/// different history of a group; the folder is then unchanged. After an error of the folder or an
+/// interruption, repeat the call. Repeating a completed call changes nothing and returns the same
+/// list.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_host_recover_survivor(
     path: *const c_char,
@@ -51,14 +52,14 @@ pub unsafe extern "C" fn raftcore_host_recover_survivor(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (path, reports, out) = unsafe {
             let path = folder_path(path, "path")?;
             (path, slice::array(reports, count, "reports")?, Out::required(out, "out")?)
         };
         let mut texts = Vec::with_capacity(reports.len());
         for (number, report) in (1_u64..).zip(reports) {
-            // SAFETY: the caller's promise for `reports`.
+            // SAFETY: the caller guarantees that `reports` is valid or NULL.
             let bytes = unsafe { slice::array(report.data, report.len, "reports->data") }?;
             let no_text = |_| misuse(format!("report {number} is no text: copy it again"));
             texts.push(str::from_utf8(bytes).map_err(no_text)?);

@@ -1,4 +1,4 @@
-//! The host's threads while they are in functions of the program.
+//! Tracks whether a thread of the host is inside a C callback, and sets the threads' stack size.
 
 use std::cell::Cell;
 
@@ -9,7 +9,7 @@ thread_local! {
     static IS_IN_CALLBACK: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Runs a function of the program.
+/// Runs a C callback, and marks this thread as inside a callback meanwhile.
 pub(super) fn call_back<T>(act: impl FnOnce() -> T) -> T {
     let before = IS_IN_CALLBACK.replace(true);
     let result = act();
@@ -17,7 +17,7 @@ pub(super) fn call_back<T>(act: impl FnOnce() -> T) -> T {
     result
 }
 
-/// Fails inside a function that the host has called.
+/// Fails if this thread is inside a callback of the host.
 pub(super) fn check_not_in_callback() -> Result<(), Failure> {
     if !IS_IN_CALLBACK.get() {
         return Ok(());

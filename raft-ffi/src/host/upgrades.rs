@@ -2,7 +2,8 @@
 //!
 //! A state machine declares the latest version that it supports in machine_version. Its group stays
 //! at version 1 until it is upgraded, and on_version tells each member when that happens. Until
-//! then a member can go back to the previous program. Afterwards a program that is too old stops.
+//! then a member can be rolled back to the previous program. Afterwards a program that is too old
+//! stops.
 
 use std::ffi::c_void;
 
@@ -12,10 +13,10 @@ use crate::abi::status::raftcore_status;
 use crate::host::answer::{callback_with_value, raftcore_number_fn};
 use crate::host::group::{self, raftcore_group};
 
-/// Raises the group's version to this program's machine_version, at one place in the log, and
-/// writes the version in force to out, which may be NULL. It waits for timeout_ms at most; 0 stands
-/// for the host's. RAFTCORE_ERR_NOT_ACCEPTED names a member that supports only an older version, or
-/// does not answer. The call can always be repeated.
+/// Raises the group's version to this program's machine_version, at the same log index on all
+/// members, and writes the resulting version to out, which may be NULL. It waits for timeout_ms at
+/// most; 0 selects the host's default timeout. RAFTCORE_ERR_NOT_ACCEPTED names a member that
+/// supports only an older version, or does not answer. The call can always be repeated.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_upgrade(
     group: *mut raftcore_group,
@@ -24,15 +25,15 @@ pub unsafe extern "C" fn raftcore_group_upgrade(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (group, out) = unsafe { (group::of(group)?, Out::optional(out)) };
         out.write(group.to_wait(timeout_ms)?.upgrade()?);
         Ok(())
     })
 }
 
-/// As raftcore_group_upgrade, without waiting: the answer goes to callback. When this fails, the
-/// callback is not called.
+/// As raftcore_group_upgrade, but returns immediately and passes the result to callback. If this
+/// call fails, callback is not called.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_upgrade_async(
     group: *mut raftcore_group,
@@ -42,7 +43,7 @@ pub unsafe extern "C" fn raftcore_group_upgrade_async(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `group`.
+        // SAFETY: the caller guarantees that `group` is valid or NULL.
         let group = unsafe { group::of(group) }?.within(timeout_ms);
         let widen = |version: Option<u32>| version.map_or(0, u64::from);
         group.upgrade_with(callback_with_value(callback, user_data, widen)?);

@@ -1,7 +1,7 @@
 //! Asynchronous storage writes.
 //!
-//! For applications that persist in one thread and apply in another while the node goes on, and
-//! so set async_storage_writes in the configuration. Each Ready is work for both:
+//! These calls are for applications that set async_storage_writes, and persist in one thread and
+//! apply in another while the node keeps running. Each Ready contains work for both threads:
 //!
 //! - send messages at once;
 //! - the append thread makes snapshot, entries and hard_state durable, with a sync if must_sync,
@@ -10,7 +10,7 @@
 //!   on messages_after_apply.
 //!
 //! To pass on a message means: if its response_number is zero, send it; otherwise call
-//! raftcore_node_storage_response with that number. Nothing is advanced: the next Ready can be
+//! raftcore_node_storage_response with that number. Readies are not advanced: the next Ready can be
 //! taken at once, several may be outstanding, and each is given back with raftcore_node_release
 //! when its memory is no longer needed.
 
@@ -24,8 +24,9 @@ use crate::node::locked_node::{self, State};
 use crate::node::ready_types::raftcore_ready;
 
 /// Tells the node that the work of a storage thread is done: number is the response_number of a
-/// message in messages_after_sync or messages_after_apply. Each is told once, those of one thread
-/// in their order. Fails with RAFTCORE_ERR_STORAGE_RESPONSE when the node does not wait for it.
+/// message in messages_after_sync or messages_after_apply. Report each number once, and the numbers
+/// of one thread in order. Fails with RAFTCORE_ERR_STORAGE_RESPONSE when the node does not expect
+/// that number.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_storage_response(
     node: *mut raftcore_node,
@@ -33,15 +34,14 @@ pub unsafe extern "C" fn raftcore_node_storage_response(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `node`.
+        // SAFETY: the caller guarantees that `node` is valid or NULL.
         unsafe { locked_node::of(node) }?.call(|state| state.storage_response(number))
     })
 }
 
-/// Gives back a Ready of a node with asynchronous storage writes. It says nothing about what was
-/// done: only its memory is no longer valid after success. Fails with RAFTCORE_ERR_STALE_READY
-/// when it is not outstanding, RAFTCORE_ERR_ASYNC_STORAGE_WRITES when the node advances its
-/// Readies.
+/// Gives back a Ready of a node with asynchronous storage writes. This frees the Ready's memory,
+/// but does not report its work as done. Fails with RAFTCORE_ERR_STALE_READY when it is not
+/// outstanding, RAFTCORE_ERR_ASYNC_STORAGE_WRITES when async_storage_writes is off.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_release(
     node: *mut raftcore_node,
@@ -49,7 +49,8 @@ pub unsafe extern "C" fn raftcore_node_release(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `node`; `ready` is compared and not read.
+        // SAFETY: the caller guarantees that `node` is valid or NULL; `ready` is only compared,
+        // never dereferenced.
         unsafe { locked_node::of(node) }?.call(|state| state.release(ready))
     })
 }

@@ -1,7 +1,7 @@
 //! Node.
 //!
-//! One member of one group. Its functions may be called from any thread; they lock it. After
-//! raftcore_node_destroy the pointer must not be used.
+//! A node is one member of one group. Its functions may be called from any thread, and lock the
+//! node. After raftcore_node_destroy the pointer must not be used.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 
@@ -24,20 +24,20 @@ use crate::values::entry;
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_peer {
-    /// The member.
+    /// The member's id.
     pub id: u64,
-    /// Kept in the context of the entry that adds the member, for example its address.
+    /// Application data, for example the member's address. It is stored in the context of the entry
+    /// that adds the member.
     pub context: raftcore_slice,
 }
 
-/// Makes a node from what is in the storage and writes its address to out: an empty storage makes
-/// a new node, a filled one a node that restarts. storage may be NULL: the node then makes an
-/// empty memory storage of its own. The caller owns the node and frees it with
-/// raftcore_node_destroy; it keeps the storage alive.
+/// Creates a node from the contents of the storage, and writes its address to out. An empty storage
+/// gives a new node; otherwise the node restarts from the stored state. If storage is NULL, the
+/// node creates its own empty memory storage. The caller owns the node and frees it with
+/// raftcore_node_destroy. The node keeps the storage alive.
 ///
-/// Fails with RAFTCORE_ERR_CONFIG when the configuration cannot be used or the stored state is
-/// impossible, RAFTCORE_ERR_STORAGE_IN_USE when another node uses the storage, or an error of the
-/// storage.
+/// Fails with RAFTCORE_ERR_CONFIG when the configuration or the stored state is invalid,
+/// RAFTCORE_ERR_STORAGE_IN_USE when another node uses the storage, or an error of the storage.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_create(
     config: *const raftcore_config,
@@ -46,13 +46,13 @@ pub unsafe extern "C" fn raftcore_node_create(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (out, (config, manner)) =
             unsafe { (Out::required(out, "out")?, config::copy(config)?) };
         let backend = if storage.is_null() {
             Backend::memory(MemoryStorage::new())
         } else {
-            // SAFETY: the caller's promise for `storage`.
+            // SAFETY: the caller guarantees that `storage` is valid or NULL.
             unsafe { stored_log::of(storage) }?.clone()
         };
         let occupied = backend.occupy()?;
@@ -74,7 +74,7 @@ pub unsafe extern "C" fn raftcore_node_destroy(node: *mut raftcore_node) {
     guard!(else (), {
         if !node.is_null() {
             live_objects::dies(node);
-            // SAFETY: came from `raftcore_node_create`, and the caller says that it is not used
+            // SAFETY: the pointer came from `raftcore_node_create`, and the caller does not use it
             // again.
             drop(unsafe { Box::from_raw(node) });
         }
@@ -94,7 +94,7 @@ pub unsafe extern "C" fn raftcore_node_bootstrap(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (node, peers) =
             unsafe { (locked_node::of(node)?, slice::array(peers, count, "peers")?) };
         // SAFETY: as above.
@@ -104,51 +104,52 @@ pub unsafe extern "C" fn raftcore_node_bootstrap(
     })
 }
 
-/// Makes this node the only member of its group, after the quorum was lost for good. Call it on a
-/// node that was just made from its stored state, before anything else. It appends, in a new term,
-/// membership changes that make this node a voter and remove all others, and commits the whole log.
-/// All of that comes out of the next Readies, to be persisted and applied as always; then the node
-/// elects itself. The changes carry no context. After a crash before the Ready was persisted
-/// completely, call it again; on a node that is the only member already, it does nothing.
+/// Makes this node the only member of its group, after the quorum was lost permanently. Call it on
+/// a node that was just created from its stored state, before any other call. It appends, in a new
+/// term, membership changes that make this node a voter and remove all others, and commits the
+/// whole log. These changes appear in the next Readies, to be persisted and applied as usual; then
+/// the node elects itself. The changes carry no context. After a crash before the Ready was
+/// persisted completely, call it again; on a node that is the only member already, it does nothing.
 ///
 /// Raft's guarantees end here: acknowledged entries that this node does not have are lost, and the
 /// removed members must never run again. The page "When the quorum is lost for good" of the guide
 /// says how to choose the node.
 ///
 /// Fails with RAFTCORE_ERR_NOT_NEW when the node was used already, RAFTCORE_ERR_NO_GROUP when the
-/// storage names no members, or an error of the storage. Nothing was changed then.
+/// storage has no membership, or an error of the storage. A failed call changes nothing.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_recover_lost_quorum(
     node: *mut raftcore_node,
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `node`.
+        // SAFETY: the caller guarantees that `node` is valid or NULL.
         unsafe { locked_node::of(node) }?.call(|state| Ok(state.core.recover_lost_quorum()?))
     })
 }
 
-/// Lets one tick of time pass. Call it at a regular interval, for example every 100 ms; elections
-/// and heartbeats count in ticks.
+/// Advances the node's logical clock by one tick. Call it at a regular interval, for example every
+/// 100 ms. The election and heartbeat timeouts are measured in ticks.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_tick(
     node: *mut raftcore_node,
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `node`.
+        // SAFETY: the caller guarantees that `node` is valid or NULL.
         unsafe { locked_node::of(node) }?.call(|state| Ok(state.core.tick()?))
     })
 }
 
-/// Lets one tick of time pass without acting on it: for a group that is known to be idle.
+/// Advances the logical clock by one tick, without starting elections or sending heartbeats. Use it
+/// for a group that is known to be idle.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_tick_quiesced(
     node: *mut raftcore_node,
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `node`.
+        // SAFETY: the caller guarantees that `node` is valid or NULL.
         unsafe { locked_node::of(node) }?.call(|state| {
             state.core.tick_quiesced();
             Ok(())
@@ -156,23 +157,23 @@ pub unsafe extern "C" fn raftcore_node_tick_quiesced(
     })
 }
 
-/// Campaigns at once instead of at the election timeout. A node that leads, or may not campaign,
-/// stays as it is.
+/// Starts an election now instead of at the election timeout. Does nothing if the node is the
+/// leader or may not campaign.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_campaign(
     node: *mut raftcore_node,
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `node`.
+        // SAFETY: the caller guarantees that `node` is valid or NULL.
         unsafe { locked_node::of(node) }?.call(|state| Ok(state.core.campaign()?))
     })
 }
 
 /// Asks the leader to transfer its leadership to the member with the id to. A follower forwards the
-/// request. It may fail: watch the soft state. Until it ends, proposals are dropped; it ends after
-/// an election timeout at the latest. RAFTCORE_ERR_DROPPED when no leader is known; on a leader
-/// RAFTCORE_ERR_UNKNOWN_PEER when to is no voter.
+/// request. The transfer may fail, so watch the soft state. Proposals are dropped during the
+/// transfer, which lasts one election timeout at most. RAFTCORE_ERR_DROPPED when no leader is
+/// known; on a leader RAFTCORE_ERR_UNKNOWN_PEER when to is not a voter.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_transfer_leader(
     node: *mut raftcore_node,
@@ -180,28 +181,28 @@ pub unsafe extern "C" fn raftcore_node_transfer_leader(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `node`.
+        // SAFETY: the caller guarantees that `node` is valid or NULL.
         unsafe { locked_node::of(node) }?
             .call(|state| Ok(state.core.transfer_leader(entry::member(to)?)?))
     })
 }
 
-/// Makes a follower forget who leads, so that it votes for another without waiting for the lease:
-/// for an application that knows by other means that the leader is gone. Does nothing on others,
-/// nor where reads rely on leases.
+/// Makes a follower forget its leader, so that it can vote for another node without waiting for the
+/// lease to expire. Use it when the application knows by other means that the leader is gone. Does
+/// nothing in other roles, or with lease-based reads.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_forget_leader(
     node: *mut raftcore_node,
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `node`.
+        // SAFETY: the caller guarantees that `node` is valid or NULL.
         unsafe { locked_node::of(node) }?.call(|state| Ok(state.core.forget_leader()?))
     })
 }
 
-/// Reports that the last message to a member could not be sent. A leader then sends it one at a
-/// time until it answers. An id that is no member (any more) is ignored.
+/// Reports that the last message to a member could not be sent. A leader then sends that member one
+/// message at a time until it responds. An id that is not a member is ignored.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_report_unreachable(
     node: *mut raftcore_node,
@@ -209,7 +210,7 @@ pub unsafe extern "C" fn raftcore_node_report_unreachable(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `node`.
+        // SAFETY: the caller guarantees that `node` is valid or NULL.
         unsafe { locked_node::of(node) }?
             .call(|state| Ok(state.core.report_unreachable(entry::member(peer)?)?))
     })
@@ -217,17 +218,17 @@ pub unsafe extern "C" fn raftcore_node_report_unreachable(
 
 /// The result of sending a snapshot.
 pub type raftcore_snapshot_status = i32;
-/// It arrived.
+/// The snapshot has arrived.
 pub const RAFTCORE_SNAPSHOT_FINISHED: raftcore_snapshot_status = 0;
-/// It did not.
+/// The snapshot could not be sent.
 pub const RAFTCORE_SNAPSHOT_FAILED: raftcore_snapshot_status = 1;
-/// It is still being sent.
+/// The snapshot is still being sent.
 pub const RAFTCORE_SNAPSHOT_SENDING: raftcore_snapshot_status = 2;
 
 /// Reports the result of sending a snapshot to a member: RAFTCORE_SNAPSHOT_FINISHED or _FAILED. A
-/// leader sends that member no entries until it is told, or the member answers. If a transfer takes
-/// long, RAFTCORE_SNAPSHOT_SENDING keeps the leader from repeating it: see snapshot_timeout_ticks.
-/// An id that is no member (any more) is ignored.
+/// leader sends that member no entries until it gets this report or a response from the member. If
+/// a transfer takes long, RAFTCORE_SNAPSHOT_SENDING keeps the leader from repeating it: see
+/// snapshot_timeout_ticks. An id that is not a member is ignored.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_report_snapshot(
     node: *mut raftcore_node,
@@ -243,7 +244,7 @@ pub unsafe extern "C" fn raftcore_node_report_snapshot(
             other => return Err(Failure::number("status", other)),
         };
         let peer = entry::member(peer)?;
-        // SAFETY: the caller's promise for `node`.
+        // SAFETY: the caller guarantees that `node` is valid or NULL.
         unsafe { locked_node::of(node) }?.call(|state| {
             Ok(match status {
                 Some(status) => state.core.report_snapshot(peer, status),
@@ -253,16 +254,16 @@ pub unsafe extern "C" fn raftcore_node_report_snapshot(
     })
 }
 
-/// Sends members the entries that they lack, after a storage callback that returned
-/// RAFTCORE_ERR_TEMPORARILY_UNAVAILABLE for them has read them. Without this call they get them
-/// after the next heartbeat.
+/// Sends followers the entries that they lack. Call it when entries have become available for which
+/// a storage callback returned RAFTCORE_ERR_TEMPORARILY_UNAVAILABLE. Without this call, the entries
+/// are sent after the next heartbeat.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_retry_appends(
     node: *mut raftcore_node,
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `node`.
+        // SAFETY: the caller guarantees that `node` is valid or NULL.
         unsafe { locked_node::of(node) }?.call(|state| Ok(state.core.retry_appends()?))
     })
 }
@@ -270,7 +271,7 @@ pub unsafe extern "C" fn raftcore_node_retry_appends(
 /// # Safety
 /// The peer's context is valid.
 unsafe fn copy_peer(peer: &raftcore_peer) -> Result<Peer, Failure> {
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     let context = unsafe { slice::copy_slice(peer.context, "context") }?;
     Ok(Peer { id: entry::member(peer.id)?, context })
 }

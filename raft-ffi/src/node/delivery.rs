@@ -1,4 +1,4 @@
-//! Messages from one node to others in this process, without a copy of what they carry.
+//! Delivers messages between nodes in the same process, without copying their payloads.
 
 use raftcore::{Message, NodeId};
 
@@ -7,20 +7,20 @@ use crate::abi::live_objects;
 use crate::node::locked_node::Handle;
 use crate::node::locked_node::raftcore_node;
 
-/// Who takes messages in this process, and what became of those they were given. Used where it is
-/// made: it is written in words, and a copy at once would wait for them.
+/// The nodes that receive messages in this process, and the state of the delivery. Do not move it
+/// after construction: the copy would stall on the stores that have just initialised it.
 pub(crate) struct Delivery<'a> {
     nodes: &'a [*mut raftcore_node],
     rest: Option<Box<Rest<'a>>>,
 }
 
-/// What most have not.
+/// State that most deliveries do not need.
 #[derive(Default)]
 struct Rest<'a> {
-    /// Who waits for a lock, or calls the program, must not hold another one: such messages, and
-    /// those behind them, wait until it is given back.
+    /// Messages that are deferred until the sender's lock is released, and all messages after them.
+    /// A thread must not hold one node's lock while it waits for another or runs a callback.
     late: Vec<(&'a Handle, Message)>,
-    /// The first failure counts.
+    /// The first failure, which is the one that is reported.
     failure: Option<Failure>,
 }
 
@@ -32,7 +32,7 @@ impl<'a> Delivery<'a> {
         Self { nodes, rest: None }
     }
 
-    /// Whether the nodes live, as far as this build can tell.
+    /// Checks that no node was destroyed. Only a debug build can detect that.
     pub(crate) fn check(nodes: &[*mut raftcore_node]) -> Result<(), Failure> {
         if !cfg!(debug_assertions) {
             return Ok(());
@@ -41,16 +41,15 @@ impl<'a> Delivery<'a> {
         nodes.try_for_each(|node| live_objects::check(*node, "node"))
     }
 
-    /// The node of this member.
+    /// Returns the node with this member id.
     #[inline]
     pub(crate) fn find(&self, id: NodeId) -> Option<&'a Handle> {
-        // SAFETY: as was promised when this was made.
+        // SAFETY: guaranteed by the caller of `Delivery::to`.
         let mut living = self.nodes.iter().filter_map(|node| unsafe { node.as_ref() });
         living.find_map(|node| (node.handle.id == id).then_some(&node.handle))
     }
 
-    /// Steps a message, now or as one of the late ones. It is made where it is stepped: to hand it
-    /// on would be to copy it.
+    /// Steps a message now, or defers it. A closure builds the message in place, to avoid a copy.
     #[inline]
     pub(crate) fn hand(&mut self, to: &'a Handle, message: impl FnOnce() -> Message) {
         if self.rest.is_none()
@@ -74,7 +73,7 @@ impl<'a> Delivery<'a> {
         self.rest.get_or_insert_default().failure.get_or_insert(failure);
     }
 
-    /// Hands over those of the messages whose receivers are here.
+    /// Removes and delivers the messages whose receivers are among the nodes.
     #[inline]
     pub(crate) fn take_from(&mut self, messages: &mut Vec<Message>) {
         if !messages.is_empty() {
@@ -82,14 +81,14 @@ impl<'a> Delivery<'a> {
         }
     }
 
-    /// Each is moved once, from its place in the list: what `drain` gives would be copied before it
-    /// has reached the cache.
+    /// Moves each message once, straight from the list. `drain` would add a second copy, which
+    /// stalls on the first.
     #[inline(never)]
     fn take_some(&mut self, messages: &mut Vec<Message>) {
         let count = messages.len();
         let mut kept = 0;
-        // SAFETY: the list is empty while its messages are moved out, each once, and has in the end
-        // those that stay, which are moved to its beginning.
+        // SAFETY: the list's length is zero while each message is moved out once. The messages that
+        // stay are moved to the front, and the length is set to their number at the end.
         unsafe {
             messages.set_len(0);
             let first = messages.as_mut_ptr();
@@ -106,7 +105,7 @@ impl<'a> Delivery<'a> {
         }
     }
 
-    /// Steps the late ones, when the caller holds no lock, and says what went wrong first.
+    /// Steps the deferred messages, and returns the first failure. The caller must hold no lock.
     #[inline]
     pub(crate) fn finish(&mut self) -> Result<(), Failure> {
         match self.rest.take() {

@@ -1,9 +1,9 @@
-//! Texts.
+//! Names and descriptions.
 //!
-//! For logs and for debugging. The texts of kinds and roles are constant: never NULL, not to be
-//! freed, "unknown" for a number that has none. The others come in a buffer that the caller owns
-//! and frees with raftcore_buffer_free. They are the forms that etcd's raft uses and that the
-//! scenarios of this library are written in.
+//! These functions are for logs and debugging. The names of kinds and roles are static strings that
+//! are never NULL and must not be freed; an unknown value gives "unknown". Descriptions come in a
+//! buffer that the caller owns and frees with raftcore_buffer_free. They use the format of etcd's
+//! raft, in which this library's test scenarios are written.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 
@@ -61,14 +61,14 @@ pub extern "C" fn raftcore_message_kind_text(kind: raftcore_message_kind) -> *co
     })
 }
 
-/// Describes a node on one line, and on a leader each member on one more: what
-/// raftcore_node_details says, for example
+/// Describes the result of raftcore_node_details: one line for the node and, on a leader, one more
+/// for each member. For example:
 ///
 ///     1 StateLeader Term:2 Vote:1 Commit:5 Lead:1 Applied:5 Log:1-6
 ///     2: StateReplicate match=5 next=6
 ///
-/// Works on a faulted node too, and says why it is. The caller owns the buffer and frees it with
-/// raftcore_buffer_free.
+/// Works on a faulted node too, and includes the cause of the fault. The caller owns the buffer and
+/// frees it with raftcore_buffer_free.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_describe(
     node: *const raftcore_node,
@@ -76,14 +76,14 @@ pub unsafe extern "C" fn raftcore_node_describe(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (node, out) = unsafe { (locked_node::of(node)?, Out::required(out, "out")?) };
         out.write(raftcore_buffer::owning(node.call(|state| Ok(state.describe()))?));
         Ok(())
     })
 }
 
-/// Describes entries, one a line, for example
+/// Describes entries, one per line. For example:
 ///
 ///     1/4 EntryNormal "x"
 ///     1/5 EntryConfChangeV2 v3 r1
@@ -96,7 +96,7 @@ pub unsafe extern "C" fn raftcore_entries_describe(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (entries, out) =
             unsafe { (entry::copy_all(entries, "entries")?, Out::required(out, "out")?) };
         out.write(raftcore_buffer::owning(describe::entries(&entries)));
@@ -113,7 +113,7 @@ pub unsafe extern "C" fn raftcore_hard_state_describe(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (state, out) =
             unsafe { (entry::copy_hard_state(hard_state)?, Out::required(out, "out")?) };
         out.write(raftcore_buffer::owning(describe::hard_state(&state)));
@@ -130,7 +130,7 @@ pub unsafe extern "C" fn raftcore_conf_state_describe(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (state, out) = unsafe {
             (membership::copy_state(conf_state, "conf_state")?, Out::required(out, "out")?)
         };
@@ -148,7 +148,7 @@ pub unsafe extern "C" fn raftcore_snapshot_describe(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (snapshot, out) =
             unsafe { (snapshot::copy(snapshot, "snapshot")?, Out::required(out, "out")?) };
         out.write(raftcore_buffer::owning(describe::snapshot(&snapshot)));
@@ -166,7 +166,7 @@ pub unsafe extern "C" fn raftcore_conf_change_describe(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (change, out) =
             unsafe { (membership::copy_change(change, "change")?, Out::required(out, "out")?) };
         out.write(raftcore_buffer::owning(describe::conf_change(&change)));
@@ -176,7 +176,7 @@ pub unsafe extern "C" fn raftcore_conf_change_describe(
 
 const UNKNOWN: &CStr = c"unknown";
 
-/// The C form of a name of the core's.
+/// Returns the static C string for a name that the core uses.
 fn constant(name: &'static str) -> &'static CStr {
     const NAMES: [&CStr; 28] = [
         c"StateFollower",
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn every_number_has_its_name() {
+    fn each_role_state_and_message_kind_has_a_name() {
         for number in 0..MessageKind::COUNT as i32 {
             let name = MessageKind::from_number(number).unwrap().wire_name();
             assert_eq!(text(raftcore_message_kind_text(number)), name);

@@ -1,7 +1,8 @@
-//! Taking a Ready of a node whose log is partly on disk only.
+//! Takes a Ready from a node whose older log entries are only on disk.
 //!
-//! A node goes without what it would have to wait for: entries for a member that is far behind, or
-//! its own committed ones. They are read here, while the node is unlocked, and then it tries again.
+//! The node skips entries that would need a disk read: entries for a follower that is far behind,
+//! or its own committed entries. This module reads them while the node is unlocked, and then tries
+//! again.
 
 use std::ptr;
 
@@ -12,7 +13,7 @@ use crate::storage::group_log::GroupLog;
 
 type Taken = Result<*const raftcore_ready, Failure>;
 
-/// Goes on where taking a Ready ended with `taken`. `take` takes another one.
+/// Completes an attempt to take a Ready, whose result is `taken`. `take` makes another attempt.
 #[inline]
 pub(crate) fn finish(node: &Handle, taken: Taken, take: impl FnMut(&mut State) -> Taken) -> Taken {
     match node.backend().group_log() {
@@ -58,7 +59,7 @@ mod tests {
     use crate::values::config::Manner;
     use crate::values::entry;
 
-    /// A disk that looks at a node whenever it is used, and counts.
+    /// Counts disk operations, and checks at each one that the node is unlocked.
     #[derive(Clone)]
     struct Watch {
         disk: SimDisk,
@@ -144,7 +145,7 @@ mod tests {
         }
     }
 
-    /// The only voter of its group, on what the disk has. Its log is not in memory.
+    /// Starts the only voter of a group from the disk's contents, with no log entries in memory.
     fn start(disk: &SimDisk, coalesces: bool) -> (Arc<Handle>, Watch) {
         let watch = Watch { disk: disk.clone(), node: Arc::default(), uses: Arc::default() };
         let mut options = Options::default();
@@ -165,17 +166,17 @@ mod tests {
         (node, watch)
     }
 
-    /// What became of some Readies.
+    /// A summary of the Readies that `drive` has handled.
     #[derive(Default)]
     struct Outcome {
         committed: usize,
-        /// The last append to the learner: the index that it follows, and how many entries it has.
+        /// The last append to the learner: its previous index and its number of entries.
         sent: (Index, usize),
-        /// How often the disk was used to take the Readies.
+        /// The number of disk operations while the Readies were taken.
         uses: usize,
     }
 
-    /// Takes and persists Readies, as long as the node says that there are some.
+    /// Takes and persists Readies until the node has none.
     fn drive(node: &Handle, watch: &Watch) -> Outcome {
         let mut outcome = Outcome::default();
         while node.call(|state| Ok(state.has_news())).unwrap() {
@@ -203,7 +204,7 @@ mod tests {
         outcome
     }
 
-    /// The learner has nothing, and says so.
+    /// Steps the rejection of a learner whose log is empty.
     fn reject(node: &Handle, index: Index) {
         let rejection = Some(Rejection { hint: Index::ZERO, hint_term: Term(0) });
         let body = Body::AppendResponse(AppendResponse { index, rejection });
@@ -215,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_is_not_locked_while_the_disk_works() {
+    fn node_is_unlocked_during_disk_io() {
         for coalesces in [true, false] {
             let disk = SimDisk::new(1);
             let (node, watch) = start(&disk, coalesces);

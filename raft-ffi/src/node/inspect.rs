@@ -1,4 +1,4 @@
-//! Looking at a node.
+//! Status and metrics of a node.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 
@@ -21,52 +21,53 @@ use crate::values::membership::raftcore_conf_state;
 pub struct raftcore_node_state {
     /// sizeof(raftcore_node_state), set by the caller.
     pub struct_size: usize,
-    /// Its id.
+    /// The node's id.
     pub id: u64,
-    /// Its term.
+    /// The current term.
     pub term: u64,
-    /// Whom it voted for in that term; zero: none.
+    /// The node that it voted for in the current term, or zero.
     pub vote: u64,
     /// The highest index known to be committed.
     pub commit: u64,
     /// The highest index that the application has applied, as of the last advance.
     pub applied: u64,
-    /// The leader of its term as far as it knows; zero: none.
+    /// The leader of the current term, or zero if none is known.
     pub leader: u64,
     /// The index of the first entry that is still in its log.
     pub first_index: u64,
     /// The index of the last entry of its log.
     pub last_index: u64,
-    /// Of a leader: to whom it is handing over; zero: to none.
+    /// On a leader: the target of the current leadership transfer, or zero.
     pub transferring_to: u64,
-    /// Of a leader: reads that wait for confirmation.
+    /// On a leader: the number of reads that wait for confirmation.
     pub pending_reads: u64,
-    /// Of a leader: payload bytes that are proposed and not yet applied.
+    /// On a leader: payload bytes that are proposed and not yet applied.
     pub uncommitted_bytes: u64,
-    /// What it is: RAFTCORE_ROLE_.
+    /// The node's role: a RAFTCORE_ROLE_ constant.
     pub role: raftcore_role,
-    /// 1 when it is faulted; otherwise 0.
+    /// 1 if the node is faulted; otherwise 0.
     pub faulted: u32,
-    /// What raftcore_node_has_ready would say: 1 or 0.
+    /// The result of raftcore_node_has_ready: 1 or 0.
     pub has_ready: u32,
-    /// Zero.
+    /// Reserved; always zero.
     pub reserved: u32,
 }
 
 /// How a leader replicates to a member.
 pub type raftcore_progress_state = i32;
-/// It looks for the point where the logs match, one message at a time.
+/// The leader searches for the index at which the logs match, one message at a time.
 pub const RAFTCORE_PROGRESS_PROBE: raftcore_progress_state = 0;
-/// It streams entries.
+/// The leader streams entries to the member.
 pub const RAFTCORE_PROGRESS_REPLICATE: raftcore_progress_state = 1;
-/// It waits for a snapshot to arrive.
+/// The leader waits until the member has received a snapshot.
 pub const RAFTCORE_PROGRESS_SNAPSHOT: raftcore_progress_state = 2;
 
-/// How far a leader is with one member. Grows at its end: step through an array with its stride.
+/// A leader's replication progress for one member. Later releases may append fields, so iterate
+/// with the array's stride.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_progress {
-    /// The member; the leader itself included.
+    /// The member's id. The leader has an element too.
     pub id: u64,
     /// The highest index that the member is known to have.
     pub match_index: u64,
@@ -78,49 +79,49 @@ pub struct raftcore_progress {
     pub inflight_messages: u64,
     /// Payload bytes in flight.
     pub inflight_bytes: u64,
-    /// RAFTCORE_PROGRESS_.
+    /// A RAFTCORE_PROGRESS_ constant.
     pub state: raftcore_progress_state,
     /// 1 for a learner; otherwise 0.
     pub is_learner: u32,
-    /// 1 when it has answered in the present election timeout; otherwise 0.
+    /// 1 if the member has responded within the current election timeout; otherwise 0.
     pub recent_active: u32,
-    /// 1 when nothing is sent until it answers; otherwise 0.
+    /// 1 if replication is paused until the member responds; otherwise 0.
     pub is_paused: u32,
-    /// 1 when appends wait for an answer, in the states PROBE and REPLICATE: what etcd calls
-    /// MsgAppFlowPaused.
+    /// 1 if appends are paused until a response arrives, in the states PROBE and REPLICATE. etcd
+    /// calls this MsgAppFlowPaused.
     pub flow_paused: u32,
-    /// Zero.
+    /// Reserved; always zero.
     pub reserved: u32,
 }
 
-/// Members in order of their ids. raftcore_progress_at finds one.
+/// The progress of all members, sorted by id. Index it with raftcore_progress_at.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_progresses {
-    /// The first; may be NULL when count is 0.
+    /// The first element; may be NULL when count is 0.
     pub items: *const raftcore_progress,
-    /// How many.
+    /// The number of elements.
     pub count: usize,
-    /// The distance from one to the next in bytes.
+    /// The distance between consecutive elements in bytes.
     pub stride: usize,
 }
 
-/// Everything about a node at one moment.
+/// A node's state, membership and replication progress at one instant.
 #[repr(C)]
 pub struct raftcore_details {
-    /// The size that this struct has in the library.
+    /// The size of this struct in the library.
     pub struct_size: usize,
     /// The state of the node.
     pub state: *const raftcore_node_state,
-    /// The membership that governs it.
+    /// The node's active membership.
     pub membership: *const raftcore_conf_state,
-    /// How far it is with each member; empty unless it leads.
+    /// The replication progress of each member; empty unless the node is the leader.
     pub progress: raftcore_progresses,
 }
 
-/// The highest message kind a counter array has room for, plus one.
+/// The length of the counter arrays that are indexed by message kind.
 pub const RAFTCORE_METRICS_KINDS: usize = 32;
-/// The highest refusal number a counter array has room for, plus one.
+/// The length of the counter array that is indexed by RAFTCORE_REFUSAL_ constant.
 pub const RAFTCORE_METRICS_REFUSALS: usize = 32;
 
 /// The counters of a node since it was created. The caller provides them and sets struct_size.
@@ -165,7 +166,7 @@ pub unsafe extern "C" fn raftcore_node_status(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (node, out) = unsafe { (locked_node::of(node)?, sized::out(out, "out")?) };
         out.write(node.call(|state| Ok(raftcore_node_state::of(state)))?);
         Ok(())
@@ -181,7 +182,7 @@ pub unsafe extern "C" fn raftcore_node_details(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (node, out) = unsafe { (locked_node::of(node)?, Out::required(out, "out")?) };
         let backing = node.call(|state| Ok(Backing::of(state)))?;
         out.write(owned::give(backing, |backing| raftcore_details {
@@ -194,7 +195,7 @@ pub unsafe extern "C" fn raftcore_node_details(
     })
 }
 
-/// Frees what raftcore_node_details returned. NULL is allowed.
+/// Frees the result of raftcore_node_details. NULL is allowed.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_details_destroy(details: *mut raftcore_details) {
     // SAFETY: `details` is NULL or came from `raftcore_node_details`.
@@ -209,7 +210,7 @@ pub unsafe extern "C" fn raftcore_node_metrics(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (node, out) = unsafe { (locked_node::of(node)?, sized::out(out, "out")?) };
         out.write(node.call(|state| Ok(raftcore_metrics::of(state.core.metrics())))?);
         Ok(())
@@ -223,7 +224,7 @@ struct Backing {
     state: raftcore_node_state,
     membership: raftcore_conf_state,
     progress: Vec<raftcore_progress>,
-    /// Keeps the ids of `membership`.
+    /// Owns the ids that `membership` points to.
     _conf_state: ConfState,
 }
 
@@ -331,7 +332,7 @@ impl raftcore_metrics {
             }
         }
         for kind in RefusalKind::ALL {
-            // Refusal numbers count from one: zero stands for what has none.
+            // Refusal details count from one, because zero is RAFTCORE_REFUSAL_OTHER.
             view.refused[kind as usize + 1] = metrics.refused(kind);
         }
         view

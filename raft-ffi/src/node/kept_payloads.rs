@@ -1,13 +1,13 @@
 //! Payloads that the program keeps.
 //!
-//! For a binding whose language has memory of its own and holds each payload there already: only
-//! lengths come in, and nothing is copied. The library counts them against its limits as if it had
-//! the bytes. Where it shows such an entry, in a Ready or from a storage, data.data is NULL and
-//! data.len is not zero; which payload it is, the program knows by index and term. Kept are
-//! payloads of entries of kind RAFTCORE_ENTRY_NORMAL that are not empty, on a node without
-//! RAFTCORE_FORM_ENCODED in its message_forms, since such an entry cannot be encoded here, and
-//! whose storage is in no folder. Another one refuses them with RAFTCORE_ERR_MISUSE, also from
-//! another node or a memory storage.
+//! These calls are for bindings whose language already holds each payload in its own memory. The
+//! binding passes only lengths, so nothing is copied. The library counts the lengths against its
+//! limits as if it had the bytes. In a Ready or a storage, such an entry has a data.data of NULL
+//! and a nonzero data.len; the binding finds the payload by index and term. Only non-empty payloads
+//! of RAFTCORE_ENTRY_NORMAL entries can be kept. The library cannot encode or store such an entry,
+//! so the node must not have RAFTCORE_FORM_ENCODED in its message_forms, nor a storage in a folder.
+//! Any other node rejects kept payloads with RAFTCORE_ERR_MISUSE, also when they come from another
+//! node or a memory storage.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 
@@ -30,7 +30,7 @@ use crate::values::entry;
 use crate::values::kept_payload::{is_kept, payload};
 use crate::values::message::{RAFTCORE_MESSAGE_APPEND, raftcore_message};
 
-/// The longest payload that a program can keep. Propose longer ones as they are.
+/// The maximum length of a kept payload. Propose longer payloads with their bytes.
 pub const RAFTCORE_KEPT_MAX: u64 = 4194304;
 
 fn check_lengths(lengths: &[u64]) -> Result<(), Failure> {
@@ -40,7 +40,7 @@ fn check_lengths(lengths: &[u64]) -> Result<(), Failure> {
 }
 
 impl State {
-    /// Whether this node can do nothing with a payload that the program keeps.
+    /// Whether this node needs the payload bytes, and so cannot accept kept payloads.
     fn needs_payloads(&self) -> bool {
         self.ready.encodes() || self.stores_payloads
     }
@@ -49,7 +49,7 @@ impl State {
         if self.needs_payloads() { Err(bytes_needed()) } else { Ok(()) }
     }
 
-    /// Steps a message of another node in this process, which may bear kept payloads.
+    /// Steps a message from another node in this process, which may contain kept payloads.
     #[inline]
     pub(crate) fn step_shared(&mut self, message: impl FnOnce() -> Message) -> Result<(), Failure> {
         let message = message();
@@ -68,7 +68,7 @@ fn refuse_kept(message: &Message) -> Result<(), Failure> {
     if entries.any(|entry| is_kept(&entry.data)) { Err(bytes_needed()) } else { Ok(()) }
 }
 
-/// A node that encodes does not begin on a memory log with kept payloads.
+/// Rejects a memory log that contains kept payloads if the node encodes its messages.
 pub(crate) fn check_storage(storage: &Backend, ready: &ReadyMemory) -> Result<(), Failure> {
     if !ready.encodes() || !storage.is_memory() {
         return Ok(());
@@ -88,9 +88,10 @@ fn bytes_needed() -> Failure {
     Failure::new(RAFTCORE_ERR_MISUSE, text)
 }
 
-/// As raftcore_node_propose_many, with payloads that the program keeps: lengths, an array of count,
-/// says how long each is. Only a leader accepts them, since they cannot be forwarded: otherwise
-/// RAFTCORE_ERR_DROPPED with RAFTCORE_DROP_FORWARDING_DISABLED. out may be NULL.
+/// For bindings only. As raftcore_node_propose_many, with payloads that the program keeps: lengths
+/// is an array of count payload lengths. Only a leader accepts them, since they cannot be
+/// forwarded: otherwise RAFTCORE_ERR_DROPPED with RAFTCORE_DROP_FORWARDING_DISABLED. out may be
+/// NULL.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_propose_kept(
     node: *mut raftcore_node,
@@ -100,7 +101,7 @@ pub unsafe extern "C" fn raftcore_node_propose_kept(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (node, out, lengths) = unsafe {
             let lengths = slice::array(lengths, count, "lengths")?;
             (locked_node::of(node)?, sized::optional_out(out, "out")?, lengths)
@@ -124,10 +125,11 @@ pub unsafe extern "C" fn raftcore_node_propose_kept(
     })
 }
 
-/// Steps an append from a peer whose payloads the program keeps. head is the message without its
-/// entries, of kind RAFTCORE_MESSAGE_APPEND. terms and lengths, arrays of count, say what the
-/// entries are that follow its index. Writes 1 to taken if the log now ends with the last of them,
-/// so that all of them are in it, and 0 if not. Otherwise as raftcore_node_step.
+/// For bindings only. Steps an append from a peer whose payloads the program keeps. head is the
+/// message without its entries, of kind RAFTCORE_MESSAGE_APPEND. terms and lengths are arrays of
+/// count elements that describe the entries after head's index. Writes 1 to taken if the log now
+/// ends with the last of these entries, and so contains them all, and 0 if not. Otherwise as
+/// raftcore_node_step.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_step_kept(
     node: *mut raftcore_node,
@@ -139,7 +141,7 @@ pub unsafe extern "C" fn raftcore_node_step_kept(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (node, message, out) = unsafe {
             let lists =
                 (slice::array(terms, count, "terms")?, slice::array(lengths, count, "lengths")?);
@@ -165,7 +167,7 @@ unsafe fn append(
     head: *const raftcore_message,
     (terms, lengths): (&[u64], &[u64]),
 ) -> Result<Message, Failure> {
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     let Some(head) = (unsafe { head.as_ref() }) else { return Err(Failure::null("head")) };
     if head.kind != RAFTCORE_MESSAGE_APPEND {
         return Err(Failure::number("head->kind", head.kind));
@@ -180,7 +182,7 @@ unsafe fn append(
         let (term, index, kind) = (Term(*term), Index(index), EntryKind::Normal);
         Entry { term, index, kind, data: payload(*len) }
     });
-    // A list of one needs no array.
+    // A single entry needs no array.
     let entries = match entries.len() {
         1 => entries.next().map(Entries::from).unwrap_or_default(),
         _ => entries.collect(),

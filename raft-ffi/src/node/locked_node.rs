@@ -1,7 +1,8 @@
-//! A node behind its lock: how every call gets in, and what is seen to when it leaves.
+//! A node behind its lock: how every call locks the node, and what happens when it unlocks.
 //!
-//! On leaving a call: a panic faults the node, the descriptor and the waiting threads learn
-//! whether there is a Ready, and the log lines are handed over when the lock is released.
+//! At the end of a call, a panic marks the node as faulted, and the descriptor and the waiting
+//! threads are signalled if there is a Ready. Queued log lines are delivered after the lock is
+//! released.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 
@@ -30,29 +31,31 @@ pub struct raftcore_node {
     pub(crate) handle: Handle,
 }
 
-/// What a `raftcore_node` is.
+/// The Rust value behind a `raftcore_node` pointer.
 pub(crate) struct Handle {
     lock: Arc<Mutex<()>>,
-    /// The member that it is.
+    /// The node's member id.
     pub(crate) id: NodeId,
-    /// Its storage does not call the program: no call on it does, but for the log.
+    /// Whether the storage has no C callbacks. The log function is then the only callback that a
+    /// call can run.
     is_silent: bool,
-    /// Reached with the lock held.
+    /// Accessed only with the lock held.
     state: UnsafeCell<State>,
-    /// There may be a Ready, or a wake-up.
+    /// Signalled when there may be a Ready or a wake-up.
     pub(crate) changed: Condvar,
-    /// Which thread is inside, so that a callback that comes back is refused; zero: none.
+    /// The thread that holds the lock, or zero. It detects re-entry from a callback.
     inside: AtomicUsize,
-    /// Whether there is a Ready, for a program that reads it without a call.
+    /// Whether there is a Ready. `raftcore_node_ready_word` exposes it, so that a program can read
+    /// it without a call.
     pub(crate) word: AtomicI32,
-    /// Dropped after the node: then another may use the storage.
+    /// Dropped after the node, which releases the storage for another node.
     storage: Occupied,
 }
 
 // SAFETY: `state` is only reached through `Locked`, and so by one thread at a time.
 unsafe impl Sync for Handle {}
 
-/// What the lock protects.
+/// The state that the node's lock protects.
 pub(crate) struct State {
     pub(crate) core: Node<Held>,
     pub(crate) ready: ReadyMemory,
@@ -61,20 +64,20 @@ pub(crate) struct State {
     pub(crate) signal: Option<Signal>,
     /// Whether its storage needs the payloads, so that the program cannot keep them.
     pub(crate) stores_payloads: bool,
-    /// Whether anybody has ever asked to be told what became of calls, in whatever way.
+    /// Whether the program has ever asked for any kind of notification about this node.
     pub(crate) is_watched: bool,
-    /// Whether the program has asked where the word is.
+    /// Whether the program has called `raftcore_node_ready_word`.
     pub(crate) word_is_read: bool,
     /// How many threads wait in `raftcore_node_poll_ready`.
     pub(crate) waiting: usize,
     pub(crate) wakes: Wakes,
     pub(crate) journal: Journal,
-    /// Whether the fault was written to the log.
+    /// Whether the node's fault has been logged.
     fault_is_told: bool,
 }
 
 impl Handle {
-    /// A node on a storage that is given to it.
+    /// Creates a node on the given storage.
     pub(crate) fn new(
         config: &Config,
         backend: &Backend,
@@ -114,7 +117,7 @@ impl Handle {
         })
     }
 
-    /// Its storage.
+    /// Returns the node's storage.
     pub(crate) const fn backend(&self) -> &Backend {
         self.storage.backend()
     }
@@ -123,7 +126,8 @@ impl Handle {
     #[inline]
     pub(crate) fn lock(&self) -> Result<Locked<'_>, Failure> {
         let me = this_thread();
-        // Relaxed: only this thread writes its own number, so it sees it if it is there.
+        // Relaxed is enough: only this thread stores its own id here, and it always sees its own
+        // stores.
         if self.inside.load(Ordering::Relaxed) == me {
             return Err(reentry());
         }
@@ -135,7 +139,7 @@ impl Handle {
         Ok(locked)
     }
 
-    /// Locks the node for one call, if nobody is inside and the call will not call the program.
+    /// Locks the node for one call, if the lock is free and no callback or listener is involved.
     #[inline]
     pub(crate) fn try_lock(&self) -> Option<Locked<'_>> {
         let guard = self.lock.try_lock().filter(|_| self.is_silent)?;
@@ -150,7 +154,7 @@ impl Handle {
         Some(locked)
     }
 
-    /// One call.
+    /// Locks the node, runs one call on it, and unlocks it.
     #[inline]
     pub(crate) fn call<T>(
         &self,
@@ -160,16 +164,16 @@ impl Handle {
     }
 }
 
-/// A node that one thread is inside.
+/// The lock guard of a node.
 pub(crate) struct Locked<'a> {
     handle: &'a Handle,
-    /// Taken out by `unlock` alone.
+    /// Only `unlock` drops this guard.
     guard: ManuallyDrop<MutexGuard<'a, ()>>,
 }
 
 impl Locked<'_> {
-    /// Acts on the node. Whatever comes of it, the rest is seen to here, or by `drop` after a
-    /// panic.
+    /// Runs `act` on the node, then sends the notifications and unlocks. After a panic, `drop` does
+    /// that.
     #[inline]
     pub(crate) fn with<T>(
         mut self,
@@ -189,8 +193,8 @@ impl Locked<'_> {
         result
     }
 
-    /// As `with`, for what `try_lock` returned: nobody waits for the outcome, and nobody can begin
-    /// to while the lock is held.
+    /// As `with`, but without notifications, for a guard from `try_lock`. The node then has no
+    /// listener, and none can register while the lock is held.
     #[inline]
     pub(crate) fn with_unheard<T>(mut self, act: impl FnOnce(&mut State) -> T) -> T {
         let handle = self.handle;
@@ -204,7 +208,8 @@ impl Locked<'_> {
         result
     }
 
-    /// Lets others in and waits until something changed or the time is over; false if it is over.
+    /// Releases the lock and waits for a change or the deadline. Returns false if the deadline has
+    /// passed.
     pub(crate) fn wait(&mut self, deadline: Option<std::time::Instant>) -> bool {
         let handle = self.handle;
         let state = self.state();
@@ -225,7 +230,7 @@ impl Locked<'_> {
         in_time
     }
 
-    /// What the lock protects, while it is held.
+    /// Returns the state that the lock protects.
     #[inline]
     pub(crate) fn state(&mut self) -> &mut State {
         // SAFETY: the lock is held, and there is one `Locked` while it is: the state is borrowed
@@ -236,13 +241,14 @@ impl Locked<'_> {
     #[inline]
     fn unlock(&mut self) {
         self.handle.inside.store(0, Ordering::Relaxed);
-        // SAFETY: called once, as the last thing that is done with this value.
+        // SAFETY: this runs once, and the guard is not used afterwards.
         unsafe { ManuallyDrop::drop(&mut self.guard) }
     }
 }
 
 impl Drop for Locked<'_> {
-    /// Tells those who listen what became of the call. The lines wait until the lock is free.
+    /// Notifies the listeners of the call's effects. Log lines are delivered after the lock is
+    /// released.
     #[cold]
     fn drop(&mut self) {
         let handle = self.handle;
@@ -259,25 +265,25 @@ impl Drop for Locked<'_> {
 }
 
 impl State {
-    /// Whether `raftcore_node_ready` would have something to say.
+    /// Whether `raftcore_node_ready` would return a Ready or an error.
     pub(crate) fn has_news(&self) -> bool {
         let has_ready = self.core.has_ready() || (self.stores_payloads && self.has_missed());
         self.core.fault().is_some() || (!self.ready.is_full() && has_ready)
     }
 
-    /// Whether there is something to read from the disk for it.
+    /// Whether the node has skipped entries that must be read from disk.
     #[cold]
     fn has_missed(&self) -> bool {
         self.core.storage().group_log().is_some_and(GroupLog::has_missed)
     }
 
-    /// Whether `raftcore_node_ready` would say that there is nothing to do.
+    /// Whether `raftcore_node_ready` would succeed without a Ready.
     #[inline]
     pub(crate) fn is_idle(&self) -> bool {
         !self.core.has_ready() && !self.ready.is_full() && self.core.fault().is_none()
     }
 
-    /// Whether it makes a difference what became of a call: rarely so in a busy loop.
+    /// Whether any listener must be notified after a call. In a busy loop that is rare.
     #[inline(never)]
     fn somebody_listens(&self) -> bool {
         self.signal.is_some()
@@ -286,7 +292,7 @@ impl State {
             || (self.core.fault().is_some() && !self.fault_is_told && self.journal.is_heard())
     }
 
-    /// For a program that reads it without a call, and for a log on a disk.
+    /// Updates the read mode of a log on disk, and the ready word if the program reads it.
     #[inline(never)]
     fn note(&self, handle: &Handle) {
         if let Some(log) = self.core.storage().group_log() {
@@ -297,7 +303,7 @@ impl State {
         }
     }
 
-    /// Lets everyone who waits know whether there is something to take.
+    /// Signals the descriptor and the waiting threads according to whether there is a Ready.
     fn settle(&mut self, handle: &Handle) {
         if self.signal.is_none() && self.waiting == 0 {
             return;
@@ -320,13 +326,13 @@ impl State {
     }
 }
 
-/// The node behind a pointer of the program's.
+/// Validates the caller's node pointer, and returns its handle.
 ///
 /// # Safety
 /// `node` is NULL or a node that is not destroyed before the result is last used.
 pub(crate) unsafe fn of<'a>(node: *const raftcore_node) -> Result<&'a Handle, Failure> {
     live_objects::check(node, "node")?;
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     match unsafe { node.as_ref() } {
         Some(node) => Ok(&node.handle),
         None => Err(Failure::null("node")),
@@ -339,7 +345,7 @@ fn reentry() -> Failure {
     Failure::new(RAFTCORE_ERR_REENTRY, text)
 }
 
-/// A number for this thread that no other living thread has, and that is not zero.
+/// Returns a nonzero id that is unique among the running threads.
 fn this_thread() -> usize {
     thread_local! {
         static MARK: u8 = const { 0 };
@@ -368,18 +374,18 @@ mod tests {
     }
 
     #[test]
-    fn a_panic_faults_the_node_and_releases_it() {
+    fn panic_faults_the_node_and_releases_its_lock() {
         let node = node();
         assert_eq!(tick(&node), 0);
         let status = guard!(std::ptr::null_mut(), { node.call(|_| panic!("a bug")) });
         assert_eq!(status, RAFTCORE_ERR_PANIC);
         assert_eq!(tick(&node), RAFTCORE_ERR_FAULTED);
-        // Who waits for a Ready is told.
+        // A thread that waits for a Ready must learn of the fault.
         assert!(node.call(|state| Ok(state.has_news())).unwrap());
     }
 
     #[test]
-    fn a_call_from_inside_a_call_is_refused() {
+    fn reentrant_call_is_refused() {
         let node = node();
         let inner = node.call(|_| Ok(tick(&node))).unwrap();
         assert_eq!(inner, RAFTCORE_ERR_REENTRY);

@@ -1,6 +1,6 @@
-//! Log.
+//! Logging.
 //!
-//! The library prints nothing. A node that was given a log function tells it what happens.
+//! The library prints nothing. A node reports its events to a log function, if one is set.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 
@@ -20,11 +20,12 @@ use crate::storage::log_lines::{
     raftcore_log_level,
 };
 
-/// Sets the function that takes the node's log from the given level up, in place of the one
-/// before; NULL: none, and then user_data and finalizer are not used. finalizer (may be NULL) is
-/// called once with user_data when the function is replaced or the node destroyed, and no thread
-/// is inside the function any more; on failure it is not called. The first function is told at once
-/// what the node assumed about its membership when it started.
+/// Sets the function that receives the node's log lines of the given level and above, and replaces
+/// the previous function. NULL removes the function; user_data and finalizer are then ignored.
+/// finalizer, which may be NULL, is called once with user_data after the function is replaced or
+/// the node is destroyed, when no thread is inside the function any more. It is not called if this
+/// call fails. The first log function immediately receives the node's assumptions about its
+/// membership at startup.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_set_log(
     node: *mut raftcore_node,
@@ -42,7 +43,7 @@ pub unsafe extern "C" fn raftcore_node_set_log(
             RAFTCORE_LOG_ERROR => Level::Error,
             other => return Err(Failure::number("level", other)),
         };
-        // SAFETY: the caller's promise for `node`.
+        // SAFETY: the caller guarantees that `node` is valid or NULL.
         let node = unsafe { locked_node::of(node) }?;
         let before = node.call(|state| {
             let hears_warnings = log.is_some() && level <= Level::Warn;
@@ -53,7 +54,7 @@ pub unsafe extern "C" fn raftcore_node_set_log(
             state.core.set_observer(observer);
             Ok(before)
         })?;
-        // The finalizer of the one before runs here, with the node unlocked.
+        // The previous log function's finalizer runs here, with the node unlocked.
         drop(before);
         Ok(())
     })

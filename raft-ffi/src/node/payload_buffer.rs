@@ -1,24 +1,25 @@
-//! Where a node copies what is proposed to it.
+//! The buffer into which a node copies proposed payloads.
 
 use bytes::{Bytes, BytesMut};
 
-/// How many batches a block is made for.
+/// The number of batches that a block is sized for.
 const BATCHES: usize = 16;
-/// The largest block that is made for more than one batch.
+/// The maximum size of a block that several batches share.
 const BLOCK_MAX: usize = 32 * 1024;
 
-/// A line of the cache.
+/// The size of a cache line.
 const LINE: usize = 64;
-/// The longest list of payloads that is kept for the next batch.
+/// The maximum capacity of a payload list that is reused for the next batch.
 const PIECES_MAX: usize = 1024;
 
-/// Room for the payloads of the next batches. A block for each would be two allocations for each,
-/// of sizes that an allocator is slow at. A block lives as long as an entry in it, so a single
-/// payload, all that most groups of many ever get, has memory of its own.
+/// Memory for the payloads of the next batches. A separate block for each batch would cost two
+/// allocations, of sizes at which allocators are slow. A block stays allocated as long as any of
+/// its entries, so a single payload gets its own allocation. With many groups, most groups only
+/// ever get single payloads.
 #[derive(Default)]
 pub(crate) struct PayloadBuffer {
     block: BytesMut,
-    /// Empty between two calls.
+    /// The reusable payload list. It is empty between calls.
     pieces: Vec<Bytes>,
 }
 
@@ -31,7 +32,7 @@ impl PayloadBuffer {
         &mut self.pieces
     }
 
-    /// An empty buffer with room for so many bytes of so many payloads.
+    /// Returns an empty buffer for `payloads` payloads with a total of `bytes` bytes.
     pub(crate) fn take(&mut self, bytes: usize, payloads: usize) -> BytesMut {
         if payloads <= 1 {
             return BytesMut::with_capacity(bytes);
@@ -45,8 +46,8 @@ impl PayloadBuffer {
     }
 }
 
-/// A block whose payloads lie in no more lines of the cache than they must, if they are as long as
-/// some of these.
+/// Allocates a block that starts at a cache line, so that payloads whose length is a multiple of
+/// the line size touch no extra line.
 fn aligned(bytes: usize) -> BytesMut {
     let mut block = BytesMut::with_capacity(bytes.saturating_add(LINE));
     let mut block = block.split_off(block.as_ptr().align_offset(LINE));
@@ -59,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn batches_lie_one_behind_the_other_in_one_block() {
+    fn small_batches_are_contiguous_in_one_block() {
         let mut room = PayloadBuffer::default();
         let mut at = std::ptr::null();
         for batch in 0..2 * BATCHES {
@@ -73,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_list_is_not_kept() {
+    fn long_payload_list_is_not_reused() {
         let mut room = PayloadBuffer::default();
         room.pieces().reserve(PIECES_MAX + 1);
         assert_eq!(room.pieces().capacity(), 0);

@@ -24,13 +24,13 @@ use crate::storage::group_data::{self, raftcore_record};
 use crate::storage::group_log::GroupLog;
 
 /// Stores snapshot, entries and hard state of the outstanding Ready. With a storage in a folder,
-/// they are durable when it returns, if must_sync says that they must be; other calls on the node
-/// go on meanwhile. With the memory storage no payload is copied. Doing it twice is harmless.
+/// they are durable when it returns, if must_sync is set; other calls on the node can run
+/// meanwhile. With the memory storage no payload is copied. Calling it twice is harmless.
 ///
-/// Fails with RAFTCORE_ERR_STALE_READY when this is not the outstanding one,
+/// Fails with RAFTCORE_ERR_STALE_READY when ready is not the outstanding Ready,
 /// RAFTCORE_ERR_NOT_MEMORY when the storage is a table of callbacks. In a folder also with
 /// RAFTCORE_ERR_DISK_FULL: free some space and call it again. Or with RAFTCORE_ERR_STOPPED: the
-/// Ready is not durable, so send nothing of it any more, and open the folder again.
+/// Ready is not durable, so send no more of its messages, and open the folder again.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_persist(
     node: *mut raftcore_node,
@@ -38,20 +38,21 @@ pub unsafe extern "C" fn raftcore_node_persist(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `node`; `ready` is compared and not read.
+        // SAFETY: the caller guarantees that `node` is valid or NULL; `ready` is only compared,
+        // never dereferenced.
         persist(unsafe { locked_node::of(node) }?, ready, PERSIST_ALL)
     })
 }
 
 /// Bit of parts: the snapshot.
 pub const RAFTCORE_PERSIST_SNAPSHOT: u32 = 1;
-/// Bit of parts: the entries. Those of a Ready with a snapshot follow it.
+/// Bit of parts: the entries. If the Ready has a snapshot, persist the snapshot first.
 pub const RAFTCORE_PERSIST_ENTRIES: u32 = 2;
 /// Bit of parts: the hard state.
 pub const RAFTCORE_PERSIST_HARD_STATE: u32 = 4;
 
-/// As raftcore_node_persist, for some parts only: the sum of RAFTCORE_PERSIST_ bits. For a program
-/// that writes them to disk one after the other.
+/// As raftcore_node_persist, but stores only the parts selected by RAFTCORE_PERSIST_ bits. It is
+/// for programs that write the parts to disk one after the other.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_persist_parts(
     node: *mut raftcore_node,
@@ -63,15 +64,16 @@ pub unsafe extern "C" fn raftcore_node_persist_parts(
         if parts & !PERSIST_ALL != 0 {
             return Err(Failure::number("parts", parts));
         }
-        // SAFETY: the caller's promise for `node`; `ready` is compared and not read.
+        // SAFETY: the caller guarantees that `node` is valid or NULL; `ready` is only compared,
+        // never dereferenced.
         persist(unsafe { locked_node::of(node) }?, ready, parts)
     })
 }
 
-/// As raftcore_node_persist, but what it stores in a folder is durable only after the next
-/// raftcore_folder_sync, which other groups can share: whole or not at all, and never without what
-/// was written before. Together with the Ready, and as durable as it, it stores records, an array
-/// of count: see raftcore_storage_write_records.
+/// As raftcore_node_persist, but in a folder the data is durable only after the next
+/// raftcore_folder_sync, which several groups can share. The write is atomic, and never becomes
+/// durable without the earlier writes. The same write stores records, an array of count elements:
+/// see raftcore_storage_write_records.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_write(
     node: *mut raftcore_node,
@@ -81,7 +83,8 @@ pub unsafe extern "C" fn raftcore_node_write(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments; `ready` is compared and not read.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL; `ready` is only
+        // compared, never dereferenced.
         let (node, records) =
             unsafe { (locked_node::of(node)?, slice::array(records, count, "records")?) };
         // SAFETY: as above.
@@ -110,8 +113,8 @@ pub(crate) fn persist(
     if must_sync { Ok(log.folder.sync()?) } else { Ok(()) }
 }
 
-/// Writes parts of a Ready into the next batch of the folder. The node is not locked meanwhile: a
-/// snapshot goes to the disk at once.
+/// Writes parts of a Ready into the next batch of the folder. The node is not locked meanwhile,
+/// because a snapshot is written to disk immediately.
 fn write(
     node: &Handle,
     log: &GroupLog,
@@ -130,7 +133,7 @@ fn write(
     })
 }
 
-/// A Ready that says only these parts of another one.
+/// Returns a copy of `ready` that contains only the selected parts.
 fn select(ready: &Ready, parts: u32) -> Ready {
     let mut selected = Ready::default();
     if parts & RAFTCORE_PERSIST_SNAPSHOT != 0 {
@@ -156,7 +159,7 @@ impl State {
     }
 }
 
-/// Puts the parts that are wanted into the memory storage, and notes which it has then.
+/// Writes the selected parts to the memory storage, and records which parts are persisted.
 #[inline(never)]
 pub(crate) fn in_memory(
     core: &mut Node<Held>,

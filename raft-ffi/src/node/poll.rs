@@ -14,12 +14,12 @@ use crate::node::ready_signal::Signal;
 use crate::node::ready_types::raftcore_ready;
 use crate::storage::group_log::GroupLog;
 
-/// Waits for a Ready and takes it. Blocks until there is one, the time is over, raftcore_node_wake
-/// is called, or the node is faulted. timeout_ms is in milliseconds: 0 does not wait, a negative
-/// one waits without limit. Writes NULL to ready when the time is over or the call was woken. While
-/// it waits every other call may be made on the node from other threads, except
-/// raftcore_node_destroy: wake it and join its thread first. Fails with
-/// RAFTCORE_ERR_READY_OUTSTANDING when the last Ready is not advanced.
+/// Waits for a Ready and takes it. Blocks until there is a Ready, the timeout expires,
+/// raftcore_node_wake is called, or the node is faulted. timeout_ms is in milliseconds: 0 does not
+/// wait, and a negative value waits without limit. Writes NULL to ready after a timeout or a
+/// wake-up. Meanwhile other threads may make any call on the node except raftcore_node_destroy:
+/// wake the waiting thread and join it first. Fails with RAFTCORE_ERR_READY_OUTSTANDING when the
+/// last Ready is not advanced.
 ///
 /// The Ready and everything it points to belongs to the node and is valid until it is given back,
 /// or the node is destroyed.
@@ -31,22 +31,22 @@ pub unsafe extern "C" fn raftcore_node_poll_ready(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (node, out) = unsafe { (locked_node::of(node)?, Out::required(ready, "ready")?) };
         out.write(poll(node, timeout_ms)?);
         Ok(())
     })
 }
 
-/// Makes every raftcore_node_poll_ready that waits on this node return now; if none waits, the
-/// next one returns at once. From any thread.
+/// Wakes every raftcore_node_poll_ready that is waiting on this node. If none is waiting, the next
+/// one returns immediately. It may be called from any thread.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_wake(
     node: *mut raftcore_node,
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `node`.
+        // SAFETY: the caller guarantees that `node` is valid or NULL.
         unsafe { locked_node::of(node) }?.call(|state| {
             state.wakes.ring();
             Ok(())
@@ -54,14 +54,14 @@ pub unsafe extern "C" fn raftcore_node_wake(
     })
 }
 
-/// Writes to fd a file descriptor that is readable while there is a Ready to take, for epoll,
-/// poll, select, libevent, libuv or asyncio. It is level-triggered: readable as long as
-/// raftcore_node_has_ready says 1, silent while a Ready is outstanding. It stays readable once the
-/// node is faulted: raftcore_node_ready then says why.
+/// Writes to fd a file descriptor that is readable while there is a Ready to take, for epoll, poll,
+/// select, libevent, libuv or asyncio. It is level-triggered: readable as long as
+/// raftcore_node_has_ready returns 1, and not readable while a Ready is outstanding. It stays
+/// readable once the node is faulted: raftcore_node_ready then returns the error.
 ///
-/// The descriptor is made by the first call and belongs to the node, which closes it in
-/// raftcore_node_destroy: take it out of your event loop before. Watch it for reading and do
-/// nothing else with it; the library alone drains it. Fails with RAFTCORE_ERR_OS when there is no
+/// The descriptor is created by the first call and belongs to the node, which closes it in
+/// raftcore_node_destroy: remove it from your event loop first. Watch it for reading and do nothing
+/// else with it; the library alone drains it. Fails with RAFTCORE_ERR_OS when there is no
 /// descriptor left.
 ///
 /// On Windows it is a SOCKET, for select, WSAPoll, WSAEventSelect, libevent or libuv.
@@ -72,17 +72,17 @@ pub unsafe extern "C" fn raftcore_node_ready_fd(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (node, out) = unsafe { (locked_node::of(node)?, Out::required(fd, "fd")?) };
         out.write(node.call(State::ready_fd)?);
         Ok(())
     })
 }
 
-/// Writes to word the address of an int32_t that says what raftcore_node_has_ready would, for a
-/// program that asks often, or from a language in which a call is expensive. Each call on the node
-/// sets it before it returns. Read it with an atomic load if other threads use the node. It belongs
-/// to the node, until that is destroyed.
+/// For bindings only. Writes to word the address of an int32_t that mirrors the result of
+/// raftcore_node_has_ready, so that it can be polled without a call. Each call on the node updates
+/// the value before it returns. Read it with an atomic load if other threads use the node. It
+/// belongs to the node, until that is destroyed.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_ready_word(
     node: *mut raftcore_node,
@@ -90,7 +90,7 @@ pub unsafe extern "C" fn raftcore_node_ready_word(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (node, out) = unsafe { (locked_node::of(node)?, Out::required(word, "word")?) };
         node.call(|state| {
             state.word_is_read = true;
@@ -108,7 +108,7 @@ fn poll(node: &Handle, timeout_ms: i32) -> Result<*const raftcore_ready, Failure
     let mut locked = node.lock()?;
     let mut heard = None;
     loop {
-        // `take_ready` says so when the node is faulted, or a Ready is outstanding.
+        // `take_ready` returns an error if the node is faulted or a Ready is outstanding.
         let state = locked.state();
         let taken = state.take_ready(None);
         if node.backend().group_log().is_some_and(GroupLog::has_missed) {
@@ -132,7 +132,8 @@ fn poll(node: &Handle, timeout_ms: i32) -> Result<*const raftcore_ready, Failure
 }
 
 impl State {
-    /// The descriptor, made when it is first asked for. What it says is set on leaving the call.
+    /// Returns the descriptor, and creates it on first use. Its readability is updated when the
+    /// call unlocks the node.
     fn ready_fd(&mut self) -> Result<i32, Failure> {
         if let Some(signal) = &self.signal {
             return Ok(signal.fd());

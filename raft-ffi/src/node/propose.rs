@@ -19,26 +19,26 @@ use crate::values::membership::{self, raftcore_conf_change, raftcore_conf_state}
 
 /// The result of a proposal.
 pub type raftcore_outcome = i32;
-/// It is in this leader's log. It is not committed yet, and may still be lost if the leader
-/// changes.
+/// The proposal is in this leader's log. It is not committed yet, and may still be lost if the
+/// leader changes.
 pub const RAFTCORE_OUTCOME_APPENDED: raftcore_outcome = 0;
-/// It was forwarded to the leader, and may be lost.
+/// The proposal was forwarded to the leader, and may be lost.
 pub const RAFTCORE_OUTCOME_FORWARDED: raftcore_outcome = 1;
-/// Only of a membership change: it cannot follow the present configuration, and an empty entry is
-/// in the log instead.
+/// The membership change is not allowed in the current configuration, so the leader appended an
+/// empty entry instead.
 pub const RAFTCORE_OUTCOME_REPLACED: raftcore_outcome = 2;
 
 /// Why a membership change was replaced by an empty entry.
 pub type raftcore_replace_reason = i32;
-/// It was not.
+/// The change was not replaced.
 pub const RAFTCORE_REPLACE_NONE: raftcore_replace_reason = 0;
-/// A change may be in the log that is not applied yet.
+/// The log may contain an earlier change that is not applied yet.
 pub const RAFTCORE_REPLACE_PENDING: raftcore_replace_reason = 1;
 /// The configuration is joint and must be left first.
 pub const RAFTCORE_REPLACE_ALREADY_JOINT: raftcore_replace_reason = 2;
-/// The configuration is not joint, so that it cannot be left.
+/// The change leaves a joint configuration, but the configuration is not joint.
 pub const RAFTCORE_REPLACE_NOT_JOINT: raftcore_replace_reason = 3;
-/// A reason that has no number of its own yet.
+/// A reason that has no specific code.
 pub const RAFTCORE_REPLACE_OTHER: raftcore_replace_reason = 4;
 
 /// The result of a proposal or a membership change. The caller provides it and sets struct_size.
@@ -47,24 +47,25 @@ pub const RAFTCORE_REPLACE_OTHER: raftcore_replace_reason = 4;
 pub struct raftcore_proposed {
     /// sizeof(raftcore_proposed), set by the caller.
     pub struct_size: usize,
-    /// RAFTCORE_OUTCOME_.
+    /// A RAFTCORE_OUTCOME_ constant.
     pub outcome: raftcore_outcome,
-    /// Of a membership change that was replaced: RAFTCORE_REPLACE_.
+    /// For a membership change that was replaced: a RAFTCORE_REPLACE_ constant.
     pub replace_reason: raftcore_replace_reason,
-    /// The term of the entries; zero when forwarded. An entry that comes back committed with the
-    /// same index and term is the one proposed; with another term, the one proposed was lost.
+    /// The term of the entries; zero when forwarded. A committed entry with the same index and term
+    /// is the proposed entry. If its term differs, the proposal was lost.
     pub term: u64,
     /// The index of the first entry; zero when forwarded.
     pub first: u64,
     /// The index of the last entry; zero when forwarded.
     pub last: u64,
-    /// To whom it was forwarded; zero otherwise.
+    /// The leader to which the proposal was forwarded; otherwise zero.
     pub leader: u64,
 }
 
-/// Proposes a payload for the log. It is copied, once. RAFTCORE_ERR_DROPPED means that it was not
-/// accepted, and the error's detail says why. An accepted one comes back in a Ready's committed
-/// entries, or is lost with its leader: the library does not repeat proposals. out may be NULL.
+/// Proposes a payload for the log. The payload is copied once. RAFTCORE_ERR_DROPPED means that it
+/// was not accepted, and the error's detail gives the reason. An accepted proposal appears in a
+/// Ready's committed entries, or is lost when the leader changes: the library does not retry
+/// proposals. out may be NULL.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_propose(
     node: *mut raftcore_node,
@@ -74,7 +75,7 @@ pub unsafe extern "C" fn raftcore_node_propose(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (node, out, data) = unsafe {
             (
                 locked_node::of(node)?,
@@ -99,7 +100,7 @@ pub unsafe extern "C" fn raftcore_node_propose_many(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (node, out, payloads) = unsafe {
             let payloads = slice::array(payloads, count, "payloads")?;
             (locked_node::of(node)?, sized::optional_out(out, "out")?, payloads)
@@ -126,8 +127,8 @@ pub unsafe extern "C" fn raftcore_node_propose_many(
     })
 }
 
-/// As raftcore_node_propose_many, with the payloads one behind the other in len bytes: lengths, an
-/// array of count, says how long each is, and their sum must be len.
+/// For bindings only. As raftcore_node_propose_many, with the payloads stored back to back in one
+/// buffer of len bytes. lengths is an array of count payload lengths, whose sum must be len.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_propose_packed(
     node: *mut raftcore_node,
@@ -139,7 +140,7 @@ pub unsafe extern "C" fn raftcore_node_propose_packed(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (node, out, payloads) = unsafe {
             let payloads = slice::packed(bytes, len, lengths, count)?;
             (locked_node::of(node)?, sized::optional_out(out, "out")?, payloads)
@@ -153,8 +154,8 @@ pub unsafe extern "C" fn raftcore_node_propose_packed(
     })
 }
 
-/// Proposes the pieces of a block. They are cut first and proposed then: what counts who shares the
-/// block would wait for all that is written between two cuts.
+/// Splits a block into payloads and proposes them. All splitting comes first, because each split
+/// updates an atomic reference count, which would wait for any stores made between two splits.
 #[inline]
 fn propose_block(
     state: &mut State,
@@ -171,14 +172,14 @@ fn propose_block(
     Ok(state.core.propose_checked(pieces.drain(..), bytes as u64)?)
 }
 
-/// So long may any payload be.
+/// A batch below this size cannot contain a payload that is too large.
 const SMALL: usize = 1 << 30;
 
-/// Proposes a membership change. Only one unapplied change is in the log at a time. If a change
-/// cannot follow the present configuration, the leader appends an empty entry instead, and out says
-/// RAFTCORE_OUTCOME_REPLACED and why. out may be NULL. RAFTCORE_ERR_CONF_CHANGE when no node could
-/// ever apply it. The result of a forwarded change is not reported: if it does not come back among
-/// the committed entries in time, look at the membership and propose it again.
+/// Proposes a membership change. Only one unapplied change is in the log at a time. If a change is
+/// not allowed in the current configuration, the leader appends an empty entry instead, and out
+/// reports RAFTCORE_OUTCOME_REPLACED and the reason. out may be NULL. RAFTCORE_ERR_CONF_CHANGE when
+/// no node could ever apply it. The result of a forwarded change is not reported: if it does not
+/// appear among the committed entries in time, check the membership and propose it again.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_propose_conf_change(
     node: *mut raftcore_node,
@@ -187,7 +188,7 @@ pub unsafe extern "C" fn raftcore_node_propose_conf_change(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (node, out, change) = unsafe {
             let change = membership::copy_change(change, "change")?;
             (locked_node::of(node)?, sized::optional_out(out, "out")?, change)
@@ -198,9 +199,9 @@ pub unsafe extern "C" fn raftcore_node_propose_conf_change(
     })
 }
 
-/// As raftcore_node_propose_conf_change, with a change that is encoded already: kind is the kind of
-/// entry that it is to be, data what raftcore_conf_change_encode wrote. RAFTCORE_ERR_REFUSED when
-/// the bytes cannot be decoded. The entry has exactly these bytes.
+/// As raftcore_node_propose_conf_change, with a change that is encoded already: kind is the entry
+/// kind, and data is the output of raftcore_conf_change_encode. RAFTCORE_ERR_REFUSED when the bytes
+/// cannot be decoded. The entry has exactly these bytes.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_propose_conf_change_entry(
     node: *mut raftcore_node,
@@ -211,7 +212,7 @@ pub unsafe extern "C" fn raftcore_node_propose_conf_change_entry(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (node, out, data) = unsafe {
             let data = slice::copy(data, len, "data")?;
             (locked_node::of(node)?, sized::optional_out(out, "out")?, data)
@@ -226,12 +227,12 @@ pub unsafe extern "C" fn raftcore_node_propose_conf_change_entry(
 }
 
 /// Applies the membership change in a committed entry whose kind is not RAFTCORE_ENTRY_NORMAL. Call
-/// it for every such entry, in order, before its Ready is advanced. Not calling it rejects the
-/// change: every member must decide alike. A change that no node can apply is skipped, with a line
-/// in the log. The new membership is written to conf_state, which may be NULL; the caller then owns
+/// it for every such entry, in order, before its Ready is advanced. Omitting the call rejects the
+/// change, and all members must make the same decision. A change that no node can apply is skipped,
+/// and logged. The new membership is written to conf_state, which may be NULL; the caller then owns
 /// it and frees it with raftcore_conf_state_destroy. Store it with the application's state: the
 /// next snapshot needs it. NULL is written when a snapshot that contains the change was stepped
-/// meanwhile: then make no snapshot of your own before that one is restored.
+/// meanwhile: in that case take no snapshot of your own before that one is restored.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_apply_conf_change_entry(
     node: *mut raftcore_node,
@@ -240,7 +241,7 @@ pub unsafe extern "C" fn raftcore_node_apply_conf_change_entry(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (node, entry, out) = unsafe {
             (locked_node::of(node)?, entry::copy(entry, "entry")?, Out::optional(conf_state))
         };
@@ -253,7 +254,7 @@ pub unsafe extern "C" fn raftcore_node_apply_conf_change_entry(
     })
 }
 
-/// The membership after an applied change, for who wants it.
+/// Writes the membership after an applied change to `out`, unless `out` is NULL.
 fn give_applied(out: Out<*mut raftcore_conf_state>, applied: AppliedConfChange) {
     if out.is_wanted() {
         out.write(if applied.overtaken {
@@ -266,10 +267,10 @@ fn give_applied(out: Out<*mut raftcore_conf_state>, applied: AppliedConfChange) 
 
 /// As raftcore_node_apply_conf_change_entry, with a change that the application decoded from the
 /// entry, and may have altered: a step whose node it sets to zero is rejected. Every member must
-/// alter it alike. With asynchronous storage writes apply the entry itself where you can: only it
-/// shows whether a newer snapshot contains the change already. The new membership is written to
-/// conf_state, which may be NULL; the caller then owns it and frees it with
-/// raftcore_conf_state_destroy.
+/// alter it in the same way. With asynchronous storage writes apply the entry itself where you can:
+/// only the entry's index shows whether a newer snapshot contains the change already. The new
+/// membership is written to conf_state, which may be NULL; the caller then owns it and frees it
+/// with raftcore_conf_state_destroy.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_apply_conf_change(
     node: *mut raftcore_node,
@@ -278,7 +279,7 @@ pub unsafe extern "C" fn raftcore_node_apply_conf_change(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (node, change, out) = unsafe {
             let change = membership::copy_change(change, "change")?;
             (locked_node::of(node)?, ConfChangeV2::from(change), Out::optional(conf_state))
@@ -289,11 +290,11 @@ pub unsafe extern "C" fn raftcore_node_apply_conf_change(
     })
 }
 
-/// Asks for an index up to which the application must have applied to answer a read linearizably.
-/// The answer comes in a Ready's read_states with the same context, which is copied; or never, if a
-/// message is lost: ask again after a while. RAFTCORE_ERR_DROPPED means that it was not accepted,
-/// and the error's detail says why. Never use a context twice, not even after a restart: a late
-/// response to an earlier request has an older index.
+/// Requests a read index: once the application has applied up to that index, it can serve a
+/// linearizable read. The index arrives in a Ready's read_states with a copy of the context. It
+/// never arrives if a message is lost, so retry after a timeout. RAFTCORE_ERR_DROPPED means that
+/// the request was not accepted, and the error's detail gives the reason. Never use a context
+/// twice, not even after a restart: a late response to an earlier request has an older index.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_read_index(
     node: *mut raftcore_node,
@@ -302,7 +303,7 @@ pub unsafe extern "C" fn raftcore_node_read_index(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (node, context) = unsafe {
             (locked_node::of(node)?, slice::array(context.cast::<u8>(), len, "context")?)
         };

@@ -21,20 +21,22 @@ use crate::storage::backend::Held;
 /// Returns 1 if there is a Ready to take or the node is faulted, otherwise 0; or a raftcore_status
 /// below zero, when node is NULL or the call comes from inside a callback. While a Ready is
 /// outstanding it returns 0, except with asynchronous storage writes. After a 1,
-/// raftcore_node_ready may still write NULL, when the entries to be sent cannot be read. Cheap.
+/// raftcore_node_ready may still write NULL, when the entries to be sent cannot be read. The call
+/// is cheap.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_has_ready(node: *const raftcore_node) -> i32 {
     guard!(else RAFTCORE_ERR_PANIC, {
-        // SAFETY: the caller's promise for `node`.
+        // SAFETY: the caller guarantees that `node` is valid or NULL.
         let node = unsafe { locked_node::of(node) };
         let news = node.and_then(|node| node.call(|state| Ok(state.has_news())));
         news.map_or_else(|failure| failure.status(), i32::from)
     })
 }
 
-/// Takes the next Ready: writes its address to ready, or NULL when there is nothing to do. One is
-/// outstanding at a time: RAFTCORE_ERR_READY_OUTSTANDING until the last one is advanced. Fails with
-/// the storage's error when committed entries cannot be read: call again.
+/// Takes the next Ready: writes its address to ready, or NULL when there is nothing to do. Only one
+/// Ready is outstanding at a time: the call fails with RAFTCORE_ERR_READY_OUTSTANDING until the
+/// last one is advanced. Fails with the storage's error when committed entries cannot be read: call
+/// again.
 ///
 /// The Ready and everything it points to belongs to the node and is valid until it is given back,
 /// or the node is destroyed.
@@ -45,7 +47,7 @@ pub unsafe extern "C" fn raftcore_node_ready(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (node, out) = unsafe { (locked_node::of(node)?, Out::required(ready, "ready")?) };
         let take = |state: &mut State| state.take_ready(None);
         out.write(disk_reads::finish(node, node.call(take), take)?);
@@ -53,10 +55,11 @@ pub unsafe extern "C" fn raftcore_node_ready(
     })
 }
 
-/// Says that everything in the outstanding Ready is done. Its memory is no longer valid after
-/// success. Fails with RAFTCORE_ERR_STALE_READY when this is not the outstanding one, and with
-/// RAFTCORE_ERR_NOT_PERSISTED when its entries or snapshot are not in the storage, or with the
-/// storage's error when it cannot be read: it then stays outstanding and valid.
+/// Tells the node that the outstanding Ready has been handled completely. After success the Ready's
+/// memory is invalid. Fails with RAFTCORE_ERR_STALE_READY when ready is not the outstanding Ready,
+/// with RAFTCORE_ERR_NOT_PERSISTED when its entries or snapshot are not in the storage, or with the
+/// storage's error when the storage cannot be read. After a failure the Ready stays outstanding and
+/// valid.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_advance(
     node: *mut raftcore_node,
@@ -64,17 +67,18 @@ pub unsafe extern "C" fn raftcore_node_advance(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `node`; `ready` is compared and not read.
+        // SAFETY: the caller guarantees that `node` is valid or NULL; `ready` is only compared,
+        // never dereferenced.
         unsafe { locked_node::of(node) }?.call(|state| state.advance(ready))
     })
 }
 
-/// Gives back a Ready and takes the next one in one call, for bindings where a call is expensive:
-/// ready is advanced, or with asynchronous storage writes released; NULL: there is none to give
-/// back. Writes the address of the next one to next, or NULL when there is nothing to do. Fails as
-/// raftcore_node_advance or raftcore_node_release do, and then ready is still outstanding. When
-/// ready is given back but the next one cannot be made, NULL is written and raftcore_node_ready
-/// says why.
+/// For bindings only. Gives back a Ready and takes the next one in a single call. ready is
+/// advanced, or released with asynchronous storage writes; it may be NULL if there is none to give
+/// back. Writes the address of the next Ready to next, or NULL when there is nothing to do. Fails
+/// as raftcore_node_advance or raftcore_node_release do, and then ready is still outstanding. If
+/// ready was given back but the next Ready cannot be built, the call writes NULL, and
+/// raftcore_node_ready returns the error.
 ///
 /// The next Ready and everything it points to belongs to the node and is valid until it is given
 /// back in turn, or the node is destroyed.
@@ -86,7 +90,8 @@ pub unsafe extern "C" fn raftcore_node_next(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises; `ready` is compared and not read.
+        // SAFETY: the caller guarantees valid pointers; `ready` is only compared, never
+        // dereferenced.
         let (node, out) = unsafe { (locked_node::of(node)?, Out::required(next, "next")?) };
         let next = node.call(|state| state.next_ready(ready, None))?;
         out.write(disk_reads::finish(node, Ok(next), |state| state.take_next(None))?);
@@ -95,10 +100,10 @@ pub unsafe extern "C" fn raftcore_node_next(
 }
 
 /// As raftcore_node_next, for members in one process: a message of the next Ready whose receiver is
-/// among nodes is delivered before this call returns, and is not in the Ready. nodes, an array of
-/// count, are those members, in any order; NULL stands for none. messages_after_sync are delivered
-/// like this only with auto_persist, because then the storage has what they claim. A message that a
-/// member refuses is lost, as on a network.
+/// among nodes is delivered before this call returns, and is not in the Ready. nodes is an array of
+/// count members in any order; NULL elements are skipped. messages_after_sync are delivered like
+/// this only with auto_persist, because then the storage already has the state that they
+/// acknowledge. A message that a member refuses is lost, as on a network.
 ///
 /// The next Ready and everything it points to belongs to the node and is valid until it is given
 /// back in turn, or the node is destroyed.
@@ -112,13 +117,14 @@ pub unsafe extern "C" fn raftcore_node_next_among(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises; `ready` is compared and not read.
+        // SAFETY: the caller guarantees valid pointers; `ready` is only compared, never
+        // dereferenced.
         let (node, nodes, out) = unsafe {
             let nodes = slice::array(nodes, count, "nodes")?;
             (locked_node::of(node)?, nodes, Out::required(next, "next")?)
         };
         Delivery::check(nodes)?;
-        // SAFETY: the caller's promise for `nodes`.
+        // SAFETY: the caller guarantees that `nodes` is valid or NULL.
         let mut delivery = unsafe { Delivery::to(nodes) };
         let next = node.call(|state| state.next_ready(ready, Some(&mut delivery)))?;
         let take = |state: &mut State| state.take_next(Some(&mut delivery));
@@ -130,7 +136,7 @@ pub unsafe extern "C" fn raftcore_node_next_among(
 
 /// Describes the outstanding Ready in a few lines, for a log. The wording may change. The caller
 /// owns the buffer and frees it with raftcore_buffer_free. Fails with RAFTCORE_ERR_STALE_READY when
-/// this is not the outstanding one.
+/// ready is not the outstanding Ready.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_describe_ready(
     node: *const raftcore_node,
@@ -139,7 +145,8 @@ pub unsafe extern "C" fn raftcore_node_describe_ready(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises; `ready` is compared and not read.
+        // SAFETY: the caller guarantees valid pointers; `ready` is only compared, never
+        // dereferenced.
         let (node, out) = unsafe { (locked_node::of(node)?, Out::required(out, "out")?) };
         let text = node.call(|state| state.ready.find(ready)?.describe())?;
         out.write(raftcore_buffer::owning(text));
@@ -154,7 +161,7 @@ impl State {
         &mut self,
         delivery: Option<&mut Delivery<'_>>,
     ) -> Result<*const raftcore_ready, Failure> {
-        // Asked apart from it: whoever goes round its nodes finds most of them so.
+        // Check for an idle node first: a loop over many nodes finds most of them idle.
         if self.is_idle() { Ok(ptr::null()) } else { self.take_some_ready(delivery) }
     }
 
@@ -172,8 +179,8 @@ impl State {
         if manner.auto_persist {
             is_durable = persist_own(&mut self.core, &mut ready, &mut persisted).is_ok();
             if !is_durable {
-                // The program's own writes to the storage stand in the way. The Ready cannot be
-                // advanced, and raftcore_node_persist says why.
+                // The program's own writes to the storage conflict with this Ready. It cannot be
+                // advanced, and raftcore_node_persist returns the error.
                 slot.restore(&mut ready);
             }
         }
@@ -194,7 +201,8 @@ impl State {
         }
         let Some(ready) = slot.take() else { return Ok(()) };
         let result = self.core.advance(ready);
-        // The node hands out again what it could not advance; what points into it stays.
+        // If advancing failed, take the same Ready from the core again, so that the pointers into
+        // it stay valid.
         let returned = if result.is_err() { self.core.ready().ok().flatten() } else { None };
         match returned {
             Some(ready) => slot.put_back(ready),
@@ -203,7 +211,7 @@ impl State {
         Ok(result?)
     }
 
-    /// Gives back a Ready that is not advanced.
+    /// Gives back a Ready without advancing it, for asynchronous storage writes.
     pub(crate) fn release(&mut self, address: *const raftcore_ready) -> Result<(), Failure> {
         let is_async = self.ready.is_async();
         let slot = self.ready.find(address)?;
@@ -233,7 +241,8 @@ impl State {
         self.take_next(delivery)
     }
 
-    /// Takes the Ready after one that was given back. If that fails, the next call says why.
+    /// Takes the next Ready after one was given back. If that fails, the next call returns the
+    /// error.
     fn take_next(
         &mut self,
         delivery: Option<&mut Delivery<'_>>,
@@ -249,7 +258,7 @@ impl State {
     }
 }
 
-/// Puts all of a new Ready into the memory storage, which takes its entries if it can.
+/// Writes a new Ready to the memory storage, and moves its entries there if possible.
 #[inline]
 fn persist_own(
     core: &mut Node<Held>,

@@ -1,9 +1,9 @@
-//! What a Ready points to many times, in C's form: arrays that are refilled for each Ready.
+//! The C arrays of a Ready: entries, messages and snapshots. They are refilled for each Ready.
 //!
 //! Every array is sized before a pointer into it is taken.
 //!
-//! A view of an entry is made once: when it is to be persisted. The same view is then in messages,
-//! and in the later Ready that has it committed.
+//! The C view of an entry is built once, when the entry is to be persisted. Messages reuse that
+//! view, and so does the later Ready in which the entry is committed.
 
 use std::ops::Range;
 use std::ptr;
@@ -23,13 +23,14 @@ use crate::values::snapshot::{SnapshotView, raftcore_snapshot};
 /// The arrays of one Ready.
 #[derive(Default)]
 pub(crate) struct Arrays {
-    /// Which `RAFTCORE_FORM_` messages come in.
+    /// The `RAFTCORE_FORM_` bits that select the forms of messages.
     forms: u32,
-    /// The entries that were to be persisted last, in this Ready or in one before it.
+    /// Views of the entries most recently handed out for persisting, by this Ready or an earlier
+    /// one.
     stored: Vec<raftcore_entry>,
-    /// What `stored` shows: it stays in memory when the Ready that brought it is given back.
+    /// The entries that `stored` points to. This keeps them alive after their Ready is given back.
     kept: Entries,
-    /// The number of the last of those Readies.
+    /// The number of the Ready that `stored` came from.
     brought: u64,
     /// Entries that are in this Ready and not in `stored`.
     others: Views,
@@ -37,7 +38,7 @@ pub(crate) struct Arrays {
     messages: Vec<raftcore_message>,
     /// The snapshots in messages.
     snapshots: Vec<SnapshotView>,
-    /// Storage responses in their flat form, as long as a view of them needs it.
+    /// Storage responses converted to flat messages, kept alive for their C views.
     flats: Vec<schema::Message>,
     /// The encoded messages, one after the other.
     encoded: BytesMut,
@@ -48,28 +49,28 @@ pub(crate) struct Arrays {
 #[derive(Default)]
 struct Views {
     items: Vec<raftcore_entry>,
-    /// Which entries of the core these are: a leader sends one block to each member.
+    /// The entry ranges that already have views. A leader sends the same range to each follower.
     known: Vec<Known>,
 }
 
-/// A run of entries of the core, and where its views begin.
+/// A contiguous range of the core's entries, and the position of its first view.
 struct Known {
     run: *const [Entry],
     start: usize,
 }
 
-/// What storage work is made of beside its messages.
+/// The contents of the storage threads' work, apart from its messages.
 pub(crate) struct Work<'a> {
     pub(crate) awaited: &'a mut Awaited,
-    /// What is to be persisted.
+    /// The snapshot to persist.
     pub(crate) snapshot: *const raftcore_snapshot,
-    /// What is to be applied.
+    /// The entries to apply.
     pub(crate) committed: raftcore_entries,
 }
 
 impl Arrays {
-    /// Empties the arrays and makes room for everything, so that nothing moves while pointers are
-    /// taken.
+    /// Clears the arrays and reserves their full capacity, so that no reallocation invalidates a
+    /// pointer.
     pub(crate) fn reserve(&mut self, ready: &Ready, forms: u32) {
         self.forms = forms;
         let messages = ready.messages.len() + ready.messages_after_sync.len();
@@ -108,7 +109,8 @@ impl Arrays {
         }
     }
 
-    /// Views of the entries that are to be persisted. Whoever persists them may take them then.
+    /// Builds views of the entries to persist. The storage may then move the entries out of the
+    /// Ready.
     #[inline]
     pub(crate) fn store(&mut self, ready: &Ready) {
         if ready.entries.is_empty() {
@@ -122,20 +124,19 @@ impl Arrays {
         self.kept = ready.entries.clone();
     }
 
-    /// These views, if this Ready brought them.
+    /// Returns the views in `stored` if they came from the Ready with this number.
     #[inline]
     pub(crate) fn stored(&self, number: u64) -> &[raftcore_entry] {
         if self.brought == number { &self.stored } else { &[] }
     }
 
-    /// The entries that a Ready brought, if they were taken from it.
+    /// Returns a Ready's entries if they were moved out of it.
     pub(crate) fn taken_from(&self, ready: &Ready) -> Option<Entries> {
         let is_taken = ready.entries.is_empty() && self.brought == ready.number();
         is_taken.then(|| self.kept.clone())
     }
 
-    /// Where the views of these entries are, if they are among those that were to be persisted
-    /// last.
+    /// Returns the range in `stored` that holds the views of these entries, if there is one.
     #[inline]
     fn find_stored(&self, entries: &Entries) -> Option<Range<usize>> {
         let known = Known { run: one_run(&self.kept)?, start: 0 };
@@ -143,7 +144,7 @@ impl Arrays {
         Some(first..first + entries.len())
     }
 
-    /// Views of other entries, unless there are some already.
+    /// Returns views of these entries, and builds them only if none exist yet.
     pub(crate) fn add_entries(&mut self, entries: &Entries) -> &[raftcore_entry] {
         if entries.is_empty() {
             return &[];
@@ -159,8 +160,8 @@ impl Arrays {
         self.others.add(entries)
     }
 
-    /// Views of the entries that a Ready has committed and that shows nothing else: as
-    /// `add_entries`, with room.
+    /// As `add_entries`, but also reserves the capacity. It is for a Ready that has only committed
+    /// entries.
     #[inline]
     pub(crate) fn only_entries(&mut self, entries: &Entries) -> &[raftcore_entry] {
         if entries.is_empty() {
@@ -182,7 +183,7 @@ impl Arrays {
         &self.messages[start..]
     }
 
-    /// What the two storage threads pass on.
+    /// Adds the messages that the append thread and the apply thread send when they are done.
     pub(crate) fn add_storage_work(
         &mut self,
         ready: &Ready,
@@ -203,7 +204,7 @@ impl Arrays {
         (raftcore_messages::of(append), raftcore_messages::of(apply))
     }
 
-    /// Which of the messages this is a view of.
+    /// Returns the position of the message that this view belongs to.
     pub(crate) fn message_number(&self, view: *const raftcore_message) -> Option<usize> {
         let offset = view.addr().checked_sub(self.messages.as_ptr().addr())?;
         let size = size_of::<raftcore_message>();
@@ -218,7 +219,7 @@ impl Arrays {
         if let (true, Some(carried)) = (has_fields, raftcore_message::entries_of(message)) {
             entries = self.add_entries(carried);
         }
-        // Filled where it stays: it is too large to be moved for nothing.
+        // Fill the view in place, because it is large and a move would be costly.
         let Some(view) = raftcore_message::add_empty(&mut self.messages) else { return };
         view.show(message);
         if let Some(end) = self.encoded_ends.get(number) {
@@ -226,7 +227,8 @@ impl Arrays {
             view.encoded = raftcore_slice::of(&self.encoded[before..*end]);
         }
         if has_fields {
-            // SAFETY: a view of ours, in an array that this function does not touch any more.
+            // SAFETY: `entries` points into one of our arrays, which this function no longer
+            // modifies.
             view.entries.show(unsafe { &*entries });
             view.context = raftcore_message::context_of(message);
         }
@@ -236,7 +238,7 @@ impl Arrays {
         }
     }
 
-    /// A response that goes back into the node.
+    /// Adds the view of a storage response, which the program returns to the node.
     fn add_response(&mut self, response: &LocalResponse, work: &mut Work<'_>) {
         let mut flat = response.to_flat();
         let mut view = raftcore_message::of_flat(&flat);
@@ -250,7 +252,7 @@ impl Arrays {
                 view.entries = work.committed;
             }
         }
-        // Moving it does not move what its context points to.
+        // Moving `flat` does not move the bytes of its context.
         self.flats.push(flat);
         self.messages.push(view);
     }
@@ -280,7 +282,7 @@ impl Views {
         &self.items[start..]
     }
 
-    /// Where the views of this run begin, if there are some.
+    /// Returns the position of the first view of these entries, if they have views.
     #[inline]
     fn find(&self, run: &[Entry]) -> Option<usize> {
         self.known.iter().find_map(|known| known.start_of(run))
@@ -288,7 +290,7 @@ impl Views {
 }
 
 impl Known {
-    /// Where the views of this run begin, if it is a part of what is known.
+    /// Returns the position of the first view of `run`, if `run` lies within this range.
     #[inline]
     fn start_of(&self, run: &[Entry]) -> Option<usize> {
         let first = self.run.cast::<Entry>().addr();
@@ -297,7 +299,7 @@ impl Known {
     }
 }
 
-/// How much there is of what messages carry.
+/// The totals of what a Ready's messages carry, for reserving capacity.
 #[derive(Default)]
 struct Counts {
     messages: usize,
@@ -323,7 +325,7 @@ impl Counts {
     }
 }
 
-/// The entries, if they lie in one run.
+/// Returns the entries as one slice, if they are contiguous in memory.
 #[inline]
 fn one_run(entries: &Entries) -> Option<&[Entry]> {
     let mut runs = entries.slices();

@@ -1,9 +1,9 @@
-//! The memory that Readies have on the C side. A node that advances its Readies has one at a time,
-//! and so one set of arrays, refilled for each, so that the steady state allocates nothing; with
-//! asynchronous storage writes there are as many as the application has not given back.
+//! The memory of Readies on the C side. A node that advances its Readies has one at a time, and
+//! refills one set of arrays, so the steady state allocates nothing. With asynchronous storage
+//! writes, each outstanding Ready has its own set.
 //!
-//! The head of a Ready alternates between two places, so that the pointer to the last one is known
-//! to be stale.
+//! The `raftcore_ready` struct alternates between two addresses, so that a pointer to the previous
+//! Ready is recognised as stale.
 
 use raftcore::{Message, Ready, Reply};
 
@@ -20,14 +20,14 @@ use crate::values::snapshot::SnapshotView;
 /// The memory of one node's Readies.
 pub(crate) struct ReadyMemory {
     pub(crate) manner: Manner,
-    /// All that there is, as long as no more are outstanding at a time.
+    /// The only slot, unless several Readies are outstanding at the same time.
     first: Slot,
     more: Vec<Slot>,
 }
 
 /// The memory of one Ready.
 pub(crate) struct Slot {
-    /// The one that belongs to the Ready that is outstanding, or was last, and the other one.
+    /// Two heads that consecutive Readies use alternately.
     heads: [Box<Head>; 2],
     outstanding: Option<Ready>,
     /// Which parts were put into the memory storage: `RAFTCORE_PERSIST_` bits.
@@ -39,7 +39,7 @@ pub(crate) struct Slot {
 // `outstanding`, which live as long as it does.
 unsafe impl Send for Slot {}
 
-/// What a `raftcore_ready` points to once, or not at all.
+/// A `raftcore_ready`, with the single values that it points to.
 struct Head {
     ready: raftcore_ready,
     soft_state: raftcore_soft_state,
@@ -52,12 +52,12 @@ impl ReadyMemory {
         Self { manner, first: Slot::new(), more: Vec::new() }
     }
 
-    /// Whether no Ready can be taken before the last one is advanced.
+    /// Whether the outstanding Ready must be advanced before another can be taken.
     pub(crate) fn is_full(&self) -> bool {
         !self.manner.is_async && self.first.outstanding.is_some()
     }
 
-    /// Whether messages come encoded.
+    /// Whether the Ready's messages are encoded.
     pub(crate) const fn encodes(&self) -> bool {
         self.manner.forms & RAFTCORE_FORM_ENCODED != 0
     }
@@ -66,7 +66,7 @@ impl ReadyMemory {
         self.manner.is_async
     }
 
-    /// The place of the outstanding Ready with this address.
+    /// Returns the slot of the outstanding Ready with this address.
     #[inline]
     pub(crate) fn find(&mut self, address: *const raftcore_ready) -> Result<&mut Slot, Failure> {
         if address.is_null() {
@@ -79,7 +79,7 @@ impl ReadyMemory {
         more.find(|slot| slot.is_outstanding(address)).ok_or_else(not_outstanding)
     }
 
-    /// A place for another Ready.
+    /// Returns a free slot for another Ready.
     #[inline]
     pub(crate) fn free_slot(&mut self) -> &mut Slot {
         if self.first.outstanding.is_none() { &mut self.first } else { self.another_slot() }
@@ -111,13 +111,13 @@ impl Slot {
         self.address() == address && self.outstanding.is_some()
     }
 
-    /// The Ready that is outstanding here.
+    /// Returns this slot's outstanding Ready.
     pub(crate) fn ready(&self) -> Result<&Ready, Failure> {
         let text = "no Ready is outstanding";
         self.outstanding.as_ref().ok_or_else(|| Failure::new(RAFTCORE_ERR_STALE_READY, text))
     }
 
-    /// The message of the core that this view in the outstanding Ready shows.
+    /// Returns the core's message behind a view in the outstanding Ready.
     pub(crate) fn message(&self, view: *const raftcore_message) -> Result<&Message, Failure> {
         let text = "the message is none of this Ready's that travel";
         let number = self.arrays.message_number(view);
@@ -125,8 +125,8 @@ impl Slot {
         found.ok_or_else(|| Failure::new(RAFTCORE_ERR_STALE_READY, text))
     }
 
-    /// The messages of the core that this list in the outstanding Ready shows, but for those that
-    /// do not travel.
+    /// Returns the core's messages behind a list in the outstanding Ready, except for local storage
+    /// responses.
     #[inline]
     pub(crate) fn travelling(
         &self,
@@ -153,18 +153,18 @@ impl Slot {
         Ok(messages.iter().chain(replies))
     }
 
-    /// Takes the outstanding Ready out, to be advanced. Its memory stays as it is.
+    /// Takes the outstanding Ready out to advance it. The C views stay unchanged.
     #[inline]
     pub(crate) const fn take(&mut self) -> Option<Ready> {
         self.outstanding.take()
     }
 
-    /// Puts it back: it could not be advanced.
+    /// Puts back a Ready that could not be advanced.
     pub(crate) fn put_back(&mut self, ready: Ready) {
         self.outstanding = Some(ready);
     }
 
-    /// What the outstanding Ready says.
+    /// Describes the outstanding Ready as text.
     pub(crate) fn describe(&self) -> Result<String, Failure> {
         let ready = self.ready()?;
         Ok(match self.arrays.taken_from(ready) {
@@ -177,13 +177,13 @@ impl Slot {
         })
     }
 
-    /// Shows the entries of a new Ready: from here on they may be taken from it.
+    /// Builds the views of a new Ready's entries. The entries may then be moved out of the Ready.
     #[inline]
     pub(crate) fn store(&mut self, ready: &Ready) {
         self.arrays.store(ready);
     }
 
-    /// Gives back what was taken from it.
+    /// Puts the entries that were moved out back into the Ready.
     #[cold]
     pub(crate) fn restore(&self, ready: &mut Ready) {
         if let Some(entries) = self.arrays.taken_from(ready) {
@@ -191,13 +191,14 @@ impl Slot {
         }
     }
 
-    /// Empties the Ready whose memory is no longer valid: a program that looks at it all the same
-    /// finds nothing in it instead of what was freed.
+    /// Clears a Ready that was given back, so that a program that still reads it finds empty arrays
+    /// instead of dangling pointers.
     pub(crate) fn blank(&mut self) {
         self.heads[0].ready.empty();
     }
 
-    /// Makes a new Ready, whose entries are shown, the outstanding one, and returns its address.
+    /// Makes a new Ready the outstanding one, and returns its address. `store` has already built
+    /// its entry views.
     pub(crate) fn fill(
         &mut self,
         ready: Ready,
@@ -209,7 +210,7 @@ impl Slot {
         self.persisted = persisted;
         let arrays = &mut self.arrays;
         let head = &mut *self.heads[0];
-        // Filled where it stays, from empty: most of a Ready is.
+        // Fill the struct in place, starting from empty, because most fields of a Ready are empty.
         let view = &mut head.ready;
         view.number = ready.number();
         view.must_sync = ready.must_sync.into();
@@ -240,7 +241,7 @@ fn not_outstanding() -> Failure {
     Failure::new(RAFTCORE_ERR_STALE_READY, "the Ready is not outstanding, or no longer")
 }
 
-/// The messages of a Ready in the order of their views.
+/// Returns the Ready's message at this position, counted in the order of the C views.
 fn nth_message(ready: &Ready, number: usize) -> Option<&Message> {
     let Some(number) = number.checked_sub(ready.messages.len()) else {
         return ready.messages.get(number);
@@ -264,7 +265,7 @@ impl Head {
         }
     }
 
-    /// Shows what there is once, or not at all, and seldom.
+    /// Fills in the single values that a Ready seldom has, such as the soft state and the snapshot.
     #[cold]
     fn show_rare(&mut self, ready: &Ready) {
         if let Some(state) = ready.soft_state {
@@ -277,14 +278,14 @@ impl Head {
         }
     }
 
-    /// Shows what there is many times, once the entries to persist are shown.
+    /// Fills in the Ready's arrays. The views of the entries to persist must exist already.
     #[inline(never)]
     fn fill_all(&mut self, arrays: &mut Arrays, ready: &Ready, forms: u32, awaited: &mut Awaited) {
         let view = &mut self.ready;
         arrays.reserve(ready, forms);
         view.committed.show(arrays.add_entries(&ready.committed));
         view.messages.show(arrays.add_messages(&ready.messages));
-        // One of the two is empty, as the node persists.
+        // One of the two lists is empty, depending on `async_storage_writes`.
         view.messages_after_sync.show(arrays.add_messages(&ready.messages_after_sync));
         if ready.append.is_some() || ready.apply.is_some() {
             let (snapshot, committed) = (view.snapshot, view.committed);
@@ -298,13 +299,14 @@ impl Head {
     }
 }
 
-/// Whether it has what most Readies have not, and what is there once.
+/// Whether the Ready has any of the values that `show_rare` fills in.
 #[inline]
 fn has_rare(ready: &Ready) -> bool {
     ready.soft_state.is_some() || ready.snapshot.is_some()
 }
 
-/// Whether it has more to show than entries: not when its messages went to members of the process.
+/// Whether the Ready has more than entries. Messages that were delivered within the process do not
+/// count.
 #[inline]
 fn has_much(ready: &Ready) -> bool {
     !(ready.messages.is_empty()

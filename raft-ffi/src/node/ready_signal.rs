@@ -1,12 +1,12 @@
-//! The descriptor that is readable while there is something to take.
+//! The file descriptor that is readable while there is a Ready to take.
 //!
-//! On Linux an eventfd, on other Unix systems a pipe, on Windows a pair of sockets. It is written
-//! and drained only here, and only when what it says changes: a busy node costs no system call per
-//! message.
+//! It is an eventfd on Linux, a pipe on other Unix systems, and a socket pair on Windows. Only this
+//! module writes and drains it, and only when its state changes, so a busy node costs no system
+//! call per message.
 
 use crate::abi::failure::Failure;
 
-/// A descriptor that is readable or not.
+/// A descriptor whose readability the library controls.
 pub(crate) struct Signal {
     system: system::Signal,
     raised: bool,
@@ -21,7 +21,7 @@ impl Signal {
         self.system.fd()
     }
 
-    /// Makes it readable or silent.
+    /// Makes the descriptor readable, or drains it.
     pub(crate) fn set(&mut self, raised: bool) {
         if raised != self.raised {
             if raised {
@@ -39,14 +39,15 @@ mod system {
     use super::Failure;
 
     pub(super) struct Signal {
-        /// What the application watches.
+        /// The descriptor that the application watches.
         read_fd: i32,
-        /// What makes it readable: the same for an eventfd.
+        /// The write end. For an eventfd it equals `read_fd`.
         write_fd: i32,
     }
 
-    // Eight bytes are what an eventfd counts in; a pipe does not mind. The descriptors do not
-    // block, and there is room for one word: no call can fail in a way that could be handled here.
+    // An eventfd is read and written in units of eight bytes, which also works for a pipe. The
+    // descriptors are non-blocking and have room for eight bytes, so there is no error that could
+    // be handled here.
     impl Signal {
         pub(super) fn new() -> Result<Self, Failure> {
             let [read_fd, write_fd] = open()?;
@@ -59,7 +60,7 @@ mod system {
 
         pub(super) fn raise(&self) {
             let word = 1u64.to_ne_bytes();
-            // SAFETY: the descriptor is ours and open, the buffer has as many bytes.
+            // SAFETY: we own the open descriptor, and the buffer has the given length.
             unsafe { libc::write(self.write_fd, word.as_ptr().cast(), word.len()) };
         }
 
@@ -72,7 +73,7 @@ mod system {
 
     impl Drop for Signal {
         fn drop(&mut self) {
-            // SAFETY: the descriptors are ours; a number is closed once.
+            // SAFETY: we own the descriptors, and close each only once.
             unsafe {
                 libc::close(self.read_fd);
                 if self.write_fd != self.read_fd {
@@ -116,12 +117,12 @@ mod system {
 
     use super::Failure;
 
-    /// A byte that was sent on this machine arrives within microseconds. It does not arrive at all
-    /// if the application has read it, which it should not do.
+    /// The timeout for draining the socket. A byte sent over loopback arrives within microseconds,
+    /// or never if the application has wrongly read it.
     const ARRIVES_WITHIN: Duration = Duration::from_millis(100);
 
     pub(super) struct Signal {
-        /// What the application watches, and its number.
+        /// The socket that the application watches.
         reader: TcpStream,
         fd: i32,
         writer: TcpStream,
@@ -130,7 +131,7 @@ mod system {
     impl Signal {
         pub(super) fn new() -> Result<Self, Failure> {
             let [reader, writer] = pair().map_err(|error| Failure::io("socket pair", &error))?;
-            // Windows gives handles of 32 bits, so that programs of 32 and 64 bits can share them.
+            // Windows handles fit in 32 bits, so that 32-bit and 64-bit programs can share them.
             let fd = i32::try_from(reader.as_raw_socket())
                 .map_err(|_| Failure::io("socket pair", &ErrorKind::Unsupported.into()))?;
             Ok(Self { reader, fd, writer })
@@ -156,18 +157,18 @@ mod system {
         }
     }
 
-    /// Two connected sockets.
+    /// Returns two sockets that are connected over loopback.
     fn pair() -> io::Result<[TcpStream; 2]> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
         let reader = TcpStream::connect(listener.local_addr()?)?;
-        // Any program on this machine can connect to the port.
+        // Any local program can connect to the port, so accept until the peer is our own socket.
         let accepted = loop {
             let (accepted, from) = listener.accept()?;
             if from == reader.local_addr()? {
                 break accepted;
             }
         };
-        // An accepted socket is passed on to processes that the program starts, a copy is not.
+        // Child processes would inherit an accepted socket, but not a clone of it.
         let writer = accepted.try_clone()?;
         reader.set_nonblocking(true)?;
         writer.set_nonblocking(true)?;

@@ -1,4 +1,4 @@
-//! What a Ready consists of in C's form.
+//! The C types of a Ready and its parts.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 
@@ -22,71 +22,74 @@ pub const RAFTCORE_ROLE_LEADER: raftcore_role = 2;
 /// Asks whether it would win an election, before it raises its term.
 pub const RAFTCORE_ROLE_PRE_CANDIDATE: raftcore_role = 3;
 
-/// State that helps an application to route requests. Not persisted. Read it only through the
-/// pointer in a Ready: it grows at its end.
+/// The leader and the role, which help an application to route requests. They are not persisted.
+/// Later releases may append fields, so read this struct only through the pointer in a Ready.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_soft_state {
-    /// The leader of the current term as far as this node knows; zero: none.
+    /// The leader of the current term, or zero if this node knows none.
     pub leader: u64,
-    /// What this node is: RAFTCORE_ROLE_.
+    /// This node's role: a RAFTCORE_ROLE_ constant.
     pub role: raftcore_role,
-    /// Zero.
+    /// Reserved; always zero.
     pub reserved: u32,
 }
 
-/// The answer to raftcore_node_read_index: once everything up to index is applied, the read may
-/// be served and is linearizable. Grows at its end: step through an array with its stride.
+/// The result of raftcore_node_read_index. Once all entries up to index are applied, the read may
+/// be served and is linearizable. Later releases may append fields, so iterate with the array's
+/// stride.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_read_state {
-    /// Apply up to here before you answer.
+    /// The index that must be applied before the read is served.
     pub index: u64,
     /// The context that was given with the request.
     pub context: raftcore_slice,
 }
 
-/// Answers to reads. raftcore_read_state_at finds one.
+/// An array of read states. Index it with raftcore_read_state_at.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_read_states {
-    /// The first; may be NULL when count is 0.
+    /// The first element; may be NULL when count is 0.
     pub items: *const raftcore_read_state,
-    /// How many.
+    /// The number of elements.
     pub count: usize,
-    /// The distance from one to the next in bytes.
+    /// The distance between consecutive elements in bytes.
     pub stride: usize,
 }
 
-/// What to do now. In this order, each step only when there is something to do:
+/// The work that the application must do for a node. Do these steps in order, and skip any that is
+/// empty:
 ///
 /// 1. send messages: these need not wait for the disk (a leader's appends);
 /// 2. persist snapshot, entries and hard_state with raftcore_node_persist. An application with a
 ///    log of its own writes them there first, in this order, in one transaction if it can, and
 ///    syncs if must_sync;
-/// 3. send messages_after_sync: these claim that step 2 is durable;
-/// 4. restore the application from snapshot, then apply committed in order: each normal entry to
-///    the application, each other one with raftcore_node_apply_conf_change_entry;
+/// 3. send messages_after_sync, which require step 2 to be durable;
+/// 4. restore the application from snapshot, then apply committed in order: pass normal entries to
+///    the application, and all others to raftcore_node_apply_conf_change_entry;
 /// 5. answer the reads in read_states whose index is applied;
 /// 6. raftcore_node_advance.
 ///
 /// The Ready and everything it points to belongs to the node and is valid until it is given back,
-/// or the node is destroyed. Other calls may be made meanwhile, from this thread or another. It
-/// grows at its end: a field that is new in a later version is there when struct_size says so.
+/// or the node is destroyed. Other calls may be made meanwhile, from this thread or another. Later
+/// releases may append fields: struct_size shows which fields the library has.
 #[repr(C)]
 pub struct raftcore_ready {
-    /// The size that this struct has in the library.
+    /// The size of this struct in the library.
     pub struct_size: usize,
-    /// Which Ready of its node it is, counted from 1.
+    /// The sequence number of this Ready on its node, counted from 1.
     pub number: u64,
-    /// The leader or the role changed; otherwise NULL. For information.
+    /// The new soft state if the leader or the role has changed; otherwise NULL. It needs no
+    /// action.
     pub soft_state: *const raftcore_soft_state,
-    /// To be persisted; NULL when it did not change.
+    /// The hard state to persist; NULL if it has not changed.
     pub hard_state: *const raftcore_hard_state,
     /// A snapshot to persist and to restore the application from; otherwise NULL. It replaces the
     /// whole log.
     pub snapshot: *const raftcore_snapshot,
-    /// Entries to persist. They replace what the storage has from their first index on.
+    /// Entries to persist. They replace the stored entries from their first index on.
     pub entries: raftcore_entries,
     /// Entries to apply. All of them are committed; none is handed out twice.
     pub committed: raftcore_entries,
@@ -96,20 +99,21 @@ pub struct raftcore_ready {
     pub messages_after_sync: raftcore_messages,
     /// Reads that can be answered once their index is applied.
     pub read_states: raftcore_read_states,
-    /// 1: step 2 must reach the disk before step 3. 0: a write without a sync is enough, since
-    /// what would be lost is learned again.
+    /// 1: step 2 must be synced to disk before step 3. 0: a write without a sync is enough, because
+    /// the node can learn the lost state again.
     pub must_sync: u32,
-    /// Zero.
+    /// Reserved; always zero.
     pub reserved: u32,
-    /// Only with asynchronous storage writes: what to pass on when committed is applied.
+    /// Only with asynchronous storage writes: the messages to pass on after committed is applied.
     pub messages_after_apply: raftcore_messages,
-    /// Fills the struct up, so that later fields are not in what an older program leaves unset.
+    /// Explicit padding on 32-bit ARM, so that fields added later always increase the struct's
+    /// size.
     #[cfg(target_arch = "arm")]
     pub unused: u32,
 }
 
 impl raftcore_ready {
-    /// Nothing to do.
+    /// An empty Ready.
     pub(crate) const EMPTY: Self = Self {
         struct_size: size_of::<Self>(),
         number: 0,
@@ -128,10 +132,10 @@ impl raftcore_ready {
         unused: 0,
     };
 
-    /// Makes it as `EMPTY`, of which a copy is a call.
+    /// Resets this Ready to `EMPTY` in place. Copying `EMPTY` would compile to a function call.
     #[inline]
     pub(crate) fn empty(&mut self) {
-        // SAFETY: zeros are a Ready: it has numbers and pointers only.
+        // SAFETY: all zeros is a valid value, because the struct has only integers and pointers.
         unsafe { ptr::from_mut(self).write_bytes(0, 1) };
         self.struct_size = Self::EMPTY.struct_size;
         self.entries.stride = Self::EMPTY.entries.stride;
@@ -144,7 +148,7 @@ impl raftcore_ready {
 }
 
 impl raftcore_read_states {
-    /// A view of answers that somebody else keeps alive.
+    /// Returns a C view of answers. The borrowed data must outlive the view.
     pub(crate) const fn of(items: &[raftcore_read_state]) -> Self {
         let first = if items.is_empty() { ptr::null() } else { items.as_ptr() };
         Self { items: first, count: items.len(), stride: size_of::<raftcore_read_state>() }

@@ -1,7 +1,8 @@
-//! Messages in.
+//! Stepping received messages.
 //!
-//! Messages from peers are passed to the node as they were received, one or many in one call. For a
-//! refused message the call returns RAFTCORE_ERR_REFUSED, and the node does not change: no bytes
+//! Pass each message from a peer to raftcore_node_step, as it was received. The other calls of this
+//! chapter are for batches, for custom message formats, and for members in one process. If the node
+//! refuses a message, the call returns RAFTCORE_ERR_REFUSED and the node does not change: no input
 //! can harm it.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
@@ -22,7 +23,8 @@ use crate::node::ready_types::raftcore_ready;
 use crate::storage::backend::Held;
 use crate::values::message::{self, raftcore_message, raftcore_messages};
 
-/// Steps an encoded message from a peer. The bytes are copied.
+/// Passes an encoded message from a peer to the node. The bytes are copied. RAFTCORE_ERR_REFUSED
+/// means that the message is invalid: drop it and continue.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_step(
     node: *mut raftcore_node,
@@ -31,17 +33,18 @@ pub unsafe extern "C" fn raftcore_node_step(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (node, message) =
             unsafe { (locked_node::of(node)?, slice::copy(message, len, "message")?) };
         node.call(|state| Ok(state.core.step_encoded(message)?))
     })
 }
 
-/// Steps count encoded messages in one call. The bytes are copied. Each is tried, even if one
-/// before it was refused. Returns RAFTCORE_OK when all were accepted, otherwise the status of the
-/// first that was not. The status of each is written to statuses, an array of count or NULL, in
-/// either case; not when the arguments themselves are wrong (-3xx), and then none was tried.
+/// Steps count encoded messages in one call. The bytes are copied. Every message is tried, even if
+/// an earlier one was refused. Returns RAFTCORE_OK if all were accepted, and otherwise the status
+/// of the first failure. statuses is NULL or an array of count elements, which receives the status
+/// of each message. If the arguments themselves are invalid (-3xx), no message is tried and
+/// statuses is not written.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_step_many(
     node: *mut raftcore_node,
@@ -51,7 +54,7 @@ pub unsafe extern "C" fn raftcore_node_step_many(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (node, messages) =
             unsafe { (locked_node::of(node)?, slice::copy_many(messages, count, "messages")?) };
         // SAFETY: as above: `statuses` is NULL or an array of `count`.
@@ -59,8 +62,8 @@ pub unsafe extern "C" fn raftcore_node_step_many(
     })
 }
 
-/// As raftcore_node_step_many, with the messages one behind the other in len bytes: lengths, an
-/// array of count, says how long each is, and their sum must be len.
+/// For bindings only. As raftcore_node_step_many, with the messages stored back to back in one
+/// buffer of len bytes. lengths is an array of count message lengths, whose sum must be len.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_step_packed(
     node: *mut raftcore_node,
@@ -72,7 +75,7 @@ pub unsafe extern "C" fn raftcore_node_step_packed(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (node, messages) =
             unsafe { (locked_node::of(node)?, slice::packed(bytes, len, lengths, count)?) };
         let messages = messages.copy();
@@ -81,9 +84,10 @@ pub unsafe extern "C" fn raftcore_node_step_packed(
     })
 }
 
-/// Steps messages from their fields: for members in one process, and for a transport that has a
-/// format of its own. stride is sizeof(raftcore_message). Everything they point to is copied;
-/// encoded is ignored, response_number must be zero. Otherwise as raftcore_node_step_many.
+/// Steps messages that are given as structs. It is for members in one process, and for transports
+/// with their own wire format. stride is sizeof(raftcore_message). All data that the messages point
+/// to is copied; encoded is ignored, response_number must be zero. Otherwise as
+/// raftcore_node_step_many.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_step_messages(
     node: *mut raftcore_node,
@@ -92,16 +96,16 @@ pub unsafe extern "C" fn raftcore_node_step_messages(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (node, messages) =
             unsafe { (locked_node::of(node)?, message::copy_all(messages, "messages")?) };
-        // SAFETY: as above: `statuses` is NULL or an array of as many.
+        // SAFETY: as above: `statuses` is NULL or has one element for each message.
         unsafe { step_each(node, messages, statuses, step_flat) }
     })
 }
 
-/// As raftcore_node_step_messages, for one message: without entries, context and snapshot it
-/// copies nothing.
+/// As raftcore_node_step_messages, for one message. A message without entries, context and snapshot
+/// is stepped without copying.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_step_message(
     node: *mut raftcore_node,
@@ -109,7 +113,7 @@ pub unsafe extern "C" fn raftcore_node_step_message(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (node, view) = unsafe { (locked_node::of(node)?, message.as_ref()) };
         if let Some(message) = view.and_then(message::plain) {
             return node.call(|state| Ok(state.core.step(message)?));
@@ -120,9 +124,9 @@ pub unsafe extern "C" fn raftcore_node_step_message(
     })
 }
 
-/// Steps a message of an outstanding Ready of the node from: for members in one process, as in a
-/// simulation. Nothing is encoded and no payload copied. message points into the Ready; one that
-/// goes back to its own node (response_number) is not for this call. Fails with
+/// Steps a message from an outstanding Ready of the node `from`, without encoding it or copying
+/// payloads. It is for members in one process, as in a simulation. message must point into the
+/// Ready, and must not be a storage response (nonzero response_number). Fails with
 /// RAFTCORE_ERR_STALE_READY when the Ready is not outstanding or the message is not in it.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_step_from(
@@ -133,20 +137,20 @@ pub unsafe extern "C" fn raftcore_node_step_from(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises; `ready` and `message` are compared and not read.
+        // SAFETY: the caller guarantees valid pointers; `ready` and `message` are only compared,
+        // never dereferenced.
         let (node, from) = unsafe { (locked_node::of(node)?, locked_node::of(from)?) };
-        // One lock at a time.
+        // Clone the message first, so that only one node is locked at a time.
         let message = from.call(|from| Ok(from.ready.find(ready)?.message(message)?.clone()))?;
         node.call(|node| node.step_shared(|| message))
     })
 }
 
-/// Steps messages of an outstanding Ready of the node from, each to the member that it is for, in
-/// one call: what raftcore_node_step_from does for one. messages is a whole list of the Ready,
-/// messages or messages_after_sync. nodes, an array of count, are the members in this process, in
-/// any order; NULL stands for none. What is for others, and what goes back to its own node, is
-/// skipped. Each message is tried, even if one before it was refused. Returns RAFTCORE_OK when all
-/// were accepted, otherwise the status of the first that was not. Fails with
+/// As raftcore_node_step_from, for a whole list: steps each message into its receiver. messages is
+/// the Ready's messages or messages_after_sync. nodes is an array of the count members in this
+/// process, in any order; NULL elements are skipped. Messages for other members and storage
+/// responses are skipped. Every message is tried, even if an earlier one was refused. Returns
+/// RAFTCORE_OK if all were accepted, and otherwise the status of the first failure. Fails with
 /// RAFTCORE_ERR_STALE_READY when the Ready is not outstanding or the list is not in it.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_deliver(
@@ -161,12 +165,13 @@ pub unsafe extern "C" fn raftcore_node_deliver(
         if messages.is_null() {
             return Err(Failure::null("messages"));
         }
-        // SAFETY: the caller's promises; `ready` is compared and not read, and so are the items.
+        // SAFETY: the caller guarantees valid pointers; `ready` is only compared, never
+        // dereferenced, and so are the items.
         let (from, messages, nodes) = unsafe {
             (locked_node::of(from)?, messages.read(), slice::array(nodes, count, "nodes")?)
         };
         Delivery::check(nodes)?;
-        // SAFETY: the caller's promise for `nodes`.
+        // SAFETY: the caller guarantees that `nodes` is valid or NULL.
         let mut delivery = unsafe { Delivery::to(nodes) };
         from.call(|from| {
             for message in from.ready.find(ready)?.travelling(&messages)? {
@@ -180,15 +185,15 @@ pub unsafe extern "C" fn raftcore_node_deliver(
     })
 }
 
-/// A message that came as a struct.
+/// Steps a message that the caller passed as a struct.
 fn step_flat(node: &mut Node<Held>, flat: schema::Message) -> Result<(), raftcore::Error> {
     node.step(flat.try_into().map_err(raftcore::Error::Refused)?)
 }
 
-/// Steps each message, and says of each what became of it.
+/// Steps each message, and writes its status to `statuses`.
 ///
 /// # Safety
-/// `statuses` is NULL or an array of as many as there are messages.
+/// `statuses` is NULL or has one element for each message.
 unsafe fn step_each<T>(
     node: &Handle,
     messages: Vec<T>,
@@ -201,7 +206,7 @@ unsafe fn step_each<T>(
             let result = step(&mut state.core, message).map_err(Failure::from);
             if !statuses.is_null() {
                 let status = result.as_ref().map_or_else(Failure::status, |()| RAFTCORE_OK);
-                // SAFETY: the caller's promise.
+                // SAFETY: the caller guarantees valid pointers.
                 unsafe { statuses.add(number).write(status) }
             }
             first = first.or(result.err());

@@ -1,28 +1,28 @@
-//! The responses that are out with the application's storage threads.
+//! The storage responses that the application's storage threads have not returned yet.
 
 use std::collections::VecDeque;
 
 use raftcore::LocalResponse;
 
-/// Responses by the number under which the application knows them.
+/// Pending storage responses, keyed by their `response_number`.
 #[derive(Default)]
 pub(crate) struct Awaited {
-    /// The number of the last one.
+    /// The last number that was assigned.
     count: u64,
     responses: VecDeque<(u64, LocalResponse)>,
 }
 
 impl Awaited {
-    /// Keeps one, and gives it a number that is not zero.
+    /// Stores a response, and returns its nonzero number.
     pub(crate) fn add(&mut self, response: LocalResponse) -> u64 {
         self.count = self.count.saturating_add(1);
         self.responses.push_back((self.count, response));
         self.count
     }
 
-    /// The one with this number, once.
+    /// Removes and returns the response with this number.
     pub(crate) fn take(&mut self, number: u64) -> Option<LocalResponse> {
-        // Usually the oldest one.
+        // The response is usually the oldest, so a linear search is fast.
         let place = self.responses.iter().position(|(known, _)| *known == number)?;
         self.responses.remove(place).map(|(_, response)| response)
     }

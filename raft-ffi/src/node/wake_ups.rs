@@ -1,6 +1,7 @@
 //! Wake-ups of threads that wait for a Ready.
 
-/// Wake-ups: each is heard by all who wait, or, when nobody does, by the next who comes.
+/// The state of `raftcore_node_wake`. A wake-up reaches all waiting threads or, if none is waiting,
+/// the next thread that waits.
 #[derive(Default)]
 pub(crate) struct Wakes {
     rung: u64,
@@ -12,7 +13,8 @@ impl Wakes {
         self.rung = self.rung.wrapping_add(1);
     }
 
-    /// Whether there is one that the caller has not heard; `since` is its own, `None` at first.
+    /// Returns whether there is a wake-up that the caller has not seen. `since` is the caller's
+    /// cursor, initially `None`.
     pub(crate) fn hear(&mut self, since: &mut Option<u64>) -> bool {
         let is_new = since.replace(self.rung).unwrap_or(self.heard) != self.rung;
         if is_new {
@@ -21,7 +23,7 @@ impl Wakes {
         is_new
     }
 
-    /// Whether there is one that somebody may not have heard.
+    /// Whether there is a wake-up that a thread may not have seen yet.
     pub(crate) const fn is_ringing(&self) -> bool {
         self.rung != self.heard
     }
@@ -32,7 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_wake_up_is_heard_by_all_who_wait_or_by_the_next() {
+    fn wake_up_reaches_all_waiting_threads_or_the_next_waiter() {
         let mut wakes = Wakes::default();
         let (mut one, mut two, mut late) = (None, None, None);
         assert!(!wakes.hear(&mut one) && !wakes.hear(&mut two));

@@ -1,5 +1,6 @@
 //! The storage of a node as the core sees it: the memory log, a table of callbacks or a group in a
-//! folder. The node and the application's handle share it, whoever lets go first.
+//! folder. The node and the application's handle share ownership of it, and may be dropped in
+//! either order.
 
 use std::cell::UnsafeCell;
 use std::ops::{Deref, DerefMut, RangeInclusive};
@@ -26,32 +27,32 @@ pub(crate) struct Backend(Arc<Shared>);
 
 struct Shared {
     kind: Kind,
-    /// Whether a node uses it: two would ruin each other's log.
+    /// Whether a node uses the storage. Two nodes would corrupt each other's log.
     in_use: Arc<AtomicBool>,
-    /// Whether several may all the same.
+    /// Whether `raftcore_storage_set_shared` has allowed several nodes.
     is_shared: AtomicBool,
-    /// Where warnings go: into the log of the node that uses it.
+    /// The receiver of warnings: the log function of the node that uses the storage.
     warnings: Mutex<Option<LogLine>>,
 }
 
 enum Kind {
     Memory(Memory),
-    /// Locked, so that what one callback returns is copied before another is called, whoever
-    /// calls; re-entrant, so that a callback may look at its own storage.
+    /// The lock ensures that a callback's result is copied before any thread calls another
+    /// callback. It is re-entrant, so that a callback may read its own storage.
     Callbacks(ReentrantMutex<Callbacks>),
-    /// A group in a folder. It locks itself.
+    /// A group in a folder, which has its own locks.
     Durable(GroupLog),
 }
 
-/// The memory log. Whoever uses it holds its lock, and a node that uses it has no other lock: it
-/// reads its log some ten times in a round, and locks it once in a call.
+/// The memory log and its lock. A node uses this lock as its own, so a call locks once although it
+/// reads the log about ten times.
 struct Memory {
     lock: Arc<Mutex<()>>,
     log: UnsafeCell<MemoryStorage>,
 }
 
-// SAFETY: the log is only reached with the lock held: by `Backend::memory_log`, which takes it, and
-// by `Held`, whose maker promises it.
+// SAFETY: the log is accessed only with the lock held. `Backend::memory_log` takes the lock, and
+// the creator of a `Held` guarantees it.
 unsafe impl Sync for Memory {}
 
 impl Backend {
@@ -77,8 +78,8 @@ impl Backend {
         Self(Arc::new(Shared { kind, in_use, is_shared, warnings }))
     }
 
-    /// The lock of a node that uses it: the memory log's own. With callbacks each node has its
-    /// own: from inside a callback of one node, another may be called.
+    /// Returns the lock for a node on this storage. A memory log shares its own lock. Otherwise
+    /// each node gets a new lock, so that one node's callback may call another node.
     pub(crate) fn lock_of_node(&self) -> Arc<Mutex<()>> {
         match &self.0.kind {
             Kind::Memory(memory) => Arc::clone(&memory.lock),
@@ -90,12 +91,12 @@ impl Backend {
         matches!(self.0.kind, Kind::Memory(_))
     }
 
-    /// Whether no call on it calls the program.
+    /// Whether the storage never runs a C callback.
     pub(crate) fn is_silent(&self) -> bool {
         !matches!(self.0.kind, Kind::Callbacks(_))
     }
 
-    /// The group in a folder, if that is what it is.
+    /// Returns the group's log if the storage is in a folder.
     #[inline]
     pub(crate) fn group_log(&self) -> Option<&GroupLog> {
         match &self.0.kind {
@@ -104,21 +105,21 @@ impl Backend {
         }
     }
 
-    /// The same, for a call that needs one.
+    /// As `group_log`, but fails if the storage is not in a folder.
     pub(crate) fn needed_group_log(&self) -> Result<&GroupLog, Failure> {
         let text = "the storage is not in a folder: see raftcore_storage_open";
         self.group_log().ok_or_else(|| Failure::new(RAFTCORE_ERR_NOT_DURABLE, text))
     }
 
-    /// What the core of a node has.
+    /// Returns the storage handle for a node's core.
     ///
     /// # Safety
-    /// It is only used with the lock held that `lock_of_node` returned.
+    /// The result is used only while the lock from `lock_of_node` is held.
     pub(crate) unsafe fn held(&self) -> Held {
         Held(self.clone())
     }
 
-    /// Locks the memory log, if that is what it is.
+    /// Locks the memory log. Fails for other kinds of storage.
     pub(crate) fn memory_log(&self) -> Result<LockedLog<'_>, Failure> {
         match &self.0.kind {
             Kind::Memory(memory) => {
@@ -130,7 +131,7 @@ impl Backend {
         }
     }
 
-    /// Reads it, for a call that is not the node's.
+    /// Reads the storage for a call that does not go through a node.
     pub(crate) fn read<T>(
         &self,
         act: impl FnOnce(&dyn Storage) -> Result<T, StorageError>,
@@ -146,12 +147,12 @@ impl Backend {
         }
     }
 
-    /// Sets where warnings go.
+    /// Sets the receiver of warnings.
     pub(crate) fn set_warnings(&self, warnings: Option<LogLine>) {
         *self.0.warnings.lock() = warnings;
     }
 
-    /// Passes a warning on to the log of the node.
+    /// Passes a warning to the node's log function.
     pub(crate) fn warn(&self, warning: Option<Event>) {
         if let Some(warn) = &*self.0.warnings.lock()
             && let Some(warning) = warning
@@ -160,7 +161,7 @@ impl Backend {
         }
     }
 
-    /// Gives it to one node, until the result is dropped.
+    /// Reserves the storage for one node, until the result is dropped.
     pub(crate) fn occupy(&self) -> Result<Occupied, Failure> {
         let was_in_use = self.0.in_use.swap(true, Ordering::Acquire);
         if was_in_use && !self.0.is_shared.load(Ordering::Relaxed) {
@@ -170,13 +171,13 @@ impl Backend {
         Ok(Occupied(self.clone()))
     }
 
-    /// Whether several nodes may use it at a time.
+    /// Sets whether several nodes may use the storage at the same time.
     pub(crate) fn set_shared(&self, shared: bool) {
         self.0.is_shared.store(shared, Ordering::Relaxed);
     }
 }
 
-/// The memory log while it is locked.
+/// The lock guard of the memory log.
 pub(crate) struct LockedLog<'a> {
     log: &'a mut MemoryStorage,
     _guard: MutexGuard<'a, ()>,
@@ -196,21 +197,21 @@ impl DerefMut for LockedLog<'_> {
     }
 }
 
-/// A storage as the core sees it: whoever calls the core holds the node's lock.
+/// The storage handle of a node's core. Every caller of the core holds the node's lock.
 pub(crate) struct Held(Backend);
 
 impl Held {
-    /// The memory log, if that is what it is.
+    /// Returns the memory log. Fails for other kinds of storage.
     pub(crate) fn memory_log(&mut self) -> Result<&mut MemoryStorage, Failure> {
         match &self.0.0.kind {
-            // SAFETY: the lock is held, as the maker of this value promised, and nothing else of
-            // the log is borrowed: each read of it returns before the core does anything else.
+            // SAFETY: the creator of this value guarantees that the lock is held. No other borrow
+            // of the log exists, because each read ends before the core continues.
             Kind::Memory(memory) => Ok(unsafe { &mut *memory.log.get() }),
             Kind::Callbacks(_) | Kind::Durable(_) => Err(not_memory()),
         }
     }
 
-    /// The group in a folder, if that is what it is.
+    /// Returns the group's log if the storage is in a folder.
     #[inline]
     pub(crate) fn group_log(&self) -> Option<&GroupLog> {
         self.0.group_log()
@@ -223,15 +224,15 @@ impl Held {
         other: impl FnOnce(&dyn Storage) -> Result<T, StorageError>,
     ) -> Result<T, StorageError> {
         match &self.0.0.kind {
-            // SAFETY: the lock is held, as the maker of this value promised.
+            // SAFETY: the creator of this value guarantees that the lock is held.
             Kind::Memory(storage) => memory(unsafe { &*storage.log.get() }),
             other_kind => outside(other_kind, other),
         }
     }
 }
 
-/// Reads another log than the memory log. Out of line, so that the memory log's few instructions
-/// stay together.
+/// Reads a storage other than the memory log. It is not inlined, to keep the memory log's fast path
+/// small.
 #[cold]
 #[inline(never)]
 fn outside<T>(
@@ -245,13 +246,13 @@ fn outside<T>(
     }
 }
 
-/// What needs the memory log.
+/// Builds the error for a call that requires a memory storage.
 #[cold]
 pub(crate) fn not_memory() -> Failure {
     Failure::new(RAFTCORE_ERR_NOT_MEMORY, "the storage is not in memory")
 }
 
-/// The right of one node to use a storage.
+/// A guard that reserves a storage for one node.
 pub(crate) struct Occupied(Backend);
 
 impl Occupied {

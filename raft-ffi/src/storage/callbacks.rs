@@ -1,5 +1,6 @@
-//! A table of callbacks as the core sees it. What a callback returns is copied before the next one
-//! is called, and believed only as far as it can be checked here; the core checks the rest.
+//! Adapts the program's storage callbacks to the core's `Storage` trait. Each result is copied
+//! before the next callback runs. This module validates its form, and the core validates its
+//! contents.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 
@@ -27,11 +28,11 @@ pub type raftcore_initial_state_fn = Option<
     ) -> raftcore_status,
 >;
 
-/// Reads the entries from low up to, not including, high, cut off where their encoding exceeds
-/// max_bytes, but at least one. RAFTCORE_ERR_COMPACTED when low is below the first index,
-/// RAFTCORE_ERR_UNAVAILABLE when high is beyond the last index plus one,
-/// RAFTCORE_ERR_TEMPORARILY_UNAVAILABLE instead of waiting for a disk: the node's call fails with
-/// it, and an append that needs the entries is tried again later, or by
+/// Reads the entries in the range [low, high), up to an encoded size of max_bytes, but at least one
+/// entry. Returns RAFTCORE_ERR_COMPACTED when low is below the first index, and
+/// RAFTCORE_ERR_UNAVAILABLE when high is beyond the last index plus one. It may return
+/// RAFTCORE_ERR_TEMPORARILY_UNAVAILABLE instead of waiting for a disk. The node's call then fails
+/// with that status, and an append that needs the entries is retried later, or by
 /// raftcore_node_retry_appends.
 pub type raftcore_entries_fn = Option<
     unsafe extern "C-unwind" fn(
@@ -64,8 +65,8 @@ pub type raftcore_index_fn = Option<
     ) -> raftcore_status,
 >;
 
-/// Reads the latest snapshot. RAFTCORE_ERR_SNAPSHOT_UNAVAILABLE when it is being made: the node
-/// asks again later.
+/// Reads the latest snapshot. Returns RAFTCORE_ERR_SNAPSHOT_UNAVAILABLE while the snapshot is being
+/// created; the node then asks again later.
 pub type raftcore_snapshot_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -77,21 +78,21 @@ pub type raftcore_snapshot_fn = Option<
 /// Frees what user_data points to.
 pub type raftcore_finalizer_fn = Option<unsafe extern "C-unwind" fn(user_data: *mut c_void)>;
 
-/// How to read a log that the application keeps. Each function answers from what is durable. They
-/// are called one at a time, on the thread of the call that needs the answer. A function returns
+/// Callbacks that read the application's own log. They must return only durable data. They are
+/// called one at a time, on the thread of the call that needs the result. A function returns
 /// RAFTCORE_OK, RAFTCORE_ERR_COMPACTED, RAFTCORE_ERR_UNAVAILABLE,
 /// RAFTCORE_ERR_TEMPORARILY_UNAVAILABLE or RAFTCORE_ERR_SNAPSHOT_UNAVAILABLE; anything else counts
-/// as RAFTCORE_ERR_STORAGE, and its number and what the function left in error->message are in the
-/// text of the call's error. raftcore_error_set_message leaves a longer text there.
+/// as RAFTCORE_ERR_STORAGE, and the call's error message then contains that status and the
+/// function's error->message. Use raftcore_error_set_message for a longer message.
 ///
-/// Outputs are never NULL, and come empty: numbers are zero, arrays have no elements. A struct's
-/// struct_size says how much of it the library has room for: fill its fields and write nothing
-/// behind that. A stride is sizeof the element, set by the function. What an output points to stays
-/// the function's own and must stay valid until the next call of a function of the same table: the
-/// library copies it before that.
+/// Output pointers are never NULL, and the outputs start empty: numbers are zero and arrays have no
+/// elements. Do not write beyond the struct_size of an output struct. The function sets an array's
+/// stride to the size of its element. The function keeps ownership of the data that an output
+/// points to. That data must stay valid until the next call of any function in the table; the
+/// library copies it before then.
 ///
-/// A callback must not call into the node that is calling it (RAFTCORE_ERR_REENTRY), nor wait for
-/// a thread that does. It must not longjmp; a C++ exception that leaves it ends the process.
+/// A callback must not call into the node that is calling it (RAFTCORE_ERR_REENTRY), nor wait for a
+/// thread that does. It must not longjmp; a C++ exception that escapes from it aborts the process.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_storage_callbacks {
@@ -101,30 +102,29 @@ pub struct raftcore_storage_callbacks {
     pub user_data: *mut c_void,
     /// The stored hard state and membership.
     pub initial_state: raftcore_initial_state_fn,
-    /// Entries.
+    /// Reads a range of entries.
     pub entries: raftcore_entries_fn,
     /// The term of one entry.
     pub term: raftcore_term_fn,
-    /// The index of the first entry that is there; one more than the snapshot's when there is
-    /// none.
+    /// The index of the first stored entry; the snapshot's index plus one if there is no entry.
     pub first_index: raftcore_index_fn,
-    /// The index of the last entry; the snapshot's when there is none.
+    /// The index of the last entry; the snapshot's index if there is no entry.
     pub last_index: raftcore_index_fn,
     /// The latest snapshot.
     pub snapshot: raftcore_snapshot_fn,
     /// Called exactly once, when neither the application nor a node uses the storage any more: on
-    /// the thread of the raftcore_storage_destroy or raftcore_node_destroy that is last. It may use
-    /// other nodes and storages. May be NULL; the others may not.
+    /// the thread of the last raftcore_storage_destroy or raftcore_node_destroy. It may use other
+    /// nodes and storages. It is the only function that may be NULL.
     pub finalizer: raftcore_finalizer_fn,
 }
 
 sized!(raftcore_storage_callbacks);
 
-/// A checked table: every function but the finalizer is there.
+/// A validated table, in which only the finalizer may be NULL.
 pub(crate) struct Callbacks(raftcore_storage_callbacks);
 
-// SAFETY: the header says that the functions are called on the threads of the calls that need
-// them; what user_data points to is the application's affair.
+// SAFETY: the header documents that the callbacks run on the calling threads. The application is
+// responsible for the data behind user_data.
 unsafe impl Send for Callbacks {}
 
 impl Callbacks {
@@ -143,7 +143,7 @@ impl Callbacks {
         }
     }
 
-    /// Calls one function with an error to fill.
+    /// Calls one callback with an empty error struct, and converts its status.
     fn call(
         &self,
         act: impl FnOnce(*mut c_void, *mut raftcore_error) -> Option<raftcore_status>,
@@ -162,7 +162,7 @@ impl Callbacks {
                 let text = if text.is_empty() { "the callback gave no text" } else { &text };
                 Err(StorageError::failed(format!("callback status {status}: {text}")))
             }
-            // `new` has seen to it that this cannot be.
+            // Unreachable: `new` has checked that the callback is set.
             None => Err(StorageError::failed("the callback is missing")),
         }
     }
@@ -172,11 +172,11 @@ impl Storage for Callbacks {
     fn initial_state(&self) -> Result<(HardState, ConfState), StorageError> {
         let mut hard = raftcore_hard_state { term: 0, vote: 0, commit: 0 };
         let mut conf = raftcore_conf_state::EMPTY;
-        // SAFETY: the function and its user_data are the application's; the outputs are ours.
+        // SAFETY: the program supplied the callback and its user_data, and we own the outputs.
         self.call(|user_data, error| unsafe {
             self.0.initial_state.map(|f| f(user_data, &raw mut hard, &raw mut conf, error))
         })?;
-        // SAFETY: the header says that what it returned is valid until the next call.
+        // SAFETY: the header requires the callback's output to stay valid until the next callback.
         let conf = unsafe { membership::copy_state(&raw const conf, "conf_state") };
         Ok((entry::hard_state(hard).map_err(wrong)?, conf.map_err(wrong)?))
     }
@@ -236,13 +236,13 @@ impl Storage for Callbacks {
 impl Drop for Callbacks {
     fn drop(&mut self) {
         if let Some(finalizer) = self.0.finalizer {
-            // SAFETY: the last owner is gone, so this is the one call that the header promises.
+            // SAFETY: the last owner is gone, so this is the finalizer's only call.
             unsafe { finalizer(self.0.user_data) }
         }
     }
 }
 
-/// A callback returned something that cannot be.
+/// Builds the error for a callback that returned invalid data.
 fn wrong(failure: Failure) -> StorageError {
     StorageError::failed(failure.into_text())
 }

@@ -1,4 +1,4 @@
-//! A storage of the application's own.
+//! Custom storage.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 
@@ -11,9 +11,9 @@ use crate::storage::callbacks::Callbacks;
 use crate::storage::callbacks::raftcore_storage_callbacks;
 use crate::storage::stored_log::raftcore_storage;
 
-/// Makes a storage from a table of callbacks and writes its address to out. The table is copied.
-/// The caller owns it and frees it with raftcore_storage_destroy. On failure the finalizer is not
-/// called.
+/// Creates a storage from a table of callbacks and writes its address to out. The table is copied.
+/// The caller owns the storage and frees it with raftcore_storage_destroy. On failure the finalizer
+/// is not called.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_create_callbacks(
     callbacks: *const raftcore_storage_callbacks,
@@ -32,7 +32,7 @@ pub unsafe extern "C" fn raftcore_storage_create_callbacks(
             snapshot: None,
             finalizer: None,
         };
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (out, table) =
             unsafe { (Out::required(out, "out")?, sized::read(callbacks, "callbacks", nothing)?) };
         out.write(raftcore_storage::give(Backend::callbacks(Callbacks::new(table)?)));

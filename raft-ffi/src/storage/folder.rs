@@ -35,7 +35,7 @@ use crate::storage::log_lines::{Sink, raftcore_log_fn};
 use crate::storage::stored_log::{self, raftcore_storage};
 use crate::values::membership::{self, raftcore_conf_state};
 
-/// No disk has space for more in one piece: a larger number is a mistake.
+/// The upper limit for the size of a single file. A larger option value is certainly an error.
 const FILE_BYTES_MAX: u64 = 1 << 40;
 
 /// A folder with the logs of many groups.
@@ -43,69 +43,71 @@ pub struct raftcore_folder {
     shared: Arc<OpenFolder>,
 }
 
-/// How a folder is used. Begin with RAFTCORE_FOLDER_OPTIONS_INIT. A size of 0 is the default.
+/// The options of a folder. Initialise them with RAFTCORE_FOLDER_OPTIONS_INIT. A size of 0 selects
+/// the default.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_folder_options {
     /// sizeof(raftcore_folder_options), set by the caller.
     pub struct_size: usize,
-    /// The size of a log file in bytes. Old entries leave the disk file by file. Default 16 MiB.
+    /// The size of a log file in bytes. Compaction frees disk space in whole files. Default 16 MiB.
     pub segment_bytes: u64,
-    /// How much space is kept ready on the disk for what was accepted before the disk was full: at
-    /// least as much as all groups can have proposed and not yet written. Default 16 MiB.
+    /// Disk space in bytes that is reserved for writes accepted before the disk became full. It
+    /// must cover the proposals of all groups that are not written yet. Default 16 MiB.
     pub reserve_bytes: u64,
-    /// How much memory recent entries may take in bytes. Older ones are read from the disk when a
-    /// node needs them. Default 64 MiB.
+    /// The memory limit for recent entries, in bytes. Older entries are read from disk when a node
+    /// needs them. Default 64 MiB.
     pub memory_bytes: u64,
-    /// Takes a line about each unfinished write that was cut off after a crash, and about a disk
-    /// that fills up. NULL: none.
+    /// Receives a log line for each torn write that was truncated after a crash, and when the disk
+    /// is filling up. May be NULL.
     pub log: raftcore_log_fn,
     /// Passed to log.
     pub log_user_data: *mut c_void,
     /// Called once with log_user_data when the folder is closed; not when opening it fails. May be
     /// NULL.
     pub log_finalizer: raftcore_finalizer_fn,
-    /// Fills the struct up, so that later fields are not in what an older program leaves unset.
+    /// Explicit padding on 32-bit ARM, so that fields added later always increase the struct's
+    /// size.
     #[cfg(target_arch = "arm")]
     pub unused: u32,
 }
 
 sized!(raftcore_folder_options);
 
-/// What a folder has done since it was opened, and its present state.
+/// A folder's counters since it was opened, and its current state.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_folder_state {
     /// sizeof(raftcore_folder_state), set by the caller.
     pub struct_size: usize,
-    /// How many groups it has.
+    /// The number of groups in the folder.
     pub groups: u64,
     /// Batches that were written and synced.
     pub syncs: u64,
-    /// What they contained, in bytes.
+    /// The total size of those batches in bytes.
     pub bytes_written: u64,
-    /// Unfinished writes that were cut off when the folder was opened.
+    /// Torn writes that were truncated when the folder was opened.
     pub unfinished_writes: u64,
-    /// How many log files are in use.
+    /// The number of log files in use.
     pub segments: u64,
-    /// How much memory recent entries take in bytes.
+    /// The memory that recent entries occupy, in bytes.
     pub bytes_in_memory: u64,
     /// 1: only the reserve is left of the disk. Accept no new proposals; take a snapshot and
-    /// compact the log, or free space elsewhere. Each sync looks again.
+    /// compact the log, or free space elsewhere. Each sync updates this flag.
     pub is_space_short: u32,
-    /// Zero.
+    /// Reserved; always zero.
     pub reserved: u32,
 }
 
 sized!(raftcore_folder_state);
 
-/// Opens the storage of a program with one group, group 1 of the folder at path, and writes its
-/// address to out. The folder is created if it does not exist, and so are those above it. options
-/// may be NULL. conf_state is as for raftcore_storage_create_memory, and counts only when the group
-/// is created. The caller owns the storage and frees it with raftcore_storage_destroy.
+/// Opens a durable storage for a program with one group, and writes its address to out. It is group
+/// 1 of the folder at path. The folder and its parents are created if they do not exist. options
+/// may be NULL. conf_state is as for raftcore_storage_create_memory, and is used only when the
+/// group is created. The caller owns the storage and frees it with raftcore_storage_destroy.
 ///
 /// After a restart, restore the application from raftcore_storage_snapshot, set
-/// raftcore_config.applied to its index, and make the node: it hands out the entries that follow.
+/// raftcore_config.applied to its index, and create the node, which then returns the later entries.
 /// If the application's own state is durable, applied is the index of its last entry: see
 /// raftcore_storage_write_membership.
 ///
@@ -119,7 +121,7 @@ pub unsafe extern "C" fn raftcore_storage_open(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (out, members, folder) = unsafe {
             let out = Out::required(out, "out")?;
             (out, copy_members(conf_state)?, open(path, options)?)
@@ -135,8 +137,8 @@ pub unsafe extern "C" fn raftcore_storage_open(
     })
 }
 
-/// Opens the folder at path, which is created if it does not exist, and so are those above it.
-/// Writes its address to out. options may be NULL. The caller owns the folder and frees it with
+/// Opens the folder at path, and writes its address to out. The folder and its parents are created
+/// if they do not exist. options may be NULL. The caller owns the folder and frees it with
 /// raftcore_folder_destroy.
 ///
 /// Fails with RAFTCORE_ERR_LOCKED when it is open already, RAFTCORE_ERR_FOREIGN_FOLDER when another
@@ -151,7 +153,7 @@ pub unsafe extern "C" fn raftcore_folder_open(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (out, shared) = unsafe { (Out::required(out, "out")?, open(path, options)?) };
         out.write(give(shared));
         Ok(())
@@ -165,14 +167,14 @@ pub unsafe extern "C" fn raftcore_folder_destroy(folder: *mut raftcore_folder) {
     guard!(else (), {
         if !folder.is_null() {
             live_objects::dies(folder);
-            // SAFETY: came from `give`, and the caller says that it is not used again.
+            // SAFETY: the pointer came from `give`, and the caller does not use it again.
             drop(unsafe { Box::from_raw(folder) });
         }
     });
 }
 
 /// Writes to out the folder of a storage. The caller owns this handle and frees it with
-/// raftcore_folder_destroy. RAFTCORE_ERR_NOT_DURABLE when the storage is in no folder.
+/// raftcore_folder_destroy. RAFTCORE_ERR_NOT_DURABLE when the storage is not in a folder.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_folder(
     storage: *const raftcore_storage,
@@ -180,7 +182,7 @@ pub unsafe extern "C" fn raftcore_storage_folder(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (storage, out) = unsafe { (stored_log::of(storage)?, Out::required(out, "out")?) };
         out.write(give(Arc::clone(&storage.needed_group_log()?.folder)));
         Ok(())
@@ -200,7 +202,7 @@ pub unsafe extern "C" fn raftcore_folder_create_group(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (folder, members, out) =
             unsafe { (of(folder)?, copy_members(conf_state)?, Out::required(out, "out")?) };
         let storage = folder.folder.create_group(group, members)?;
@@ -219,7 +221,7 @@ pub unsafe extern "C" fn raftcore_folder_open_group(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (folder, out) = unsafe { (of(folder)?, Out::required(out, "out")?) };
         let storage = folder.folder.group(group)?;
         out.write(give_storage(folder, storage));
@@ -227,7 +229,7 @@ pub unsafe extern "C" fn raftcore_folder_open_group(
     })
 }
 
-/// Deletes a group and everything about it. It is gone for good after the next sync. Fails with
+/// Deletes a group and all its data. The deletion is durable after the next sync. Fails with
 /// RAFTCORE_ERR_STORAGE_IN_USE while a node uses it, RAFTCORE_ERR_UNKNOWN_GROUP when there is none
 /// with this id.
 #[unsafe(no_mangle)]
@@ -237,7 +239,7 @@ pub unsafe extern "C" fn raftcore_folder_delete_group(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `folder`.
+        // SAFETY: the caller guarantees that `folder` is valid or NULL.
         let folder = unsafe { of(folder) }?;
         if folder.is_in_use(group) {
             let text = format!("a node uses group {group}: destroy it first");
@@ -256,7 +258,7 @@ pub unsafe extern "C" fn raftcore_folder_groups(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (folder, out) = unsafe { (of(folder)?, Out::required(out, "out")?) };
         out.write(owned::give(folder.folder.groups(), |ids: &Vec<u64>| {
             let items = if ids.is_empty() { ptr::null() } else { ids.as_ptr() };
@@ -274,8 +276,8 @@ pub unsafe extern "C" fn raftcore_ids_destroy(ids: *mut raftcore_ids) {
 }
 
 /// Makes everything that was written before durable, in one write for all groups. Nodes of the
-/// folder can be used meanwhile. Several threads may call it: one that waits for the sync of
-/// another shares the next.
+/// folder can be used meanwhile. Several threads may call it: threads that wait for a running sync
+/// share the next sync.
 ///
 /// Fails with RAFTCORE_ERR_DISK_FULL: nothing is lost; free some space and call it again. Or with
 /// RAFTCORE_ERR_STOPPED: the folder must be opened again.
@@ -285,12 +287,13 @@ pub unsafe extern "C" fn raftcore_folder_sync(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `folder`.
+        // SAFETY: the caller guarantees that `folder` is valid or NULL.
         Ok(unsafe { of(folder) }?.sync()?)
     })
 }
 
-/// Fills out with the state of the folder: counters, sizes, and whether space is short. Cheap.
+/// Fills out with the state of the folder: counters, sizes, and whether space is short. The call is
+/// cheap.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_folder_status(
     folder: *const raftcore_folder,
@@ -298,7 +301,7 @@ pub unsafe extern "C" fn raftcore_folder_status(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (folder, out) = unsafe { (&of(folder)?.folder, sized::out(out, "out")?) };
         let metrics = folder.metrics();
         out.write(raftcore_folder_state {
@@ -316,7 +319,7 @@ pub unsafe extern "C" fn raftcore_folder_status(
     })
 }
 
-/// A handle for the caller to own.
+/// Returns a handle that the caller owns.
 fn give(shared: Arc<OpenFolder>) -> *mut raftcore_folder {
     live_objects::born(Box::into_raw(Box::new(raftcore_folder { shared })))
 }
@@ -328,13 +331,13 @@ fn give_storage(
     raftcore_storage::give(Backend::durable(folder.group_log(storage)))
 }
 
-/// The folder behind a pointer of the program's.
+/// Validates the caller's folder pointer, and returns the folder.
 ///
 /// # Safety
 /// `folder` is NULL or a folder that is not destroyed before the result is last used.
 unsafe fn of<'a>(folder: *const raftcore_folder) -> Result<&'a Arc<OpenFolder>, Failure> {
     live_objects::check(folder, "folder")?;
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     match unsafe { folder.as_ref() } {
         Some(folder) => Ok(&folder.shared),
         None => Err(Failure::null("folder")),
@@ -347,12 +350,12 @@ unsafe fn copy_members(conf_state: *const raftcore_conf_state) -> Result<ConfSta
     if conf_state.is_null() {
         return Ok(ConfState::default());
     }
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     unsafe { membership::copy_state(conf_state, "conf_state") }
 }
 
 /// # Safety
-/// `path` is NULL or a text that NUL ends, `options` is NULL or points to options.
+/// `path` is NULL or a NUL-terminated string, and `options` is NULL or points to options.
 unsafe fn open(
     path: *const c_char,
     options: *const raftcore_folder_options,
@@ -360,7 +363,7 @@ unsafe fn open(
     if path.is_null() {
         return Err(Failure::null("path"));
     }
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     let path = to_path(unsafe { CStr::from_ptr(path) })?;
     let mut folder_options = Options::default();
     if options.is_null() {
@@ -377,7 +380,7 @@ unsafe fn open(
         #[cfg(target_arch = "arm")]
         unused: 0,
     };
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     let options = unsafe { sized::read(options, "options", unknown) }?;
     for (name, size, wanted, max) in [
         ("segment_bytes", &mut folder_options.segment_bytes, options.segment_bytes, FILE_BYTES_MAX),
@@ -408,7 +411,7 @@ pub(crate) fn to_path(text: &CStr) -> Result<PathBuf, Failure> {
     Ok(std::ffi::OsStr::from_bytes(text.to_bytes()).into())
 }
 
-/// A path is UTF-8 where the system has no bytes for it.
+/// Converts a C string to a path. On systems whose paths are not bytes, it must be UTF-8.
 #[cfg(not(unix))]
 pub(crate) fn to_path(text: &CStr) -> Result<PathBuf, Failure> {
     text.to_str()

@@ -1,8 +1,9 @@
-//! What a group in a folder stores beside its log.
+//! Records and membership in a folder.
 //!
-//! Small records of the program, and the membership for a program whose own state is durable. What
-//! these calls write is durable after the next raftcore_folder_sync or raftcore_node_persist that
-//! syncs. They fail with RAFTCORE_ERR_NOT_DURABLE when the storage is in no folder.
+//! Beside its log, a group in a folder can store small application records, and the membership for
+//! a program whose own state is durable. These writes are durable after the next
+//! raftcore_folder_sync, or the next raftcore_node_persist that syncs. The calls fail with
+//! RAFTCORE_ERR_NOT_DURABLE when the storage is not in a folder.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 
@@ -15,18 +16,18 @@ use crate::abi::status::raftcore_status;
 use crate::storage::stored_log::{self, raftcore_storage};
 use crate::values::membership::{self, raftcore_conf_state};
 
-/// A small record of the program's. Never grows.
+/// A small key-value record of the application. Never grows.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_record {
-    /// What it is stored under.
+    /// The record's key.
     pub key: u64,
-    /// Its contents. Records stay in memory: keep them small.
+    /// The record's value. Records stay in memory, so keep them small.
     pub value: raftcore_slice,
 }
 
-/// Writes records, an array of count, in one piece. Each replaces the record with the same key; one
-/// without contents removes it. To write them in one piece with a Ready, see raftcore_node_write.
+/// Writes an array of count records atomically. Each replaces the record with the same key, and an
+/// empty value deletes it. To write records atomically with a Ready, see raftcore_node_write.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_write_records(
     storage: *mut raftcore_storage,
@@ -35,7 +36,7 @@ pub unsafe extern "C" fn raftcore_storage_write_records(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (storage, records) =
             unsafe { (stored_log::of(storage)?, slice::array(records, count, "records")?) };
         // SAFETY: as above.
@@ -54,7 +55,7 @@ pub unsafe extern "C" fn raftcore_storage_record(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (storage, out) = unsafe { (stored_log::of(storage)?, Out::required(out, "out")?) };
         let records = storage.needed_group_log()?.storage.records()?;
         let found = records.into_iter().find(|(found, _)| *found == key);
@@ -64,8 +65,8 @@ pub unsafe extern "C" fn raftcore_storage_record(
     })
 }
 
-/// Writes the membership after the entry at index, with which a restarted node begins. For a
-/// program whose own state is durable and that sets raftcore_config.applied: call it when a
+/// Stores the membership after the entry at index; a restarted node starts with it. It is for
+/// programs whose own state is durable and that set raftcore_config.applied. Call it when a
 /// membership change is applied or rejected, and before raftcore_storage_compact, which drops no
 /// entry after index unless a snapshot contains it.
 #[unsafe(no_mangle)]
@@ -76,7 +77,7 @@ pub unsafe extern "C" fn raftcore_storage_write_membership(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (storage, members) = unsafe {
             (stored_log::of(storage)?, membership::copy_state(conf_state, "conf_state")?)
         };
@@ -84,14 +85,14 @@ pub unsafe extern "C" fn raftcore_storage_write_membership(
     })
 }
 
-/// The keys and contents of records of a program's.
+/// Borrows the keys and values of the caller's records.
 ///
 /// # Safety
 /// The contents are valid for `'a`.
 pub(crate) unsafe fn values(records: &[raftcore_record]) -> Result<Vec<(u64, &[u8])>, Failure> {
     let value = |record: &raftcore_record| {
         let raftcore_slice { data, len } = record.value;
-        // SAFETY: as promised by the caller.
+        // SAFETY: the caller upholds this function's safety contract.
         Ok((record.key, unsafe { slice::array(data, len, "value") }?))
     };
     records.iter().map(value).collect()

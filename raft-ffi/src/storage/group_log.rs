@@ -1,4 +1,4 @@
-//! A group in a folder, as nodes and the calls on storages use it.
+//! The log of one group in a folder, as nodes and storage calls use it.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -18,11 +18,12 @@ use crate::storage::log_lines::{Journal, Sink};
 /// An open folder, shared by its handles and by the storages of its groups.
 pub(crate) struct OpenFolder {
     pub(crate) folder: Folder,
-    /// Whether a node uses a group, as long as there is a storage of it.
+    /// For each group with an open storage, a flag that is set while a node uses the group.
     in_use: Mutex<BTreeMap<u64, Weak<AtomicBool>>>,
-    /// At this length `in_use` drops its dead flags, so that opening many groups takes linear time.
+    /// When `in_use` reaches this length, its dead flags are removed. This keeps opening many
+    /// groups linear in time.
     prune_at: AtomicUsize,
-    /// Lines are handed over when the folder's locks are released.
+    /// Queues log lines until the folder's locks are released.
     journal: Journal,
 }
 
@@ -58,12 +59,12 @@ impl OpenFolder {
         result
     }
 
-    /// Hands over the lines that the folder has written.
+    /// Delivers the folder's queued log lines.
     fn tell(&self) {
         drop(self.journal.take());
     }
 
-    /// The storage of a group, for the handles and the node that use it.
+    /// Wraps a group's storage for the handles and the node that use it.
     pub(crate) fn group_log(self: &Arc<Self>, storage: GroupStorage) -> GroupLog {
         let mut all = self.in_use.lock();
         let in_use = all.get(&storage.id()).and_then(Weak::upgrade).unwrap_or_else(|| {
@@ -97,69 +98,69 @@ impl OpenFolder {
 }
 
 impl Drop for OpenFolder {
-    /// A program that ends as it should leaves nothing behind that is only in memory.
+    /// Syncs the buffered writes, so that a clean shutdown loses nothing.
     fn drop(&mut self) {
-        // What must be durable was synced before; of the rest nothing is said to be.
+        // Ignore an error: all data that was reported as durable is already synced.
         let _ = self.sync();
     }
 }
 
 /// The log of a group in a folder.
 ///
-/// What a node reads to make a Ready, or as a leader to send it, may be large, and only on disk.
-/// The node is locked then, so it does not wait: it goes without, and the disk is read when it is
-/// unlocked. Only a node that does not lead looks for membership changes, and it waits for those.
+/// Building a Ready or a leader's append may need many entries that are only on disk. The node is
+/// locked then, so it skips them, and they are read after it is unlocked. Only a node that is not
+/// the leader scans the log for membership changes, and it blocks for those reads.
 pub(crate) struct GroupLog {
     pub(crate) storage: GroupStorage,
-    /// The same, which does not wait for the disk.
+    /// A handle to the same storage whose reads never wait for the disk.
     unblocked: GroupStorage,
-    /// The membership that the next node is to begin with, if the program keeps it.
+    /// The membership for the next node to start with, if the program stores it itself.
     given_members: Mutex<Option<ConfState>>,
     /// Which entries that membership covers.
     pub(crate) coverage: Mutex<Coverage>,
-    /// Whether the node waits for the disk in the present call.
+    /// Whether reads may block on the disk during the current call.
     waits: AtomicBool,
-    /// Whether it does all the same, because the disk could not be read for it.
+    /// Forces blocking reads, because reading the skipped entries has failed.
     must_wait: AtomicBool,
-    /// Whether the node went without something.
+    /// Whether the node has skipped a read that needs the disk.
     has_missed: AtomicBool,
     pub(crate) folder: Arc<OpenFolder>,
-    /// The same for all storages of the group.
+    /// Whether a node uses the group. All storages of the group share this flag.
     pub(crate) in_use: Arc<AtomicBool>,
 }
 
 impl GroupLog {
-    /// The node makes a Ready from now on.
+    /// Switches to non-blocking reads, because the node is about to build a Ready.
     pub(crate) fn stop_waiting(&self) {
         self.waits.store(false, Ordering::Relaxed);
     }
 
-    /// A call of the node ends, and it leads from now on or not.
+    /// Sets the read mode at the end of a node's call: only a leader's reads are non-blocking.
     pub(crate) fn end_call(&self, is_leader: bool) {
         self.waits.store(!is_leader, Ordering::Relaxed);
         self.must_wait.store(false, Ordering::Relaxed);
     }
 
-    /// Whether the node has gone without something that was not read yet.
+    /// Whether the node has skipped a read that has not been done since.
     pub(crate) fn has_missed(&self) -> bool {
         self.has_missed.load(Ordering::Relaxed)
     }
 
-    /// Reads what the node went without. Whether there was something.
+    /// Performs the reads that the node has skipped. Returns whether there were any.
     pub(crate) fn fetch_missed(&self) -> bool {
         if !self.has_missed() {
             return false;
         }
         self.has_missed.store(false, Ordering::Relaxed);
         if self.storage.fetch().is_err() {
-            // The node reads it again itself, and knows what the error means to it: it goes on
-            // without a member that is behind, but not without its own entries.
+            // Let the node repeat the read and handle the error: it can skip a follower that is
+            // behind, but it needs its own entries.
             self.must_wait.store(true, Ordering::Relaxed);
         }
         true
     }
 
-    /// Reads as the node may at the moment.
+    /// Reads in the current mode, blocking or non-blocking.
     fn read<T>(
         &self,
         act: impl FnOnce(&GroupStorage) -> Result<T, StorageError>,
@@ -187,8 +188,8 @@ impl GroupLog {
         Ok(())
     }
 
-    /// The membership after `index` that follows from the newest one that is stored or given and
-    /// from the log, and a warning if it may be wrong.
+    /// Computes the membership after `index` from the newest stored or given membership and the
+    /// log. Also returns a warning if the result may be wrong.
     pub(crate) fn members_at(&self, index: Index) -> Result<(ConfState, Option<Event>), Failure> {
         let stored = (self.storage.initial_state()?.1, self.storage.membership_index()?);
         let given = self.given_members.lock().clone().zip(self.coverage.lock().for_snapshot(index));
@@ -197,7 +198,7 @@ impl GroupLog {
         Ok(self.storage.snapshot_members(&known, counted, index)?)
     }
 
-    /// Writes what a Ready says, and returns when it is durable.
+    /// Writes the contents of a Ready, and returns when they are durable.
     pub(crate) fn store(&self, mut ready: Ready) -> Result<(), Error> {
         ready.must_sync = true;
         let result = self.storage.persist(&ready);

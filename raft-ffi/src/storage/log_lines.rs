@@ -1,7 +1,7 @@
 //! Log lines.
 //!
-//! The library prints nothing. A node or a folder that was given a log function tells it what
-//! happens.
+//! The library prints nothing. A node or a folder reports its events to a log function, if one is
+//! set.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 
@@ -22,14 +22,14 @@ pub const RAFTCORE_LOG_DEBUG: raftcore_log_level = 0;
 pub const RAFTCORE_LOG_INFO: raftcore_log_level = 1;
 /// Something is wrong; the node continues.
 pub const RAFTCORE_LOG_WARN: raftcore_log_level = 2;
-/// The node cannot go on.
+/// The node cannot continue.
 pub const RAFTCORE_LOG_ERROR: raftcore_log_level = 3;
 
-/// Takes a line of a log: text of len bytes in UTF-8, ended by NUL, valid during the call. It is
-/// called on the thread whose call caused the line, before that call returns and after the node or
-/// folder is unlocked: it may call into it, except to destroy it or to set its log. Lines of
-/// calls on several threads may come at the same time. It must not longjmp; a C++ exception that
-/// leaves it ends the process.
+/// Receives a log line. text has len bytes of UTF-8, is NUL-terminated, and is valid during the
+/// call. The function runs on the thread whose call caused the line, after the node or folder is
+/// unlocked and before that call returns. So it may call the node or folder, except to destroy it
+/// or to set its log function. It may run on several threads at the same time. It must not longjmp;
+/// a C++ exception that escapes from it aborts the process.
 pub type raftcore_log_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -47,20 +47,20 @@ pub(crate) type LogFn = unsafe extern "C-unwind" fn(
     len: usize,
 );
 
-/// What a node or a folder has to tell, and to whom. Lines gather while it is locked and are handed
-/// over afterwards.
+/// The log function and the queued log lines of a node or a folder. Lines are queued while the lock
+/// is held, and delivered afterwards.
 #[derive(Default)]
 pub(crate) struct Journal {
     sink: Option<Arc<Sink>>,
-    /// Shared with the observer that sits in the core.
+    /// Shared with the observer that is installed in the core.
     waiting: Arc<Waiting>,
 }
 
-/// Lines that wait. Never contended: all is used under the node's lock.
+/// The queued log lines. The mutex is never contended, because it is used under the node's lock.
 #[derive(Default)]
 struct Waiting {
     lines: Mutex<Vec<Line>>,
-    /// Whether there are any, to be asked for on leaving each call.
+    /// Whether any lines are queued. It is checked at the end of each call.
     any: AtomicBool,
 }
 
@@ -76,7 +76,7 @@ impl Waiting {
     }
 }
 
-/// Who takes the lines.
+/// The program's log function and its data.
 pub(crate) struct Sink {
     pub(crate) log: LogFn,
     pub(crate) user_data: *mut c_void,
@@ -84,27 +84,27 @@ pub(crate) struct Sink {
     pub(crate) level: Level,
 }
 
-// SAFETY: the header says that the function is called on the threads of the calls that cause the
-// lines; what user_data points to is the application's affair.
+// SAFETY: the header documents that the log function runs on the calling threads. The application
+// is responsible for the data behind user_data.
 unsafe impl Send for Sink {}
-// SAFETY: as above, and that calls may overlap.
+// SAFETY: the header also documents that calls of the log function may overlap.
 unsafe impl Sync for Sink {}
 
 struct Line {
     level: Level,
-    /// Ended by NUL.
+    /// NUL-terminated.
     text: String,
 }
 
-/// Lines on their way out: handed over when dropped, which is not to be with the node locked.
+/// Log lines that are delivered when this value is dropped. The node must be unlocked by then.
 pub(crate) struct Lines {
     sink: Arc<Sink>,
     lines: Vec<Line>,
 }
 
 impl Journal {
-    /// Sets who takes the lines. Returns who took them before, to be dropped when the node is
-    /// unlocked, because its finalizer runs then; and the observer that the core is to have.
+    /// Sets the log function. Returns the observer for the core, and the previous sink. Drop that
+    /// sink after unlocking the node, because dropping runs its finalizer.
     #[must_use]
     pub(crate) fn set(
         &mut self,
@@ -124,24 +124,24 @@ impl Journal {
         (before, observer)
     }
 
-    /// Takes warnings of a folder or a storage, from any thread.
+    /// Returns a function that queues the warnings of a folder or a storage, from any thread.
     pub(crate) fn line_writer(&self) -> raftcore_log::LogLine {
         let waiting = Arc::clone(&self.waiting);
         Arc::new(move |text| waiting.push(Line::new(Level::Warn, &text)))
     }
 
-    /// Whether somebody takes the lines.
+    /// Whether a log function is set.
     pub(crate) const fn is_heard(&self) -> bool {
         self.sink.is_some()
     }
 
-    /// Whether lines wait.
+    /// Whether any lines are queued.
     #[inline]
     pub(crate) fn has_lines(&self) -> bool {
         self.waiting.any.load(Ordering::Relaxed)
     }
 
-    /// The node has stopped.
+    /// Queues a log line about the node's fault.
     pub(crate) fn tell_fault(&self, fault: &Fault) {
         if self.sink.is_some() {
             let text = format!("the node is faulted: {fault}");
@@ -149,7 +149,7 @@ impl Journal {
         }
     }
 
-    /// The lines that wait, if somebody takes them.
+    /// Takes the queued lines, if a log function is set.
     pub(crate) fn take(&self) -> Option<Lines> {
         let sink = self.sink.as_ref()?;
         let lines = self.waiting.take();
@@ -168,8 +168,8 @@ impl Drop for Lines {
         for line in &self.lines {
             let text = line.text.as_ptr().cast::<c_char>();
             let len = line.text.len().saturating_sub(1);
-            // SAFETY: the function and its user_data are the application's and live until the
-            // finalizer, which waits for this sink.
+            // SAFETY: the application keeps the function and its user_data valid until the
+            // finalizer runs, which is after this sink is dropped.
             unsafe { (self.sink.log)(self.sink.user_data, line.level as i32, text, len) }
         }
     }
@@ -178,7 +178,7 @@ impl Drop for Lines {
 impl Drop for Sink {
     fn drop(&mut self) {
         if let Some(finalizer) = self.finalizer {
-            // SAFETY: the last user is gone, so this is the one call that the header promises.
+            // SAFETY: the last reference is gone, so this is the finalizer's only call.
             unsafe { finalizer(self.user_data) }
         }
     }

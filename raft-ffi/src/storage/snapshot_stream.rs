@@ -1,8 +1,8 @@
 //! Snapshots as streams.
 //!
 //! With a storage in a folder a snapshot need not fit into memory: its contents are written and
-//! read in pieces, and data in raftcore_snapshot is a short reference to them. The application's
-//! own state becomes the latest snapshot so:
+//! read in chunks, and data in raftcore_snapshot is a short reference to them. To store the
+//! application's state as the latest snapshot:
 //!
 //!     raftcore_snapshot about = RAFTCORE_SNAPSHOT_INIT;
 //!     about.index = applied;
@@ -11,12 +11,12 @@
 //!     raftcore_snapshot_writer_finish(writer, &snapshot, &error);
 //!     raftcore_storage_store_snapshot(storage, snapshot, &error);
 //!
-//! A message that carries such a snapshot has only the reference, which means nothing to the
-//! receiver. The transport sends the contents beside it: raftcore_storage_open_snapshot reads them.
-//! The receiver writes them in the same way, about being the message's snapshot. It puts what
-//! raftcore_snapshot_writer_finish returned into the message and hands that in with
-//! raftcore_node_step_message. When the Ready brings the snapshot, raftcore_node_persist adopts it,
-//! and the application restores itself from raftcore_storage_open_snapshot.
+//! A message with such a snapshot contains only the reference, which the receiver cannot resolve.
+//! So the transport also sends the contents, which it reads with raftcore_storage_open_snapshot.
+//! The receiver writes them as above, and passes the message's snapshot as the argument about. It
+//! then puts the result of raftcore_snapshot_writer_finish into the message, and steps that with
+//! raftcore_node_step_message. When a Ready contains the snapshot, raftcore_node_persist adopts it,
+//! and the application restores its state from raftcore_storage_open_snapshot.
 //!
 //! Writers and readers may be used from any thread; they lock themselves.
 
@@ -49,11 +49,12 @@ pub struct raftcore_snapshot_reader {
     reader: Mutex<SnapshotReader>,
 }
 
-/// Whether the data of a snapshot is a reference to its contents: 1 or 0; or an error, below zero.
+/// Returns 1 if a snapshot's data is a reference to its contents, 0 if it is not, or a negative
+/// status.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_snapshot_is_reference(snapshot: *const raftcore_snapshot) -> i32 {
     guard!(else crate::abi::status::RAFTCORE_ERR_PANIC, {
-        // SAFETY: the caller's promise for `snapshot`.
+        // SAFETY: the caller guarantees that `snapshot` is valid or NULL.
         let data = unsafe {
             sized::read(snapshot, "snapshot", raftcore_snapshot::EMPTY)
                 .and_then(|read| slice::array(read.data.data, read.data.len, "snapshot->data"))
@@ -62,12 +63,13 @@ pub unsafe extern "C" fn raftcore_snapshot_is_reference(snapshot: *const raftcor
     })
 }
 
-/// Begins a snapshot and writes the address of its writer to out. Nothing is changed until it is
-/// adopted. about says what it is a snapshot of; its data is not looked at. A term of 0 stands for
-/// that of the entry at index, and conf_state NULL for the stored membership with the later changes
-/// in the log, none of which the application may have rejected. The caller owns the writer and
-/// frees it with raftcore_snapshot_writer_destroy. Fails with RAFTCORE_ERR_NOT_DURABLE when the
-/// storage is in no folder, RAFTCORE_ERR_DISK_FULL.
+/// Starts writing a snapshot, and writes the address of its writer to out. The storage does not
+/// change until the snapshot is adopted. about gives the snapshot's index, term and membership; its
+/// data is ignored. A term of 0 selects the term of the entry at index. A conf_state of NULL
+/// selects the stored membership plus the later changes in the log, which is correct only if the
+/// application has rejected none of them. The caller owns the writer and frees it with
+/// raftcore_snapshot_writer_destroy. Fails with RAFTCORE_ERR_NOT_DURABLE when the storage is not in
+/// a folder, or with RAFTCORE_ERR_DISK_FULL.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_write_snapshot(
     storage: *mut raftcore_storage,
@@ -76,7 +78,7 @@ pub unsafe extern "C" fn raftcore_storage_write_snapshot(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (storage, about, out) = unsafe {
             let about = sized::read(about, "about", raftcore_snapshot::EMPTY)?;
             (stored_log::of(storage)?, about, Out::required(out, "out")?)
@@ -90,7 +92,7 @@ pub unsafe extern "C" fn raftcore_storage_write_snapshot(
             storage.warn(warning);
             members
         } else {
-            // SAFETY: the caller's promise for `about`.
+            // SAFETY: the caller guarantees that `about` is valid or NULL.
             unsafe { membership::copy_state(about.conf_state, "about->conf_state") }?
         };
         let writer = log.write_snapshot(Position { term, index }, members)?;
@@ -100,8 +102,7 @@ pub unsafe extern "C" fn raftcore_storage_write_snapshot(
     })
 }
 
-/// Writes the next piece of the contents. Fails with RAFTCORE_ERR_DISK_FULL: the snapshot is then
-/// useless.
+/// Writes the next chunk of the contents. After RAFTCORE_ERR_DISK_FULL the snapshot is unusable.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_snapshot_writer_write(
     writer: *mut raftcore_snapshot_writer,
@@ -110,7 +111,7 @@ pub unsafe extern "C" fn raftcore_snapshot_writer_write(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (writer, data) =
             unsafe { (of_writer(writer)?, slice::array(data.cast::<u8>(), len, "data")?) };
         let mut writer = writer.lock();
@@ -129,7 +130,7 @@ pub unsafe extern "C" fn raftcore_snapshot_writer_finish(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (writer, out) = unsafe { (of_writer(writer)?, Out::required(out, "out")?) };
         let writer = writer.lock().take().ok_or_else(finished)?;
         out.write(snapshot::give(writer.finish()?));
@@ -137,24 +138,24 @@ pub unsafe extern "C" fn raftcore_snapshot_writer_finish(
     })
 }
 
-/// Frees a writer. What it wrote is removed if it is not finished. NULL is allowed.
+/// Frees a writer, and deletes its snapshot if that is unfinished. NULL is allowed.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_snapshot_writer_destroy(writer: *mut raftcore_snapshot_writer) {
     guard!(else (), {
         if !writer.is_null() {
             live_objects::dies(writer);
-            // SAFETY: came from `raftcore_storage_write_snapshot`, and the caller says that it is
-            // not used again.
+            // SAFETY: the pointer came from `raftcore_storage_write_snapshot`, and the caller does
+            // not use it again.
             drop(unsafe { Box::from_raw(writer) });
         }
     });
 }
 
-/// Makes a snapshot of the application's own state the latest one, which members get that are far
-/// behind. It is durable after the next sync. The log stays: raftcore_storage_compact cuts it.
-/// Fails with RAFTCORE_ERR_SNAPSHOT_OUT_OF_DATE when the stored one is as new,
-/// RAFTCORE_ERR_UNKNOWN_SNAPSHOT when its data refers to contents that are not in this folder, or
-/// that were written for another group.
+/// Stores a snapshot of the application's state as the latest snapshot, which a leader sends to
+/// members that are far behind. It is durable after the next sync. The log is unchanged until
+/// raftcore_storage_compact. Fails with RAFTCORE_ERR_SNAPSHOT_OUT_OF_DATE when the stored snapshot
+/// is at least as new, RAFTCORE_ERR_UNKNOWN_SNAPSHOT when its data refers to contents that are not
+/// in this folder, or that were written for another group.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_store_snapshot(
     storage: *mut raftcore_storage,
@@ -162,7 +163,7 @@ pub unsafe extern "C" fn raftcore_storage_store_snapshot(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (storage, snapshot) =
             unsafe { (stored_log::of(storage)?, snapshot::copy(snapshot, "snapshot")?) };
         Ok(storage.needed_group_log()?.storage.store_snapshot(&snapshot)?)
@@ -170,9 +171,9 @@ pub unsafe extern "C" fn raftcore_storage_store_snapshot(
 }
 
 /// Opens the contents of a snapshot whose data is a reference, and writes the address of a reader
-/// to out. They can be read to the end, even if a newer snapshot takes their place. The caller owns
+/// to out. An open reader keeps working even if a newer snapshot replaces this one. The caller owns
 /// the reader and frees it with raftcore_snapshot_reader_destroy. Fails with
-/// RAFTCORE_ERR_UNKNOWN_SNAPSHOT when a newer one has taken their place already: report to the node
+/// RAFTCORE_ERR_UNKNOWN_SNAPSHOT when a newer snapshot has already replaced it: report to the node
 /// that sending has failed.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_open_snapshot(
@@ -182,7 +183,7 @@ pub unsafe extern "C" fn raftcore_storage_open_snapshot(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (storage, snapshot, out) = unsafe {
             let snapshot = snapshot::copy(snapshot, "snapshot")?;
             (stored_log::of(storage)?, snapshot, Out::required(out, "out")?)
@@ -194,8 +195,8 @@ pub unsafe extern "C" fn raftcore_storage_open_snapshot(
     })
 }
 
-/// Writes the next piece of the contents to buffer, which has room for size bytes, and its length
-/// to len: 0 at the end. Fails with RAFTCORE_ERR_DAMAGED.
+/// Reads the next chunk of the contents into buffer, which has room for size bytes, and writes its
+/// length to len; 0 means the end. Fails with RAFTCORE_ERR_DAMAGED if the contents are corrupt.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_snapshot_reader_read(
     reader: *mut raftcore_snapshot_reader,
@@ -205,7 +206,7 @@ pub unsafe extern "C" fn raftcore_snapshot_reader_read(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (reader, buffer, len) = unsafe {
             let buffer = slice::array_mut(buffer.cast::<u8>(), size, "buffer")?;
             (of_reader(reader)?, buffer, Out::required(len, "len")?)
@@ -216,8 +217,8 @@ pub unsafe extern "C" fn raftcore_snapshot_reader_read(
     })
 }
 
-/// Goes on at offset, or at the end if that is before it: for example where a connection broke.
-/// Writes the length of the whole contents to len, which may be NULL.
+/// Moves the read position to offset, or to the end if offset is beyond it, for example to resume a
+/// broken transfer. Writes the total length of the contents to len, which may be NULL.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_snapshot_reader_seek(
     reader: *mut raftcore_snapshot_reader,
@@ -226,7 +227,7 @@ pub unsafe extern "C" fn raftcore_snapshot_reader_seek(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (reader, len) = unsafe { (of_reader(reader)?, Out::optional(len)) };
         let mut reader = reader.lock();
         reader.seek_to(offset);
@@ -241,8 +242,8 @@ pub unsafe extern "C" fn raftcore_snapshot_reader_destroy(reader: *mut raftcore_
     guard!(else (), {
         if !reader.is_null() {
             live_objects::dies(reader);
-            // SAFETY: came from `raftcore_storage_open_snapshot`, and the caller says that it is
-            // not used again.
+            // SAFETY: the pointer came from `raftcore_storage_open_snapshot`, and the caller does
+            // not use it again.
             drop(unsafe { Box::from_raw(reader) });
         }
     });
@@ -258,7 +259,7 @@ unsafe fn of_writer<'a>(
     writer: *const raftcore_snapshot_writer,
 ) -> Result<&'a Mutex<Option<SnapshotWriter>>, Failure> {
     live_objects::check(writer, "writer")?;
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     let writer = unsafe { writer.as_ref() }.ok_or_else(|| Failure::null("writer"))?;
     Ok(&writer.writer)
 }
@@ -269,7 +270,7 @@ unsafe fn of_reader<'a>(
     reader: *const raftcore_snapshot_reader,
 ) -> Result<&'a Mutex<SnapshotReader>, Failure> {
     live_objects::check(reader, "reader")?;
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     let reader = unsafe { reader.as_ref() }.ok_or_else(|| Failure::null("reader"))?;
     Ok(&reader.reader)
 }

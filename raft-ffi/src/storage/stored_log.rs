@@ -1,19 +1,19 @@
 //! Storage.
 //!
-//! A node reads its log from a storage and never writes to it: the application does, as a Ready
-//! tells it, with raftcore_node_persist. There are three kinds:
+//! A node reads its log from a storage, and never writes to it. The application writes each Ready
+//! to the storage with raftcore_node_persist. There are three kinds of storage:
 //!
-//! - one in a folder on disk, which is durable: see raftcore_storage_open;
-//! - one in memory: for tests, and for an application that writes a log of its own, from which it
-//!   fills the storage at start;
-//! - a table of callbacks that read a log of the application's own.
+//! - a durable storage in a folder on disk: see raftcore_storage_open;
+//! - a memory storage, for tests and for applications that write their own log and load it into the
+//!   storage at startup;
+//! - a table of callbacks that read the application's own log.
 //!
 //! A storage is used by one node at a time. It is reference-counted: node and application may
 //! destroy it in either order. Its functions may be called from any thread while a node uses it.
-//! Those that change what is stored fail with RAFTCORE_ERR_NOT_MEMORY when it is a table of
-//! callbacks. In a folder, what raftcore_storage_append, raftcore_storage_set_hard_state and
-//! raftcore_storage_apply_snapshot store is durable when they return, and the rest after the next
-//! sync. Such calls can then fail as raftcore_folder_sync does, and are repeated in the same way.
+//! Functions that write fail with RAFTCORE_ERR_NOT_MEMORY when it is a table of callbacks. In a
+//! folder, raftcore_storage_append, raftcore_storage_set_hard_state and
+//! raftcore_storage_apply_snapshot sync before they return, so they can fail and be retried as
+//! raftcore_folder_sync can. Other writes are durable after the next sync.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 
@@ -39,9 +39,9 @@ pub struct raftcore_storage {
     backend: Backend,
 }
 
-/// Makes an empty memory storage and writes its address to out. conf_state is NULL for a new
-/// member and for a group that is bootstrapped; otherwise the membership that the group has had
-/// from the start. The caller owns it and frees it with raftcore_storage_destroy.
+/// Creates an empty memory storage and writes its address to out. conf_state is NULL for a new
+/// member and for a group that is bootstrapped; otherwise it is the group's initial membership. The
+/// caller owns the storage and frees it with raftcore_storage_destroy.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_create_memory(
     conf_state: *const raftcore_conf_state,
@@ -49,12 +49,12 @@ pub unsafe extern "C" fn raftcore_storage_create_memory(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `out`.
+        // SAFETY: the caller guarantees that `out` is valid or NULL.
         let out = unsafe { Out::required(out, "out") }?;
         let storage = if conf_state.is_null() {
             MemoryStorage::new()
         } else {
-            // SAFETY: the caller's promise for `conf_state`.
+            // SAFETY: the caller guarantees that `conf_state` is valid or NULL.
             let state = unsafe { membership::copy_state(conf_state, "conf_state") }?;
             MemoryStorage::with_conf_state(state)
         };
@@ -70,16 +70,16 @@ pub unsafe extern "C" fn raftcore_storage_destroy(storage: *mut raftcore_storage
     guard!(else (), {
         if !storage.is_null() {
             live_objects::dies(storage);
-            // SAFETY: came from `give`, and the caller says that it is not used again.
+            // SAFETY: the pointer came from `give`, and the caller does not use it again.
             drop(unsafe { Box::from_raw(storage) });
         }
     });
 }
 
-/// Lets several nodes use the storage at a time (1) or refuses a second one (0, the default). For
-/// programs that make a new node on the storage of one that they have not destroyed and do not use
-/// any more, as happens in garbage-collected languages. Two nodes that both run would corrupt the
-/// log.
+/// For bindings only. Allows several nodes on the storage at a time (1), or refuses a second node
+/// (0, the default). In a garbage-collected language, a program may create a new node on the
+/// storage of an old node that is unused but not destroyed yet. Two nodes that both run would
+/// corrupt the log.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_set_shared(
     storage: *mut raftcore_storage,
@@ -88,14 +88,15 @@ pub unsafe extern "C" fn raftcore_storage_set_shared(
 ) -> raftcore_status {
     guard!(error, {
         let shared = sized::switch(shared, "shared")?;
-        // SAFETY: the caller's promise for `storage`.
+        // SAFETY: the caller guarantees that `storage` is valid or NULL.
         unsafe { of(storage) }?.set_shared(shared);
         Ok(())
     })
 }
 
-/// Appends entries, which must be consecutive. They replace what is there from their first index
-/// on. The payloads are copied. RAFTCORE_ERR_GAP when they do not follow the log without a gap.
+/// Appends entries, which must be consecutive. They replace the stored entries from their first
+/// index on. The payloads are copied. RAFTCORE_ERR_GAP when they do not follow the log without a
+/// gap.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_append(
     storage: *mut raftcore_storage,
@@ -103,7 +104,7 @@ pub unsafe extern "C" fn raftcore_storage_append(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (storage, entries) = unsafe { (of(storage)?, entry::copy_all(entries, "entries")?) };
         let Some(log) = storage.group_log() else {
             return Ok(storage.memory_log()?.append(&entries)?);
@@ -114,11 +115,11 @@ pub unsafe extern "C" fn raftcore_storage_append(
     })
 }
 
-/// Sets the membership that a node begins with: for a program that keeps it beside its own state,
-/// together with raftcore_config.applied. A node that runs does not look at it again, but
-/// raftcore_storage_create_snapshot does: if it is the node's present membership, the snapshot
-/// leaves out the changes that were vetoed so far. In a folder it is not stored: call it at each
-/// start, or see raftcore_storage_write_membership.
+/// Sets the membership that a new node starts with. It is for programs that store the membership
+/// beside their own state and set raftcore_config.applied. A running node does not read it again,
+/// but raftcore_storage_create_snapshot does: if it is the node's current membership, the snapshot
+/// omits the changes that were vetoed so far. A folder does not store it: call this at each start,
+/// or see raftcore_storage_write_membership.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_set_conf_state(
     storage: *mut raftcore_storage,
@@ -126,7 +127,7 @@ pub unsafe extern "C" fn raftcore_storage_set_conf_state(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (storage, state) =
             unsafe { (of(storage)?, membership::copy_state(conf_state, "conf_state")?) };
         match storage.group_log() {
@@ -145,7 +146,7 @@ pub unsafe extern "C" fn raftcore_storage_set_hard_state(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (storage, state) = unsafe { (of(storage)?, entry::copy_hard_state(hard_state)?) };
         let Some(log) = storage.group_log() else {
             storage.memory_log()?.set_hard_state(state);
@@ -166,7 +167,7 @@ pub unsafe extern "C" fn raftcore_storage_apply_snapshot(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (storage, snapshot) = unsafe { (of(storage)?, snapshot::copy(snapshot, "snapshot")?) };
         let Some(log) = storage.group_log() else {
             return Ok(storage.memory_log()?.apply_snapshot(snapshot)?);
@@ -177,14 +178,15 @@ pub unsafe extern "C" fn raftcore_storage_apply_snapshot(
     })
 }
 
-/// Makes a snapshot of the application's state after index, which must be applied. The log stays:
-/// raftcore_storage_compact cuts it. conf_state is the membership after index, as
-/// raftcore_node_apply_conf_change_entry returned it last; NULL: the stored one with the later
-/// changes in the log, of which the node's log warns. After a veto pass the membership, or call
-/// raftcore_storage_set_conf_state first. The data is copied.
-/// RAFTCORE_ERR_SNAPSHOT_OUT_OF_DATE when the stored one is as new, RAFTCORE_ERR_UNAVAILABLE when
-/// index is beyond the last. The snapshot is written to out, which may be NULL; the caller then
-/// owns it and frees it with raftcore_snapshot_destroy.
+/// Creates a snapshot of the application's state after index, which must be applied. The log is
+/// unchanged until raftcore_storage_compact. conf_state is the membership after index, as
+/// raftcore_node_apply_conf_change_entry last returned it. NULL selects the stored membership plus
+/// the later changes in the log, and the node then logs a warning about those changes. If the
+/// application has vetoed a change, pass the membership, or call raftcore_storage_set_conf_state
+/// first. The data is copied. Fails with RAFTCORE_ERR_SNAPSHOT_OUT_OF_DATE when the stored snapshot
+/// is at least as new, RAFTCORE_ERR_UNAVAILABLE when index is beyond the last entry. The snapshot
+/// is written to out, which may be NULL; the caller then owns it and frees it with
+/// raftcore_snapshot_destroy.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_create_snapshot(
     storage: *mut raftcore_storage,
@@ -196,7 +198,7 @@ pub unsafe extern "C" fn raftcore_storage_create_snapshot(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (storage, state, data, out) = unsafe {
             let state = if conf_state.is_null() {
                 None
@@ -232,10 +234,11 @@ pub unsafe extern "C" fn raftcore_storage_create_snapshot(
 }
 
 /// Drops the entries up to index, which must be applied and contained in the stored snapshot. Keep
-/// some entries that slow members may still need: a member that needs older ones gets the snapshot.
-/// RAFTCORE_ERR_COMPACTED when that was done already, RAFTCORE_ERR_UNAVAILABLE when index is beyond
-/// the last. In a folder RAFTCORE_ERR_MISUSE when neither the stored snapshot nor the membership of
-/// raftcore_storage_write_membership reaches up to index: a restart would miss what was dropped.
+/// some entries that slow members may still need: a member that needs older entries gets the
+/// snapshot. RAFTCORE_ERR_COMPACTED when the entries are already dropped, RAFTCORE_ERR_UNAVAILABLE
+/// when index is beyond the last entry. In a folder RAFTCORE_ERR_MISUSE when neither the stored
+/// snapshot nor the membership of raftcore_storage_write_membership reaches up to index, because a
+/// restart would need the dropped entries.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_compact(
     storage: *mut raftcore_storage,
@@ -243,7 +246,7 @@ pub unsafe extern "C" fn raftcore_storage_compact(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promise for `storage`.
+        // SAFETY: the caller guarantees that `storage` is valid or NULL.
         let storage = unsafe { of(storage) }?;
         match storage.group_log() {
             Some(log) => Ok(log.storage.compact(Index(index))?),
@@ -252,8 +255,8 @@ pub unsafe extern "C" fn raftcore_storage_compact(
     })
 }
 
-/// Writes to out the index of the first entry that is there; one more than the snapshot's when
-/// there is none.
+/// Writes to out the index of the first stored entry; the snapshot's index plus one if there is no
+/// entry.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_first_index(
     storage: *const raftcore_storage,
@@ -261,14 +264,14 @@ pub unsafe extern "C" fn raftcore_storage_first_index(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (storage, out) = unsafe { (of(storage)?, Out::required(out, "out")?) };
         out.write(storage.read(|log| log.first_index())?.0);
         Ok(())
     })
 }
 
-/// Writes to out the index of the last entry; the snapshot's when there is none.
+/// Writes to out the index of the last entry; the snapshot's index if there is no entry.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_last_index(
     storage: *const raftcore_storage,
@@ -276,14 +279,14 @@ pub unsafe extern "C" fn raftcore_storage_last_index(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (storage, out) = unsafe { (of(storage)?, Out::required(out, "out")?) };
         out.write(storage.read(|log| log.last_index())?.0);
         Ok(())
     })
 }
 
-/// Writes to out the term of the entry at index, which may be the one right before the first.
+/// Writes to out the term of the entry at index, which may be the first index minus one.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_term(
     storage: *const raftcore_storage,
@@ -292,16 +295,15 @@ pub unsafe extern "C" fn raftcore_storage_term(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (storage, out) = unsafe { (of(storage)?, Out::required(out, "out")?) };
         out.write(storage.read(|log| log.term(Index(index)))?.0);
         Ok(())
     })
 }
 
-/// Writes to out the entries from low up to, not including, high, cut off where their encoding
-/// exceeds max_bytes, but at least one. The caller owns them and frees them with
-/// raftcore_entries_destroy.
+/// Writes to out the entries in the range [low, high), up to an encoded size of max_bytes, but at
+/// least one entry. The caller owns them and frees them with raftcore_entries_destroy.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_entries(
     storage: *const raftcore_storage,
@@ -312,7 +314,7 @@ pub unsafe extern "C" fn raftcore_storage_entries(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (storage, out) = unsafe { (of(storage)?, Out::required(out, "out")?) };
         let entries = storage.read(|log| log.entries(Index(low), Index(high), max_bytes))?;
         out.write(entry::give(entries));
@@ -330,7 +332,7 @@ pub unsafe extern "C" fn raftcore_storage_initial_state(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (storage, hard_out, conf_out) =
             unsafe { (of(storage)?, Out::optional(hard_state), Out::optional(conf_state)) };
         let (hard, conf) = match storage.group_log() {
@@ -345,8 +347,8 @@ pub unsafe extern "C" fn raftcore_storage_initial_state(
     })
 }
 
-/// Writes the latest snapshot to out; one with index 0 when there is none. The caller owns it and
-/// frees it with raftcore_snapshot_destroy.
+/// Writes the latest snapshot to out; its index is 0 if no snapshot is stored. The caller owns it
+/// and frees it with raftcore_snapshot_destroy.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_snapshot(
     storage: *const raftcore_storage,
@@ -354,7 +356,7 @@ pub unsafe extern "C" fn raftcore_storage_snapshot(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (storage, out) = unsafe { (of(storage)?, Out::required(out, "out")?) };
         out.write(snapshot::give(storage.read(|log| log.snapshot())?));
         Ok(())
@@ -362,19 +364,19 @@ pub unsafe extern "C" fn raftcore_storage_snapshot(
 }
 
 impl raftcore_storage {
-    /// A handle for the caller to own.
+    /// Returns a handle that the caller owns.
     pub(crate) fn give(backend: Backend) -> *mut Self {
         live_objects::born(Box::into_raw(Box::new(Self { backend })))
     }
 }
 
-/// The storage behind a pointer of the program's.
+/// Validates the caller's storage pointer, and returns the storage.
 ///
 /// # Safety
 /// `storage` is NULL or a storage that is not destroyed before the result is last used.
 pub(crate) unsafe fn of<'a>(storage: *const raftcore_storage) -> Result<&'a Backend, Failure> {
     live_objects::check(storage, "storage")?;
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     match unsafe { storage.as_ref() } {
         Some(storage) => Ok(&storage.backend),
         None => Err(Failure::null("storage")),

@@ -16,54 +16,55 @@ pub type raftcore_read_only = i32;
 pub const RAFTCORE_READ_ONLY_SAFE: raftcore_read_only = 0;
 /// No heartbeats are needed while the leader holds a lease: a quorum has answered heartbeats that
 /// it sent less than an election timeout ago, and members that answered do not vote for that long.
-/// Linearizable if the ticks of any two members differ by less than a tenth in length; a process
-/// that is paused counts as a slow clock. Without a lease, reads use heartbeats. Leases need an
-/// election timeout of at least four ticks.
+/// Linearizable if the tick durations of any two members differ by less than 10%; a process that is
+/// paused counts as a slow clock. Without a lease, reads use heartbeats. Leases need an election
+/// timeout of at least four ticks.
 pub const RAFTCORE_READ_ONLY_LEASE_BASED: raftcore_read_only = 1;
-/// As in etcd's raft: no heartbeats while the node believes that it leads. Reads can be stale with
-/// any clocks. For groups with nodes of etcd's raft that use this mode.
+/// As in etcd's raft: a leader serves reads without heartbeats and without checking a lease. Reads
+/// can be stale with any clocks. For groups with nodes of etcd's raft that use this mode.
 pub const RAFTCORE_READ_ONLY_LEASE_UNVERIFIED: raftcore_read_only = 2;
 
 /// Bit of message_forms: messages in a Ready come as encoded bytes, ready to send.
 pub const RAFTCORE_FORM_ENCODED: u32 = 1;
 /// Bit of message_forms: messages in a Ready come with their context, entries and snapshot. Their
-/// numeric fields are always there.
+/// numeric fields are always set.
 pub const RAFTCORE_FORM_FIELDS: u32 = 2;
 
-/// The configuration of a node. Let raftcore_config_init fill it, then set id and what you need.
-/// Switches are 1 or 0.
+/// The configuration of a node. Fill it with raftcore_config_init, then set id and any other
+/// fields. Flags are 1 or 0.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_config {
     /// sizeof(raftcore_config), set by raftcore_config_init.
     pub struct_size: usize,
-    /// This node's id: not zero, not one of the two highest numbers, never used before. A node
-    /// that lost its disk comes back under a new one. No default.
+    /// This node's id. It must not be zero, one of the two highest values, or an id that was used
+    /// before. A node that lost its disk must rejoin under a new id. No default.
     pub id: u64,
     /// Seeds the randomized election timeouts. Default: from the operating system's randomness. A
-    /// simulation gives a fixed one and gets the same run again.
+    /// fixed seed makes a simulation repeatable.
     pub seed: u64,
-    /// The last index that the application's state contains at a restart: that of its own stored
-    /// state, or of the snapshot that it was restored from. The entries up to there are not handed
-    /// out again. They are committed, whatever the stored hard state says. Default 0: it
-    /// gets every entry that the log still has, also those that the stored snapshot contains. See
-    /// also membership_index.
+    /// The index of the last entry that the application's state contains at a restart, from its own
+    /// durable state or from the snapshot that it restored. Entries up to this index are not
+    /// returned again, and count as committed even if the stored commit index is lower. Default 0:
+    /// the application gets every entry that is still in the log, including entries that the stored
+    /// snapshot contains. See also membership_index.
     pub applied: u64,
-    /// The greatest size in bytes of the entries in one append message; at least one entry is
-    /// always sent. Zero: one entry per message. Default 1 MiB.
+    /// The maximum size in bytes of the entries in one append message; at least one entry is always
+    /// sent. Zero: one entry per message. Default 1 MiB.
     pub max_message_bytes: u64,
-    /// The greatest size in bytes of all committed entries that were handed out and are not yet
-    /// acknowledged as applied; at least one entry always is. Default 0: as max_message_bytes.
+    /// The maximum size in bytes of all committed entries that were handed out and are not yet
+    /// acknowledged as applied; at least one entry is always handed out. Default 0: as
+    /// max_message_bytes.
     pub max_committed_bytes_per_ready: u64,
-    /// The greatest size in bytes of the payloads that a leader holds proposed and not yet
-    /// applied; above it proposals are dropped. Default 0: no limit.
+    /// The maximum size in bytes of the payloads that a leader holds proposed and not yet applied;
+    /// above it proposals are dropped. Default 0: no limit.
     pub max_uncommitted_bytes: u64,
-    /// Append messages in flight to one member before the leader waits. Default 256.
+    /// The maximum number of append messages in flight to one member. Default 256.
     pub max_inflight_messages: u64,
-    /// Payload bytes in flight to one member before the leader waits; at least max_message_bytes.
-    /// Default 0: no limit.
+    /// The maximum payload bytes in flight to one member; at least max_message_bytes. Default 0: no
+    /// limit.
     pub max_inflight_bytes: u64,
-    /// The greatest number of reads that a leader keeps waiting for confirmation. Default 65536.
+    /// The maximum number of reads that a leader keeps waiting for confirmation. Default 65536.
     pub max_pending_reads: u64,
     /// Ticks without a message from a leader after which a follower campaigns; the actual timeout
     /// is drawn from n to 2n - 1. Ten heartbeat intervals are a good value. Default 10.
@@ -73,8 +74,9 @@ pub struct raftcore_config {
     /// How reads are confirmed: RAFTCORE_READ_ONLY_. Leases need check_quorum, and the same setting
     /// on all members. Default safe.
     pub read_only: raftcore_read_only,
-    /// In which forms messages come in a Ready: RAFTCORE_FORM_ bits. 0: their numeric fields alone,
-    /// for members in one process, which raftcore_node_deliver serves. Default both.
+    /// The forms of the messages in a Ready: RAFTCORE_FORM_ bits. With 0, messages have only their
+    /// numeric fields, which is enough for raftcore_node_deliver between members in one process.
+    /// Default: both forms.
     pub message_forms: u32,
     /// A leader that does not hear from a quorum within an election timeout steps down, and
     /// members that hear from a leader refuse votes. Default 1.
@@ -84,14 +86,15 @@ pub struct raftcore_config {
     pub pre_vote: u32,
     /// Whether a follower passes proposals on to the leader. Default 1.
     pub forward_proposals: u32,
-    /// Whether a leader replaces a membership change that cannot follow the present one. 0 only
-    /// for applications that check this themselves. Default 1.
+    /// Whether a leader replaces a membership change that is not allowed in the current
+    /// configuration with an empty entry. Use 0 only if the application checks this itself. Default
+    /// 1.
     pub validate_conf_changes: u32,
     /// Whether a leader that is removed or demoted steps down when it applies the change. Keep it
     /// running until the others have elected a leader: they may need its vote. 0: a removed leader
     /// drops every proposal, and prevents an election until the program stops it. Default 1.
     pub step_down_on_removal: u32,
-    /// Whether requests for votes wait until the term, the vote and the log that they speak of are
+    /// Whether requests for votes wait until the term, the vote and the log that they refer to are
     /// durable. 0 is the behaviour of etcd's raft, where a candidate that crashes before its write
     /// can restart and count a vote that was given to its longer log. Default 1.
     pub votes_wait_for_sync: u32,
@@ -101,36 +104,36 @@ pub struct raftcore_config {
     pub async_storage_writes: u32,
     /// Whether a leader builds its appends when the Ready is taken: one for each member, with
     /// everything that was proposed, acknowledged and committed meanwhile. Likewise all reads that
-    /// were asked for meanwhile share one round of heartbeats. 0 is the behaviour of etcd's raft:
-    /// each proposal, commit and read makes its own message. Also whether a member leaves an append
-    /// unanswered that only raises its commit index. Default 1.
+    /// were requested meanwhile share one round of heartbeats. 0 is the behaviour of etcd's raft:
+    /// each proposal, commit and read creates its own message. With 1, a follower also does not
+    /// respond to an append that only raises its commit index. Default 1.
     pub coalesce_appends: u32,
     /// Whether each Ready is put into the memory storage as it is taken, so that
     /// raftcore_node_persist need not be called. The memory storage is then ahead of the disk,
-    /// which is harmless: it ends with the process, and nothing is said to be durable before the
+    /// which is harmless: it is lost with the process, and nothing counts as durable before the
     /// Ready is advanced. RAFTCORE_ERR_NOT_MEMORY with another storage. Default 0.
     pub auto_persist: u32,
-    /// Zero.
+    /// Reserved; always zero.
     pub reserved: u32,
-    /// Up to which index the stored membership counts: the last entry whose membership change it
-    /// contains, or that the application rejected. Store it together with the membership. Later
-    /// changes up to applied are taken from the log. Default RAFTCORE_INDEX_UNKNOWN: the index of
-    /// the memory storage's snapshot, if the membership comes from there; without one, the node
-    /// refuses to start from a membership that is not the result of the changes up to applied or a
-    /// later committed entry.
+    /// The index up to which the stored membership is valid: the last entry whose membership change
+    /// it contains, or that the application rejected. Store it together with the membership. Later
+    /// changes up to applied are read from the log. Default RAFTCORE_INDEX_UNKNOWN: if the
+    /// membership comes from the memory storage's snapshot, the node uses that snapshot's index.
+    /// Otherwise the node refuses to start unless the membership is the result of the changes up to
+    /// applied, or up to a later committed entry.
     pub membership_index: u64,
-    /// Whether a request of an earlier term is always answered with the present term. 0 is the
+    /// Whether a request of an earlier term is always answered with the current term. 0 is the
     /// behaviour of etcd's raft: without both check_quorum and pre_vote a leader or a candidate may
-    /// never hear of the later term, and the group can stand still without a leader. Default 1.
+    /// never learn of the later term, and the group can stall without a leader. Default 1.
     pub answer_stale_requests: u32,
-    /// Ticks after which a leader takes a snapshot for lost whose outcome was not reported, and
-    /// sends it again if the member lacks it. Each repetition doubles them. For a transfer that
-    /// takes longer, report RAFTCORE_SNAPSHOT_SENDING meanwhile. 0 is etcd's way: it waits forever.
-    /// Default 500.
+    /// The number of ticks after which a leader assumes that a snapshot without a reported outcome
+    /// is lost, and sends it again if the member still lacks it. The timeout doubles with each
+    /// retry. During a longer transfer, report RAFTCORE_SNAPSHOT_SENDING. 0 waits forever, as
+    /// etcd's raft does. Default 500.
     pub snapshot_timeout_ticks: u32,
 }
 
-/// In raftcore_config.membership_index: the program did not store it.
+/// The value of raftcore_config.membership_index for a program that has not stored that index.
 pub const RAFTCORE_INDEX_UNKNOWN: u64 = u64::MAX;
 
 /// Fills a configuration with the defaults and a fresh seed. struct_size is
@@ -146,8 +149,8 @@ pub unsafe extern "C" fn raftcore_config_init(
         if config.is_null() {
             return Err(Failure::null("config"));
         }
-        // SAFETY: not NULL, and the caller says that it has struct_size bytes, which are at least
-        // those of the field if the size is right; if it is not, `out` refuses it.
+        // SAFETY: `config` is not NULL, and the caller guarantees struct_size bytes. A valid size
+        // covers the struct_size field, and `out` rejects an invalid size.
         let out = unsafe {
             if struct_size >= size_of::<usize>() {
                 config.cast::<usize>().write(struct_size);
@@ -198,7 +201,8 @@ impl raftcore_config {
         }
     }
 
-    /// What the core is told, as far as numbers have a meaning; the rest it checks itself.
+    /// Converts to the core's `Config`. This validates flags and enums; the core validates the
+    /// rest.
     fn to_core(self) -> Result<Config, Failure> {
         let forms = RAFTCORE_FORM_ENCODED | RAFTCORE_FORM_FIELDS;
         if self.message_forms & !forms != 0 {
@@ -236,10 +240,10 @@ impl raftcore_config {
     }
 }
 
-/// What the C side of a node is told.
+/// The settings of a node that this crate implements, not the core.
 #[derive(Clone, Copy)]
 pub(crate) struct Manner {
-    /// Which `RAFTCORE_FORM_` messages come in.
+    /// The `RAFTCORE_FORM_` bits that select the forms of messages.
     pub(crate) forms: u32,
     /// Whether storage threads persist, so that several Readies may be outstanding.
     pub(crate) is_async: bool,
@@ -247,12 +251,12 @@ pub(crate) struct Manner {
     pub(crate) auto_persist: bool,
 }
 
-/// The configuration of a program's, for the core and for the C side.
+/// Reads the caller's configuration, and splits it into the settings of the core and of this crate.
 ///
 /// # Safety
 /// `ptr` is NULL or points to a configuration whose struct_size is right.
 pub(crate) unsafe fn copy(ptr: *const raftcore_config) -> Result<(Config, Manner), Failure> {
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     let config = unsafe { sized::read(ptr, "config", raftcore_config::defaults()) }?;
     let manner = Manner {
         forms: config.message_forms,
@@ -263,7 +267,7 @@ pub(crate) unsafe fn copy(ptr: *const raftcore_config) -> Result<(Config, Manner
     Ok((config.to_core()?, manner))
 }
 
-/// A count that no memory could reach is no limit.
+/// Converts a limit to `usize`, saturating: a count that exceeds the address space means no limit.
 fn count(number: u64) -> usize {
     usize::try_from(number).unwrap_or(usize::MAX)
 }

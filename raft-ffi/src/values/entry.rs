@@ -16,7 +16,7 @@ use crate::abi::slice::{self, Out, raftcore_buffer, raftcore_slice};
 use crate::abi::status::{RAFTCORE_ERR_ID, raftcore_status};
 use crate::values::kept_payload;
 
-/// What the data of an entry is.
+/// The kind of an entry, which determines the format of its data.
 pub type raftcore_entry_kind = i32;
 /// The application's own bytes; empty in a new leader's first entry.
 pub const RAFTCORE_ENTRY_NORMAL: raftcore_entry_kind = 0;
@@ -26,43 +26,44 @@ pub const RAFTCORE_ENTRY_CONF_CHANGE: raftcore_entry_kind = 1;
 /// to raftcore_node_apply_conf_change_entry.
 pub const RAFTCORE_ENTRY_CONF_CHANGE_V2: raftcore_entry_kind = 2;
 
-/// One entry of the log. Grows at its end: step through an array with its stride. Fields of later
-/// versions are read from arrays only, not where a call takes a single entry.
+/// One entry of the log. Later releases may append fields, so iterate with the array's stride. The
+/// library reads appended fields only from arrays, not where a call takes a single entry.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_entry {
     /// The term of the leader that created it.
     pub term: u64,
-    /// Its place in the log, from 1.
+    /// The entry's log index, counted from 1.
     pub index: u64,
-    /// The payload. NULL with a length that is not zero: the program keeps it, as it said with
-    /// raftcore_node_propose_kept or raftcore_node_step_kept.
+    /// The payload. A NULL pointer with a nonzero length marks a payload that the program keeps:
+    /// see raftcore_node_propose_kept and raftcore_node_step_kept.
     pub data: raftcore_slice,
-    /// What the payload is: RAFTCORE_ENTRY_.
+    /// The kind of the entry: a RAFTCORE_ENTRY_ constant.
     pub kind: raftcore_entry_kind,
-    /// Zero.
+    /// Reserved; always zero.
     pub reserved: u32,
 }
 
-/// Entries in order. raftcore_entry_at finds one. As input: stride is sizeof(raftcore_entry).
+/// An array of entries in log order. Index it with raftcore_entry_at. When you pass one in, set
+/// stride to sizeof(raftcore_entry).
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_entries {
-    /// The first; may be NULL when count is 0.
+    /// The first element; may be NULL when count is 0.
     pub items: *const raftcore_entry,
-    /// How many.
+    /// The number of elements.
     pub count: usize,
-    /// The distance from one to the next in bytes.
+    /// The distance between consecutive elements in bytes.
     pub stride: usize,
 }
 
-/// What must be on disk before a message that depends on it is sent. Never grows.
+/// The state that must be durable before a message that depends on it is sent. Never grows.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_hard_state {
     /// The latest term this node has seen.
     pub term: u64,
-    /// The id of the member it voted for in that term; zero: none.
+    /// The id of the member that this node voted for in that term, or zero.
     pub vote: u64,
     /// The highest index known to be committed.
     pub commit: u64,
@@ -77,7 +78,7 @@ pub unsafe extern "C" fn raftcore_entry_encode(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (entry, out) = unsafe { (copy(entry, "entry")?, Out::required(out, "out")?) };
         out.write(raftcore_buffer::owning(wire::encode_entry(&entry)));
         Ok(())
@@ -95,7 +96,7 @@ pub unsafe extern "C" fn raftcore_entries_decode(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (encoded, out) =
             unsafe { (slice::copy_many(encoded, count, "encoded")?, Out::required(out, "out")?) };
         let entries = encoded.into_iter().map(wire::decode_entry).collect::<Result<Vec<_>, _>>()?;
@@ -113,7 +114,7 @@ pub unsafe extern "C" fn raftcore_hard_state_encode(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (state, out) = unsafe { (copy_hard_state(hard_state)?, Out::required(out, "out")?) };
         out.write(raftcore_buffer::owning(wire::encode_hard_state(&state)));
         Ok(())
@@ -129,7 +130,7 @@ pub unsafe extern "C" fn raftcore_hard_state_decode(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for `out` and (data, len).
+        // SAFETY: the caller guarantees that `out` and (data, len) are valid or NULL.
         let (out, data) = unsafe { (Out::required(out, "out")?, slice::copy(data, len, "data")?) };
         out.write(wire::decode_hard_state(data)?.into());
         Ok(())
@@ -143,14 +144,14 @@ pub unsafe extern "C" fn raftcore_entries_destroy(entries: *mut raftcore_entries
     guard!(else (), { unsafe { owned::take_back::<_, EntriesBacking>(entries) } });
 }
 
-/// What `raftcore_entries` that the caller owns point into.
+/// The data that a caller-owned `raftcore_entries` points into.
 struct EntriesBacking {
     items: Vec<raftcore_entry>,
-    /// Keeps the payloads.
+    /// Keeps the payloads alive.
     _entries: Entries,
 }
 
-/// Entries for the caller to own.
+/// Returns the entries as an object that the caller owns.
 pub(crate) fn give(entries: Entries) -> *mut raftcore_entries {
     let items = entries.iter().map(raftcore_entry::of).collect();
     owned::give(EntriesBacking { items, _entries: entries }, |backing| {
@@ -159,7 +160,7 @@ pub(crate) fn give(entries: Entries) -> *mut raftcore_entries {
 }
 
 impl raftcore_entry {
-    /// A view of an entry that somebody else keeps alive.
+    /// Returns a C view of an entry. The borrowed data must outlive the view.
     pub(crate) fn of(entry: &Entry) -> Self {
         let mut view = Self::of_bytes(entry);
         if kept_payload::is_kept(&entry.data) {
@@ -168,14 +169,14 @@ impl raftcore_entry {
         view
     }
 
-    /// The same, of an entry whose payload the program does not keep.
+    /// As `of`, for an entry that is known not to have a kept payload.
     #[inline]
     fn of_bytes(entry: &Entry) -> Self {
         let (term, index, kind) = (entry.term.0, entry.index.0, entry.kind as i32);
         Self { term, index, data: raftcore_slice::of(&entry.data), kind, reserved: 0 }
     }
 
-    /// Adds views of entries that somebody else keeps alive.
+    /// Appends views of `entries`, which must outlive the views.
     pub(crate) fn add_all(views: &mut Vec<Self>, entries: &[Entry]) {
         if kept_payload::may_be() {
             return Self::add_any(views, entries);
@@ -200,8 +201,8 @@ impl raftcore_entries {
     pub(crate) const EMPTY: Self =
         Self { items: ptr::null(), count: 0, stride: size_of::<raftcore_entry>() };
 
-    /// Shows these entries, which somebody else keeps alive. Written where it stays: a struct of
-    /// three words that is returned is copied, and the copy waits for the words.
+    /// Points this array at `items`, which must outlive it. It writes in place, because returning
+    /// the three-word struct would add a copy that stalls on the stores.
     #[inline]
     pub(crate) const fn show(&mut self, items: &[raftcore_entry]) {
         if !items.is_empty() {
@@ -210,7 +211,7 @@ impl raftcore_entries {
         }
     }
 
-    /// A view of entries that somebody else keeps alive.
+    /// Returns a C view of entries. The borrowed data must outlive the view.
     pub(crate) const fn of(items: &[raftcore_entry]) -> Self {
         if items.is_empty() {
             return Self::EMPTY;
@@ -219,7 +220,7 @@ impl raftcore_entries {
     }
 }
 
-/// The kind of entry with this number.
+/// Converts a `RAFTCORE_ENTRY_` constant to the core's entry kind.
 pub(crate) fn kind(number: raftcore_entry_kind) -> Result<EntryKind, Failure> {
     Ok(match number {
         RAFTCORE_ENTRY_NORMAL => EntryKind::Normal,
@@ -229,8 +230,8 @@ pub(crate) fn kind(number: raftcore_entry_kind) -> Result<EntryKind, Failure> {
     })
 }
 
-/// An entry of a program's, its payload copied. Only the fields of the first release are read,
-/// which every program's entry has.
+/// Copies the caller's entry and its payload. It reads only the fields of the first release, which
+/// every program's entry has.
 ///
 /// # Safety
 /// `ptr` is NULL or points to an entry whose data is valid.
@@ -238,7 +239,7 @@ pub(crate) unsafe fn copy(ptr: *const raftcore_entry, name: &str) -> Result<Entr
     if ptr.is_null() {
         return Err(Failure::null(name));
     }
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     unsafe {
         sized::reserved((&raw const (*ptr).reserved).read())?;
         Ok(Entry {
@@ -250,7 +251,7 @@ pub(crate) unsafe fn copy(ptr: *const raftcore_entry, name: &str) -> Result<Entr
     }
 }
 
-/// Entries of a program's, their payloads copied into one block that they share.
+/// Copies the caller's entries, with all payloads in one shared allocation.
 ///
 /// # Safety
 /// `ptr` is NULL or points to an array whose entries are valid.
@@ -261,7 +262,7 @@ pub(crate) unsafe fn copy_all(
     if ptr.is_null() {
         return Err(Failure::null(name));
     }
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     let (views, mut block) = unsafe {
         let views = elements(ptr.read(), name)?;
         let block = slice::gather(views.iter().map(|view| view.data), name)?;
@@ -279,16 +280,16 @@ pub(crate) unsafe fn copy_all(
     entries.collect::<Result<Vec<_>, _>>().map(Entries::from)
 }
 
-/// The elements of an array of a program's, as far as this library knows them.
+/// Reads the fields that this library knows from each element of the caller's array.
 ///
 /// # Safety
-/// The array is as long as it says and stays as it is for `'a`.
+/// The array has `count` elements, and is not modified during `'a`.
 pub(crate) unsafe fn elements<'a>(
     array: raftcore_entries,
     name: &str,
 ) -> Result<Cow<'a, [raftcore_entry]>, Failure> {
     let (items, count, stride) = (array.items, array.count, array.stride);
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     let views = unsafe { slice::strided(items, count, stride, name) }?;
     views.iter().try_for_each(|view| sized::reserved(view.reserved))?;
     Ok(views)
@@ -300,7 +301,7 @@ impl From<HardState> for raftcore_hard_state {
     }
 }
 
-/// A hard state of a program's, copied.
+/// Copies the caller's hard state.
 ///
 /// # Safety
 /// `ptr` is NULL or points to a hard state.
@@ -310,17 +311,17 @@ pub(crate) unsafe fn copy_hard_state(
     if ptr.is_null() {
         return Err(Failure::null("hard_state"));
     }
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     hard_state(unsafe { ptr.read() })
 }
 
-/// A hard state of a program's.
+/// Validates and converts the caller's hard state.
 pub(crate) fn hard_state(state: raftcore_hard_state) -> Result<HardState, Failure> {
     let vote = if state.vote == 0 { None } else { Some(member(state.vote)?) };
     Ok(HardState { term: Term(state.term), vote, commit: Index(state.commit) })
 }
 
-/// The id of a member.
+/// Validates a member id.
 pub(crate) fn member(id: u64) -> Result<NodeId, Failure> {
     NodeId::new(id)
         .ok_or_else(|| Failure::new(RAFTCORE_ERR_ID, format!("no member can have the id {id}")))

@@ -1,4 +1,4 @@
-//! The mark that stands for a payload which the program keeps.
+//! The placeholder for a payload that the program keeps in its own memory.
 
 use std::cell::UnsafeCell;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -8,8 +8,8 @@ use bytes::Bytes;
 /// The longest payload that a program can keep.
 pub(crate) const KEPT_MAX: u64 = 4 << 20;
 
-/// Stands for kept payloads: its address is the mark, its bytes are zero. Nothing ever reads or
-/// writes it, so it costs no memory; the cell keeps it out of the file.
+/// The placeholder for kept payloads, recognised by its address. Its zero bytes are never accessed,
+/// so it uses no physical memory. The `UnsafeCell` keeps it out of the library file.
 struct Standin(UnsafeCell<[u8; KEPT_MAX as usize]>);
 
 // SAFETY: never written.
@@ -17,24 +17,25 @@ unsafe impl Sync for Standin {}
 
 static STANDIN: Standin = Standin(UnsafeCell::new([0; KEPT_MAX as usize]));
 
-/// Whether this process has kept payloads at all: few have, and need not look for them.
+/// Whether this process has ever used a kept payload. Most never do, and so skip the checks.
 static SOME: AtomicBool = AtomicBool::new(false);
 
 /// Whether an entry may have a payload that the program keeps.
 #[inline]
 pub(crate) fn may_be() -> bool {
-    // Relaxed: whoever sees an entry with one came to it by way of who made it.
+    // Relaxed is enough: a thread that sees an entry with a kept payload has synchronised with the
+    // thread that created it.
     SOME.load(Ordering::Relaxed)
 }
 
-/// Whether these bytes stand for a payload that the program keeps.
+/// Whether these bytes are the placeholder of a kept payload.
 #[inline]
 pub(crate) fn is_kept(data: &[u8]) -> bool {
-    // All begin where it begins: the core cuts no payload.
+    // Comparing the start address is enough, because the core never slices a payload.
     data.as_ptr() == STANDIN.0.get().cast() && !data.is_empty()
 }
 
-/// What stands for a payload of this length, which is at most the longest.
+/// Returns the placeholder for a kept payload of `len` bytes, which must not exceed `KEPT_MAX`.
 pub(crate) fn payload(len: u64) -> Bytes {
     SOME.store(true, Ordering::Relaxed);
     // SAFETY: it is never written.

@@ -22,45 +22,47 @@ use crate::values::entry::{self, raftcore_entry_kind};
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_conf_state {
-    /// sizeof(raftcore_conf_state), set by whoever fills it.
+    /// sizeof(raftcore_conf_state), set by the code that fills the struct.
     pub struct_size: usize,
-    /// The voters; of a joint configuration, the incoming ones.
+    /// The voters. In a joint configuration, these are the incoming voters.
     pub voters: raftcore_ids,
     /// Members that receive the log and do not count in any quorum.
     pub learners: raftcore_ids,
-    /// Of a joint configuration, the outgoing voters; otherwise empty.
+    /// The outgoing voters of a joint configuration; otherwise empty.
     pub voters_outgoing: raftcore_ids,
     /// Outgoing voters that become learners when the joint configuration is left.
     pub learners_next: raftcore_ids,
-    /// 1: the leader leaves the joint configuration by itself; otherwise 0.
+    /// 1 if the leader leaves the joint configuration automatically; otherwise 0.
     pub auto_leave: u32,
-    /// Zero.
+    /// Reserved; always zero.
     pub reserved: u32,
 }
 
-/// What to do with one member.
+/// The operation in one step of a membership change.
 pub type raftcore_conf_change_kind = i32;
-/// Make it a voter; a learner is promoted.
+/// Adds the member as a voter, or promotes a learner.
 pub const RAFTCORE_CONF_CHANGE_ADD_VOTER: raftcore_conf_change_kind = 0;
-/// Take it out of the group.
+/// Removes the member from the group.
 pub const RAFTCORE_CONF_CHANGE_REMOVE: raftcore_conf_change_kind = 1;
-/// Change nothing: carries a context for the application, for example a new address.
+/// Changes no role. The step carries a context for the application, for example a new address.
 pub const RAFTCORE_CONF_CHANGE_UPDATE: raftcore_conf_change_kind = 2;
-/// Make it a learner; a voter is demoted.
+/// Adds the member as a learner, or demotes a voter.
 pub const RAFTCORE_CONF_CHANGE_ADD_LEARNER: raftcore_conf_change_kind = 3;
 
 /// How a change of several members is carried out.
 pub type raftcore_transition = i32;
-/// One step directly, several through a joint configuration that is left by itself.
+/// A single step is applied directly. Several steps use a joint configuration, which the leader
+/// leaves automatically.
 pub const RAFTCORE_TRANSITION_AUTO: raftcore_transition = 0;
-/// Through a joint configuration that is left by itself.
+/// Always uses a joint configuration, which the leader leaves automatically.
 pub const RAFTCORE_TRANSITION_JOINT_IMPLICIT: raftcore_transition = 1;
-/// Through a joint configuration that the application leaves, by a change without steps.
+/// Always uses a joint configuration, which the application leaves by proposing a change without
+/// steps.
 pub const RAFTCORE_TRANSITION_JOINT_EXPLICIT: raftcore_transition = 2;
 
 /// The form in which a membership change is stored in the log.
 pub type raftcore_conf_change_form = i32;
-/// The one-member form if there is one step and the transition is AUTO; otherwise the general one.
+/// The one-member form if there is one step and the transition is AUTO; otherwise the general form.
 pub const RAFTCORE_CONF_CHANGE_FORM_AUTO: raftcore_conf_change_form = 0;
 /// The one-member form: exactly one step, transition AUTO. Its entry is a
 /// RAFTCORE_ENTRY_CONF_CHANGE.
@@ -72,11 +74,11 @@ pub const RAFTCORE_CONF_CHANGE_FORM_V2: raftcore_conf_change_form = 2;
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_conf_change_step {
-    /// The member. In a change that is applied, zero rejects the step.
+    /// The member's id. When applying a change, set it to zero to reject the step.
     pub node: u64,
-    /// What to do: RAFTCORE_CONF_CHANGE_.
+    /// The operation: a RAFTCORE_CONF_CHANGE_ constant.
     pub kind: raftcore_conf_change_kind,
-    /// Zero.
+    /// Reserved; always zero.
     pub reserved: u32,
 }
 
@@ -88,15 +90,15 @@ pub struct raftcore_conf_change_step {
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_conf_change {
-    /// sizeof(raftcore_conf_change), set by whoever fills it.
+    /// sizeof(raftcore_conf_change), set by the code that fills the struct.
     pub struct_size: usize,
-    /// The form in which it is stored: RAFTCORE_CONF_CHANGE_FORM_.
+    /// The stored form: a RAFTCORE_CONF_CHANGE_FORM_ constant.
     pub form: raftcore_conf_change_form,
-    /// How it is carried out: RAFTCORE_TRANSITION_.
+    /// The use of a joint configuration: a RAFTCORE_TRANSITION_ constant.
     pub transition: raftcore_transition,
     /// The steps, in order; may be NULL when step_count is 0.
     pub steps: *const raftcore_conf_change_step,
-    /// How many.
+    /// The number of elements.
     pub step_count: usize,
     /// For the application's own use, for example the new member's address.
     pub context: raftcore_slice,
@@ -104,10 +106,9 @@ pub struct raftcore_conf_change {
     pub id: u64,
 }
 
-/// Decodes the membership change of a committed entry: kind is the entry's, data its payload. The
-/// caller owns it and frees it with raftcore_conf_change_destroy. Fails with RAFTCORE_ERR_REFUSED
-/// when the bytes cannot be decoded, RAFTCORE_ERR_ENUM when the kind is not one of a membership
-/// change.
+/// Decodes the membership change of a committed entryfrom its kind and its data. The caller owns
+/// the change and frees it with raftcore_conf_change_destroy. Fails with RAFTCORE_ERR_REFUSED when
+/// the bytes cannot be decoded, RAFTCORE_ERR_ENUM when the kind is not a membership change.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_conf_change_decode(
     kind: raftcore_entry_kind,
@@ -117,7 +118,7 @@ pub unsafe extern "C" fn raftcore_conf_change_decode(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for `out` and (data, len).
+        // SAFETY: the caller guarantees that `out` and (data, len) are valid or NULL.
         let (out, data) = unsafe { (Out::required(out, "out")?, slice::copy(data, len, "data")?) };
         out.write(give_change(decode(kind, data)?));
         Ok(())
@@ -134,7 +135,7 @@ pub unsafe extern "C" fn raftcore_conf_change_encode(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (change, out, entry_kind) = unsafe {
             (copy_change(change, "change")?, Out::required(out, "out")?, Out::optional(entry_kind))
         };
@@ -161,7 +162,7 @@ pub unsafe extern "C" fn raftcore_conf_state_encode(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (state, out) =
             unsafe { (copy_state(conf_state, "conf_state")?, Out::required(out, "out")?) };
         out.write(raftcore_buffer::owning(wire::encode_conf_state(&state)));
@@ -179,7 +180,7 @@ pub unsafe extern "C" fn raftcore_conf_state_decode(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for `out` and (data, len).
+        // SAFETY: the caller guarantees that `out` and (data, len) are valid or NULL.
         let (out, data) = unsafe { (Out::required(out, "out")?, slice::copy(data, len, "data")?) };
         out.write(give_state(wire::decode_conf_state(data)?));
         Ok(())
@@ -196,7 +197,7 @@ pub unsafe extern "C" fn raftcore_conf_state_destroy(conf_state: *mut raftcore_c
 sized!(raftcore_conf_state, raftcore_conf_change);
 
 impl raftcore_conf_state {
-    /// No members: what an older program does not say.
+    /// An empty membership, which supplies the fields that an older program lacks.
     pub(crate) const EMPTY: Self = Self {
         struct_size: size_of::<Self>(),
         voters: raftcore_ids::of(&[]),
@@ -207,7 +208,7 @@ impl raftcore_conf_state {
         reserved: 0,
     };
 
-    /// A view of a membership that somebody else keeps alive.
+    /// Returns a C view of a membership. The borrowed data must outlive the view.
     pub(crate) fn of(state: &ConfState) -> Self {
         Self {
             voters: raftcore_ids::of(&state.voters),
@@ -220,19 +221,19 @@ impl raftcore_conf_state {
     }
 }
 
-/// The change that an entry of this kind carries.
+/// Decodes the membership change in an entry of this kind.
 pub(crate) fn decode(kind: raftcore_entry_kind, data: Bytes) -> Result<AnyConfChange, Failure> {
     let entry = Entry { kind: entry::kind(kind)?, data, ..Entry::default() };
     let change = wire::decode_conf_change(&entry)?;
     change.ok_or_else(|| Failure::number("entry kind", kind))
 }
 
-/// A membership for the caller to own.
+/// Returns the membership as an object that the caller owns.
 pub(crate) fn give_state(state: ConfState) -> *mut raftcore_conf_state {
     owned::give(state, raftcore_conf_state::of)
 }
 
-/// A membership of a program's, copied.
+/// Copies the caller's membership.
 ///
 /// # Safety
 /// `ptr` is NULL or points to a membership whose struct_size and arrays are right.
@@ -240,7 +241,7 @@ pub(crate) unsafe fn copy_state(
     ptr: *const raftcore_conf_state,
     name: &str,
 ) -> Result<ConfState, Failure> {
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     unsafe {
         let state = sized::read(ptr, name, raftcore_conf_state::EMPTY)?;
         sized::reserved(state.reserved)?;
@@ -254,7 +255,7 @@ pub(crate) unsafe fn copy_state(
     }
 }
 
-/// What a `raftcore_conf_change` that the caller owns points into.
+/// The data that a caller-owned `raftcore_conf_change` points into.
 struct ChangeBacking {
     change: AnyConfChange,
     steps: Vec<raftcore_conf_change_step>,
@@ -291,7 +292,7 @@ fn give_change(change: AnyConfChange) -> *mut raftcore_conf_change {
     })
 }
 
-/// A membership change of a program's, copied, in the form that it asks for.
+/// Copies the caller's membership change, in the form that its `form` field selects.
 ///
 /// # Safety
 /// `ptr` is NULL or points to a change whose struct_size, steps and context are right.
@@ -308,7 +309,7 @@ pub(crate) unsafe fn copy_change(
         context: raftcore_slice::EMPTY,
         id: 0,
     };
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     let (change, steps, context) = unsafe {
         let change = sized::read(ptr, name, nothing)?;
         let steps = slice::array(change.steps, change.step_count, "steps")?;

@@ -3,7 +3,7 @@
 //! A node addresses its messages by member id; the application delivers them. The network may lose,
 //! repeat, delay and reorder them. Usually the application sends the encoded bytes (raftpb.Message,
 //! the format of etcd's raft) as they are, and passes what arrives to raftcore_node_step. The
-//! fields say who the receiver is and what kind of message it is.
+//! fields to and kind give the receiver and the kind of the message.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 
@@ -30,100 +30,101 @@ use crate::values::snapshot::{self, SnapshotView, raftcore_snapshot};
 /// The kind of a message. The numbers are those on the wire. The last two never leave a node: they
 /// are the responses of storage threads.
 pub type raftcore_message_kind = i32;
-/// Entries to append, passed on to the leader.
+/// A proposal that a follower forwards to the leader.
 pub const RAFTCORE_MESSAGE_PROPOSE: raftcore_message_kind = 2;
 /// Entries from the leader.
 pub const RAFTCORE_MESSAGE_APPEND: raftcore_message_kind = 3;
-/// The answer to an append or a snapshot.
+/// The response to an append or a snapshot.
 pub const RAFTCORE_MESSAGE_APPEND_RESPONSE: raftcore_message_kind = 4;
 /// A request for a vote.
 pub const RAFTCORE_MESSAGE_VOTE: raftcore_message_kind = 5;
-/// The answer to it.
+/// The response to a vote request.
 pub const RAFTCORE_MESSAGE_VOTE_RESPONSE: raftcore_message_kind = 6;
 /// A snapshot for a member that is behind the leader's log. It can be large: send it on a separate
 /// connection, and report the result with raftcore_node_report_snapshot.
 pub const RAFTCORE_MESSAGE_SNAPSHOT: raftcore_message_kind = 7;
-/// The leader is alive.
+/// A heartbeat from the leader.
 pub const RAFTCORE_MESSAGE_HEARTBEAT: raftcore_message_kind = 8;
-/// The answer to it.
+/// The response to a heartbeat.
 pub const RAFTCORE_MESSAGE_HEARTBEAT_RESPONSE: raftcore_message_kind = 9;
-/// The sender is to become leader.
+/// A request to transfer leadership to the member in the field from.
 pub const RAFTCORE_MESSAGE_TRANSFER_LEADER: raftcore_message_kind = 13;
-/// The receiver is to campaign at once.
+/// Tells the receiver to start an election immediately.
 pub const RAFTCORE_MESSAGE_TIMEOUT_NOW: raftcore_message_kind = 14;
 /// A request for a read index, passed on to the leader.
 pub const RAFTCORE_MESSAGE_READ_INDEX: raftcore_message_kind = 15;
-/// The leader's answer.
+/// The leader's response to a read index request.
 pub const RAFTCORE_MESSAGE_READ_INDEX_RESPONSE: raftcore_message_kind = 16;
 /// Asks whether the receiver would vote for the sender.
 pub const RAFTCORE_MESSAGE_PRE_VOTE: raftcore_message_kind = 17;
-/// The answer to it.
+/// The response to a pre-vote request.
 pub const RAFTCORE_MESSAGE_PRE_VOTE_RESPONSE: raftcore_message_kind = 18;
-/// Only with asynchronous storage writes, and only back into the same node: entries or a snapshot
-/// are durable.
+/// Reports to the same node that entries or a snapshot are durable. Only with asynchronous storage
+/// writes.
 pub const RAFTCORE_MESSAGE_STORAGE_APPEND_RESPONSE: raftcore_message_kind = 20;
-/// Only with asynchronous storage writes, and only back into the same node: entries are applied.
+/// Reports to the same node that entries are applied. Only with asynchronous storage writes.
 pub const RAFTCORE_MESSAGE_STORAGE_APPLY_RESPONSE: raftcore_message_kind = 22;
 
-/// A message from one member to another. A field that its kind does not have is zero or empty.
-/// Grows at its end: step through an array with its stride. Fields of later versions are read from
-/// arrays only, not where a call takes a single message.
+/// A message from one member to another. Fields that its kind does not use are zero or empty. Later
+/// releases may append fields, so iterate with the array's stride. The library reads appended
+/// fields only from arrays, not where a call takes a single message.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_message {
     /// The receiver.
     pub to: u64,
-    /// The sender; of a transfer the member that is to lead, of a forwarded proposal or read the
-    /// member that asked first.
+    /// The sender. In a leadership transfer it is the target, and in a forwarded proposal or read
+    /// it is the member where the request started.
     pub from: u64,
-    /// The sender's term; of a pre-vote the term that the election would have. Zero in proposals
-    /// and reads.
+    /// The sender's term. In a pre-vote it is the term that the election would have. Zero in
+    /// proposals and reads.
     pub term: u64,
-    /// The term of the entry at index; of a rejection the follower's term at reject_hint.
+    /// The term of the entry at index. In a rejection it is the follower's term at reject_hint.
     pub log_term: u64,
-    /// Of an append the position before its entries, of a vote the candidate's last entry, of a
-    /// response what it answers for, of a read's answer the read index.
+    /// In an append: the index before its entries. In a vote request: the candidate's last index.
+    /// In an append response: the acknowledged or rejected index. In a read response: the read
+    /// index.
     pub index: u64,
     /// The sender's commit index, in appends and heartbeats.
     pub commit: u64,
     /// Unused. It is part of the wire format.
     pub vote: u64,
-    /// Of a rejection: the highest index at which the logs could match.
+    /// In a rejection: the highest index at which the logs could match.
     pub reject_hint: u64,
-    /// Its kind: RAFTCORE_MESSAGE_.
+    /// The kind of the message: a RAFTCORE_MESSAGE_ constant.
     pub kind: raftcore_message_kind,
     /// 1 in a rejection; otherwise 0.
     pub reject: u32,
     /// The whole message, ready to send. Empty without RAFTCORE_FORM_ENCODED.
     pub encoded: raftcore_slice,
-    /// Of a heartbeat and a read: returned unchanged with the response. Of a vote: whether the
-    /// leader ordered it. Empty without RAFTCORE_FORM_FIELDS.
+    /// In a heartbeat or a read: bytes that the response returns unchanged. In a vote request:
+    /// marks an election that a leadership transfer started. Empty without RAFTCORE_FORM_FIELDS.
     pub context: raftcore_slice,
     /// The entries that a proposal or an append carries. Empty without RAFTCORE_FORM_FIELDS.
     pub entries: raftcore_entries,
     /// The snapshot that it carries, or NULL. NULL without RAFTCORE_FORM_FIELDS.
     pub snapshot: *const raftcore_snapshot,
-    /// Not zero only with asynchronous storage writes: the message does not leave, but goes back
-    /// into this node by raftcore_node_storage_response with this number.
+    /// Nonzero only with asynchronous storage writes. Do not send such a message: pass this number
+    /// to raftcore_node_storage_response on the same node.
     pub response_number: u64,
 }
 
-/// Messages in the order in which they are to be sent. raftcore_message_at finds one.
+/// An array of messages in the order in which they must be sent. Index it with raftcore_message_at.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_messages {
-    /// The first; may be NULL when count is 0.
+    /// The first element; may be NULL when count is 0.
     pub items: *const raftcore_message,
-    /// How many.
+    /// The number of elements.
     pub count: usize,
-    /// The distance from one to the next in bytes.
+    /// The distance between consecutive elements in bytes.
     pub stride: usize,
 }
 
-/// Writes the kind of an encoded message to kind: for a server that accepts only some kinds, or
-/// uses separate connections for some. It reads only what it needs and copies nothing, so bytes
-/// that raftcore_node_step refuses may have a kind. Fails with RAFTCORE_ERR_REFUSED when they have
-/// none.
+/// Writes the kind of an encoded message to kind. It is for servers that accept only some kinds, or
+/// use separate connections for some. It does not decode or copy the message, so it can succeed for
+/// bytes that raftcore_node_step refuses. Fails with RAFTCORE_ERR_REFUSED when the bytes have no
+/// valid kind.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_message_kind_of(
     data: *const c_void,
@@ -132,7 +133,7 @@ pub unsafe extern "C" fn raftcore_message_kind_of(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for `kind` and (data, len).
+        // SAFETY: the caller guarantees that `kind` and (data, len) are valid or NULL.
         let (out, data) =
             unsafe { (Out::required(kind, "kind")?, slice::array(data.cast(), len, "data")?) };
         out.write(message_kind::kind_of(data).map_err(raftcore::Error::from)? as i32);
@@ -151,7 +152,7 @@ pub unsafe extern "C" fn raftcore_message_decode(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for `out` and (data, len).
+        // SAFETY: the caller guarantees that `out` and (data, len) are valid or NULL.
         let (out, data) = unsafe { (Out::required(out, "out")?, slice::copy(data, len, "data")?) };
         let message = wire::decode(data.clone()).map_err(raftcore::Error::from)?;
         out.write(owned::give(Backing::new(message, data), Backing::view));
@@ -161,7 +162,7 @@ pub unsafe extern "C" fn raftcore_message_decode(
 
 /// Encodes a message from its fields, for a program that changed or created one. The field encoded
 /// is ignored. The caller owns the buffer and frees it with raftcore_buffer_free. Fails with
-/// RAFTCORE_ERR_REFUSED when the fields make no valid message.
+/// RAFTCORE_ERR_REFUSED when the fields do not form a valid message.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_message_encode(
     message: *const raftcore_message,
@@ -169,7 +170,7 @@ pub unsafe extern "C" fn raftcore_message_encode(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (flat, out) = unsafe { (copy(message, "message")?, Out::required(out, "out")?) };
         let message = Message::try_from(flat).map_err(raftcore::Error::from)?;
         out.write(raftcore_buffer::owning(wire::encode(&message)));
@@ -195,7 +196,7 @@ pub unsafe extern "C" fn raftcore_message_describe(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for `out` and (data, len).
+        // SAFETY: the caller guarantees that `out` and (data, len) are valid or NULL.
         let (out, data) = unsafe { (Out::required(out, "out")?, slice::copy(data, len, "data")?) };
         let message = wire::decode(data).map_err(raftcore::Error::from)?;
         out.write(raftcore_buffer::owning(describe::message(&(&message).into())));
@@ -204,7 +205,7 @@ pub unsafe extern "C" fn raftcore_message_describe(
 }
 
 impl raftcore_messages {
-    /// Shows these messages, which somebody else keeps alive. Written where it stays.
+    /// Points this array at `items` in place. `items` must outlive it.
     #[inline]
     pub(crate) const fn show(&mut self, items: &[raftcore_message]) {
         if !items.is_empty() {
@@ -213,7 +214,7 @@ impl raftcore_messages {
         }
     }
 
-    /// A view of messages that somebody else keeps alive.
+    /// Returns a C view of messages. The borrowed data must outlive the view.
     pub(crate) const fn of(items: &[raftcore_message]) -> Self {
         let first = if items.is_empty() { ptr::null() } else { items.as_ptr() };
         Self { items: first, count: items.len(), stride: size_of::<raftcore_message>() }
@@ -228,7 +229,7 @@ unsafe impl slice::Element for raftcore_message {
 }
 
 impl raftcore_message {
-    /// Says nothing.
+    /// An empty message.
     pub(crate) const EMPTY: Self = Self {
         to: 0,
         from: 0,
@@ -247,12 +248,14 @@ impl raftcore_message {
         response_number: 0,
     };
 
-    /// Adds one that says nothing. In zeros and a stride, since a copy of `EMPTY` is a call.
+    /// Appends an empty message. It zeroes the slot and sets the stride, because copying `EMPTY`
+    /// would compile to a function call.
     #[inline]
     pub(crate) fn add_empty(list: &mut Vec<Self>) -> Option<&mut Self> {
         list.reserve(1);
         let place = list.spare_capacity_mut().first_mut()?;
-        // SAFETY: zeros are a message: it has numbers and pointers only. The place is the next.
+        // SAFETY: all zeros is a valid message, which has only integers and pointers. The slot is
+        // the first unused one of the list.
         unsafe {
             place.as_mut_ptr().write_bytes(0, 1);
             list.set_len(list.len() + 1);
@@ -262,7 +265,7 @@ impl raftcore_message {
         Some(view)
     }
 
-    /// Shows the numbers of a message, in a view that is empty.
+    /// Copies the numeric fields of a message into this empty view.
     #[inline]
     pub(crate) fn show(&mut self, message: &Message) {
         (self.to, self.from) = (message.to.get(), message.from.get());
@@ -297,7 +300,7 @@ impl raftcore_message {
         }
     }
 
-    /// The numbers of a message in its flat form; the rest is empty.
+    /// Returns a view with the numeric fields of a flat message. All other fields are empty.
     pub(crate) const fn of_flat(flat: &schema::Message) -> Self {
         Self {
             to: flat.to,
@@ -339,7 +342,7 @@ impl raftcore_message {
     }
 }
 
-/// What a `raftcore_message` that the caller owns points into.
+/// The data that a caller-owned `raftcore_message` points into.
 struct Backing {
     entries: Vec<raftcore_entry>,
     snapshot: SnapshotView,
@@ -371,7 +374,7 @@ impl Backing {
     }
 }
 
-/// Messages of a program's, copied.
+/// Copies the caller's messages.
 ///
 /// # Safety
 /// `ptr` is NULL or points to an array whose messages, and all that they point to, are valid.
@@ -382,7 +385,7 @@ pub(crate) unsafe fn copy_all(
     if ptr.is_null() {
         return Err(Failure::null(name));
     }
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     unsafe {
         let array = ptr.read();
         let (items, count, stride) = (array.items, array.count, array.stride);
@@ -391,7 +394,7 @@ pub(crate) unsafe fn copy_all(
     }
 }
 
-/// A message of a program's, copied.
+/// Copies the caller's message.
 ///
 /// # Safety
 /// `ptr` is NULL, or points to a message, and all that it points to is valid.
@@ -399,12 +402,12 @@ pub(crate) unsafe fn copy(
     ptr: *const raftcore_message,
     name: &str,
 ) -> Result<schema::Message, Failure> {
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     let Some(view) = (unsafe { ptr.as_ref() }) else { return Err(Failure::null(name)) };
     if view.response_number != 0 {
         return Err(Failure::number("response_number", view.response_number));
     }
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     let (context, entries, snapshot) = unsafe {
         let context = slice::copy_slice(view.context, "context")?;
         (context, copy_entries(view)?, copy_snapshot(view.snapshot)?)
@@ -426,15 +429,15 @@ pub(crate) unsafe fn copy(
         responses: Vec::new(),
     };
     if [MessageKind::ReadIndex as i32, MessageKind::ReadIndexResponse as i32].contains(&flat.kind) {
-        // The wire has the context of a read as the data of an entry.
+        // The wire format carries the context of a read as the data of an entry.
         let data = std::mem::take(&mut flat.context);
         flat.entries = vec![schema::Entry { data, ..schema::Entry::default() }];
     }
     Ok(flat)
 }
 
-/// The message that a struct without anything behind it stands for, if it is of a kind that every
-/// entry costs: these need no flat form.
+/// Fast path: converts a view without entries, context or snapshot directly, if it is of a kind
+/// that replication sends for every entry.
 #[inline]
 pub(crate) fn plain(view: &raftcore_message) -> Option<Message> {
     let points_nowhere =
@@ -463,7 +466,7 @@ pub(crate) fn plain(view: &raftcore_message) -> Option<Message> {
 /// # Safety
 /// As for [`copy`].
 unsafe fn copy_entries(view: &raftcore_message) -> Result<Vec<schema::Entry>, Failure> {
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     let (views, mut block) = unsafe {
         let views = entry::elements(view.entries, "entries")?;
         let block = slice::gather(views.iter().map(|view| view.data), "entries")?;
@@ -486,6 +489,6 @@ unsafe fn copy_snapshot(
     if ptr.is_null() {
         return Ok(None);
     }
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     unsafe { snapshot::copy(ptr, "snapshot") }.map(|snapshot| Some((&snapshot).into()))
 }

@@ -1,9 +1,9 @@
-//! The kind of an encoded message without decoding it: a walk over the keys of its outermost
-//! fields, which looks at no entry and allocates nothing.
+//! Finds the kind of an encoded message without decoding it. It scans only the top-level fields,
+//! and allocates nothing.
 
 use raftcore::{DecodeError, MessageKind, Refusal};
 
-/// The kind of the message that these bytes are, if they are one.
+/// Returns the kind of the encoded message in `bytes`.
 pub(crate) fn kind_of(bytes: &[u8]) -> Result<MessageKind, Refusal> {
     let number = scan(bytes).ok_or_else(|| {
         let text = "the fields do not end where the bytes do".to_owned();
@@ -16,7 +16,7 @@ pub(crate) fn kind_of(bytes: &[u8]) -> Result<MessageKind, Refusal> {
     }
 }
 
-/// The value of field 1, the last if there are several, zero if there is none.
+/// Returns the value of protobuf field 1: the last occurrence, or zero if it is absent.
 fn scan(mut bytes: &[u8]) -> Option<i32> {
     let mut kind = 0;
     while !bytes.is_empty() {
@@ -25,7 +25,7 @@ fn scan(mut bytes: &[u8]) -> Option<i32> {
             0 => {
                 let value = varint(&mut bytes)?;
                 if key >> 3 == 1 {
-                    // An int32 is what the low half of the number says.
+                    // Protobuf takes an int32 from the low 32 bits of the varint.
                     kind = value as i32;
                 }
             }
@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_agrees_with_the_decoder() {
+    fn kind_matches_the_full_decoder() {
         let data = Bytes::from_static(&[0x08; 300]);
         let entries = Entries::from(vec![Entry { data, ..Entry::default() }; 3]);
         let prev = Position { term: Term(u64::MAX >> 1), index: Index(1) };
@@ -77,7 +77,7 @@ mod tests {
             let message = Message { to, from, term: Term(7), body };
             let bytes = wire::encode(&message);
             assert_eq!(kind_of(&bytes), Ok(message.body.kind()));
-            // Cut short it is either what is left of it, or nothing.
+            // A truncated message has either the kind that its remaining bytes give, or none.
             for len in 0..bytes.len() {
                 let whole = wire::decode(bytes.slice(..len)).map(|m| m.body.kind());
                 if let Ok(kind) = whole {
@@ -88,11 +88,11 @@ mod tests {
     }
 
     #[test]
-    fn what_has_no_kind_is_refused() {
+    fn bytes_without_a_valid_kind_are_refused() {
         for bytes in [&[0x08][..], &[0xff; 11], &[0x0a, 5], &[0x0b], &[0x08, 99], &[0x08, 1], &[]] {
             assert!(kind_of(bytes).is_err(), "{bytes:x?}");
         }
-        // The last one counts, and fields of all sizes are stepped over.
+        // The last kind field wins, and fields of all wire types are skipped.
         let bytes = [0x08, 5, 0x79, 0, 0, 0, 0, 0, 0, 0, 0, 0x7d, 0, 0, 0, 0, 0x08, 8];
         assert_eq!(kind_of(&bytes), Ok(MessageKind::Heartbeat));
     }

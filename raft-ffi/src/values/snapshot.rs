@@ -15,11 +15,11 @@ use crate::abi::slice::{self, Out, raftcore_buffer, raftcore_slice};
 use crate::abi::status::raftcore_status;
 use crate::values::membership::{self, raftcore_conf_state};
 
-/// The state of an application after a position of the log, in place of the log up to there.
+/// The application's state at a log index, which replaces the log up to that index.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_snapshot {
-    /// sizeof(raftcore_snapshot), set by whoever fills it.
+    /// sizeof(raftcore_snapshot), set by the code that fills the struct.
     pub struct_size: usize,
     /// The index of the last entry that it contains.
     pub index: u64,
@@ -27,9 +27,10 @@ pub struct raftcore_snapshot {
     pub term: u64,
     /// The membership after that entry. Not NULL.
     pub conf_state: *const raftcore_conf_state,
-    /// The application's state: whatever its own code can restore.
+    /// The application's state, in the application's own format.
     pub data: raftcore_slice,
-    /// Fills the struct up, so that later fields are not in what an older program leaves unset.
+    /// Explicit padding on 32-bit ARM, so that fields added later always increase the struct's
+    /// size.
     #[cfg(target_arch = "arm")]
     pub unused: u32,
 }
@@ -43,7 +44,7 @@ pub unsafe extern "C" fn raftcore_snapshot_encode(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for its arguments.
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (snapshot, out) = unsafe { (copy(snapshot, "snapshot")?, Out::required(out, "out")?) };
         out.write(raftcore_buffer::owning(wire::encode_snapshot(&snapshot)));
         Ok(())
@@ -60,7 +61,7 @@ pub unsafe extern "C" fn raftcore_snapshot_decode(
     error: *mut raftcore_error,
 ) -> raftcore_status {
     guard!(error, {
-        // SAFETY: the caller's promises for `out` and (data, len).
+        // SAFETY: the caller guarantees that `out` and (data, len) are valid or NULL.
         let (out, data) = unsafe { (Out::required(out, "out")?, slice::copy(data, len, "data")?) };
         out.write(give(wire::decode_snapshot(data)?));
         Ok(())
@@ -76,13 +77,13 @@ pub unsafe extern "C" fn raftcore_snapshot_destroy(snapshot: *mut raftcore_snaps
 
 sized!(raftcore_snapshot);
 
-/// What a `raftcore_snapshot` that the caller owns points into.
+/// The data that a caller-owned `raftcore_snapshot` points into.
 struct Backing {
     conf_state: raftcore_conf_state,
     snapshot: Snapshot,
 }
 
-/// A snapshot for the caller to own.
+/// Returns the snapshot as an object that the caller owns.
 pub(crate) fn give(snapshot: Snapshot) -> *mut raftcore_snapshot {
     let conf_state = raftcore_conf_state::of(&snapshot.conf_state);
     owned::give(Backing { conf_state, snapshot }, |backing| {
@@ -90,15 +91,15 @@ pub(crate) fn give(snapshot: Snapshot) -> *mut raftcore_snapshot {
     })
 }
 
-/// A snapshot together with the membership that it points to: once it stands where it is to
-/// stay, it is asked for its address.
+/// A C snapshot together with the membership that it points to. Call `address` only after this
+/// value has reached its final location.
 pub(crate) struct SnapshotView {
     conf_state: raftcore_conf_state,
     snapshot: UnsafeCell<raftcore_snapshot>,
 }
 
 impl SnapshotView {
-    /// None.
+    /// Returns an empty view.
     pub(crate) const fn empty() -> Self {
         Self {
             conf_state: raftcore_conf_state::EMPTY,
@@ -112,17 +113,17 @@ impl SnapshotView {
         Self { conf_state, snapshot }
     }
 
-    /// The address of the snapshot, complete as long as this stays where it is.
+    /// Returns the address of the C snapshot, which is valid as long as `self` does not move.
     pub(crate) fn address(&self) -> *const raftcore_snapshot {
         let snapshot = self.snapshot.get();
-        // SAFETY: the cell is ours and nobody holds a reference into it.
+        // SAFETY: we own the cell, and no reference into it exists.
         unsafe { (*snapshot).conf_state = &raw const self.conf_state };
         snapshot
     }
 }
 
 impl raftcore_snapshot {
-    /// None: what an older program does not say.
+    /// An empty snapshot, which supplies the fields that an older program lacks.
     pub(crate) const EMPTY: Self = Self {
         struct_size: size_of::<Self>(),
         index: 0,
@@ -133,7 +134,7 @@ impl raftcore_snapshot {
         unused: 0,
     };
 
-    /// A view of a snapshot that somebody else keeps alive.
+    /// Returns a C view of a snapshot. The borrowed data must outlive the view.
     pub(crate) fn of(snapshot: &Snapshot, conf_state: *const raftcore_conf_state) -> Self {
         Self {
             index: snapshot.index().0,
@@ -145,12 +146,12 @@ impl raftcore_snapshot {
     }
 }
 
-/// A snapshot of a program's, copied.
+/// Copies the caller's snapshot.
 ///
 /// # Safety
 /// `ptr` is NULL or points to a snapshot whose struct_size, membership and data are right.
 pub(crate) unsafe fn copy(ptr: *const raftcore_snapshot, name: &str) -> Result<Snapshot, Failure> {
-    // SAFETY: as promised by the caller.
+    // SAFETY: the caller upholds this function's safety contract.
     unsafe {
         let snapshot = sized::read(ptr, name, raftcore_snapshot::EMPTY)?;
         Ok(Snapshot {
