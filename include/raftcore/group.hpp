@@ -179,7 +179,7 @@ public:
     {
         return detail::make<raftcore_group_local, group>(raw(), min_index);
     }
-    /// The index of the last command that was applied here. It never waits.
+    /// The index of the last command that was applied here. It never blocks.
     result<uint64_t> index() const { return detail::get<raftcore_group_index>(uint64_t(), raw()); }
     /// Returns the index once everything that any member has acknowledged is applied here.
     result<uint64_t> barrier(timeout time = {})
