@@ -23,7 +23,7 @@
 #![deny(unsafe_op_in_unsafe_fn, clippy::undocumented_unsafe_blocks)]
 #![allow(
     clippy::missing_safety_doc,
-    reason = "what a caller must keep is said once for all exports, in the header's overview"
+    reason = "the header's overview states the safety contract once for all exports"
 )]
 
 #[macro_use]

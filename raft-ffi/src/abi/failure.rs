@@ -37,7 +37,7 @@ impl Failure {
     /// The argument or field `name` has an invalid value.
     #[cold]
     pub(crate) fn number(name: &str, got: impl fmt::Display) -> Self {
-        Self::new(status::RAFTCORE_ERR_ENUM, format!("{name}: {got} has no meaning here"))
+        Self::new(status::RAFTCORE_ERR_ENUM, format!("{name}: invalid value {got}"))
     }
 
     /// The last system call failed: uses the current errno.

@@ -28,7 +28,7 @@ pub(crate) fn dies<T>(object: *mut T) {
 pub(crate) fn check<T>(object: *const T, name: &str) -> Result<(), Failure> {
     #[cfg(debug_assertions)]
     if !object.is_null() && !LIVING.lock().contains(&object.addr()) {
-        let text = format!("{name} was destroyed, or never made");
+        let text = format!("{name} was destroyed or never created");
         return Err(Failure::new(crate::abi::status::RAFTCORE_ERR_MISUSE, text));
     }
     let _ = (object, name);

@@ -146,9 +146,9 @@ pub(crate) fn reserved(number: u32) -> Result<(), Failure> {
 pub(crate) fn wrong_size<T: Growing>(name: &str, size: usize) -> Failure {
     let (first, own) = (T::FIRST_SIZE, size_of::<T>());
     let what = if size < first || !size.is_multiple_of(align_of::<T>()) {
-        format!("it was {first} in the first release: was it set to sizeof({})?", T::NAME)
+        format!("set it to sizeof({}), which is at least {first}", T::NAME)
     } else {
-        format!("the library knows {own} bytes of it, and beyond them it is not zero")
+        format!("bytes beyond the {own} that this library knows must be zero")
     };
     Failure::new(RAFTCORE_ERR_STRUCT_SIZE, format!("{name}->struct_size is {size}; {what}"))
 }

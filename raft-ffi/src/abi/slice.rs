@@ -98,7 +98,7 @@ const LARGE: usize = 1 << 30;
 #[cold]
 fn find_room(bytes: usize, name: &str) -> Result<(), Failure> {
     let no_room = |_| {
-        let text = format!("{name}: there is no memory for {bytes} bytes");
+        let text = format!("{name}: cannot allocate {bytes} bytes");
         Failure::new(RAFTCORE_ERR_TOO_LARGE, text)
     };
     Vec::<u8>::new().try_reserve_exact(bytes).map_err(no_room)
@@ -339,7 +339,7 @@ pub(crate) unsafe fn packed<'a>(
         unsafe { (array(lengths, count, "lengths")?, array(bytes.cast(), len, "bytes")?) };
     let total = lengths.iter().try_fold(0u64, |sum, length| sum.checked_add(*length));
     if total != Some(len as u64) {
-        let text = format!("the sum of lengths is not len, which is {len}");
+        let text = format!("the sum of lengths must equal len, which is {len}");
         return Err(Failure::new(RAFTCORE_ERR_MISUSE, text));
     }
     Ok(Packed { bytes, lengths })

@@ -3,14 +3,14 @@
 //! Every call that can fail returns a raftcore_status: zero for success, and a negative code for an
 //! error. The hundreds digit gives the source of the error and the remedy:
 //!
-//!   -1xx  a peer's, or the network's: drop the message and go on
-//!   -2xx  nobody's: try again later, or at the leader
-//!   -3xx  the caller's: a bug in the calling program
-//!   -4xx  the storage's: fix it and call again
-//!   -5xx  the node has stopped for good: destroy it and restart from what is stored
-//!   -6xx  the operating system's
-//!   -7xx  unknown: a command of a host may have been applied, or may still be
-//!   -8xx  the state machine's: it refused a command
+//!   -1xx  a peer or the network: drop the message and continue
+//!   -2xx  a temporary condition: try again later, or at the leader
+//!   -3xx  the caller: fix the bug in the calling program
+//!   -4xx  the storage: fix the cause and call again
+//!   -5xx  the node has stopped permanently: destroy it and restart from the stored state
+//!   -6xx  the operating system: see the errno in the error's detail
+//!   -7xx  unknown outcome: a host's command may have been applied, or may still be
+//!   -8xx  the state machine: it rejected a command
 //!
 //! Except for -5xx, a failed call leaves the node unchanged. Two exceptions come from Raft: a
 //! message with a higher term still ends the current term, and a heartbeat still counts as contact
@@ -272,24 +272,24 @@ pub(crate) const fn text(status: raftcore_status) -> Option<&'static CStr> {
         RAFTCORE_ERR_MISUSE => c"misuse",
         RAFTCORE_ERR_NULL => c"a pointer is NULL",
         RAFTCORE_ERR_STRUCT_SIZE => c"wrong struct_size or stride",
-        RAFTCORE_ERR_ENUM => c"a number without a meaning",
-        RAFTCORE_ERR_CONFIG => c"unusable configuration or stored state",
+        RAFTCORE_ERR_ENUM => c"invalid value",
+        RAFTCORE_ERR_CONFIG => c"invalid configuration or stored state",
         RAFTCORE_ERR_READY_OUTSTANDING => c"the last Ready was not advanced",
-        RAFTCORE_ERR_STALE_READY => c"not the Ready that is outstanding",
+        RAFTCORE_ERR_STALE_READY => c"the Ready is not outstanding",
         RAFTCORE_ERR_NOT_PERSISTED => c"the Ready is not in the storage",
         RAFTCORE_ERR_REENTRY => c"call from a callback of the same node",
         RAFTCORE_ERR_STORAGE_IN_USE => c"the storage is used by another node",
         RAFTCORE_ERR_NOT_MEMORY => c"not a memory storage",
         RAFTCORE_ERR_BOOTSTRAPPED => c"the storage is not empty",
-        RAFTCORE_ERR_PEERS => c"no members, or one twice",
+        RAFTCORE_ERR_PEERS => c"the member list is empty or has a duplicate",
         RAFTCORE_ERR_UNKNOWN_PEER => c"not a voter",
-        RAFTCORE_ERR_ID => c"no member can have this id",
-        RAFTCORE_ERR_CONF_CHANGE => c"impossible membership change",
+        RAFTCORE_ERR_ID => c"reserved member id",
+        RAFTCORE_ERR_CONF_CHANGE => c"invalid membership change",
         RAFTCORE_ERR_TOO_LARGE => c"too large",
-        RAFTCORE_ERR_ASYNC_STORAGE_WRITES => c"not the way in which this node persists",
+        RAFTCORE_ERR_ASYNC_STORAGE_WRITES => c"the call does not match async_storage_writes",
         RAFTCORE_ERR_STORAGE_RESPONSE => c"unknown storage response",
         RAFTCORE_ERR_NOT_NEW => c"not the first call on a new node",
-        RAFTCORE_ERR_NO_GROUP => c"no group in the storage",
+        RAFTCORE_ERR_NO_GROUP => c"the storage has no membership",
         RAFTCORE_ERR_NOT_DURABLE => c"not a storage in a folder",
         RAFTCORE_ERR_STORAGE => c"the storage failed",
         RAFTCORE_ERR_COMPACTED => c"entries were compacted",
@@ -297,15 +297,15 @@ pub(crate) const fn text(status: raftcore_status) -> Option<&'static CStr> {
         RAFTCORE_ERR_SNAPSHOT_UNAVAILABLE => c"snapshot temporarily unavailable",
         RAFTCORE_ERR_SNAPSHOT_OUT_OF_DATE => c"snapshot out of date",
         RAFTCORE_ERR_GAP => c"gap in the log",
-        RAFTCORE_ERR_INCONSISTENT => c"the storage contradicts itself",
+        RAFTCORE_ERR_INCONSISTENT => c"the storage returned inconsistent data",
         RAFTCORE_ERR_TEMPORARILY_UNAVAILABLE => c"entries temporarily unavailable",
-        RAFTCORE_ERR_STOPPED => c"the log has stopped",
+        RAFTCORE_ERR_STOPPED => c"the log has stopped after a failed write",
         RAFTCORE_ERR_DISK_FULL => c"the disk is full",
         RAFTCORE_ERR_DAMAGED => c"stored data is damaged",
         RAFTCORE_ERR_MISSING_FILE => c"a file is missing",
         RAFTCORE_ERR_LOCKED => c"the folder is open elsewhere",
-        RAFTCORE_ERR_FOREIGN_FOLDER => c"the folder of another program",
-        RAFTCORE_ERR_NEWER_FORMAT => c"a newer format",
+        RAFTCORE_ERR_FOREIGN_FOLDER => c"the folder belongs to another program",
+        RAFTCORE_ERR_NEWER_FORMAT => c"the folder has a newer format",
         RAFTCORE_ERR_READ_ONLY => c"the folder cannot be written",
         RAFTCORE_ERR_UNKNOWN_GROUP => c"unknown group",
         RAFTCORE_ERR_GROUP_EXISTS => c"the group exists already",
@@ -314,7 +314,7 @@ pub(crate) const fn text(status: raftcore_status) -> Option<&'static CStr> {
         RAFTCORE_ERR_FAULTED => c"the node is faulted",
         RAFTCORE_ERR_PANIC => c"a bug in the library",
         RAFTCORE_ERR_CANNOT_CONTINUE => c"this process cannot continue",
-        RAFTCORE_ERR_OS => c"the operating system refused",
+        RAFTCORE_ERR_OS => c"a system call failed",
         RAFTCORE_ERR_OUTCOME_UNKNOWN => c"the outcome is unknown",
         RAFTCORE_ERR_REJECTED => c"rejected by the state machine",
         _ => return None,

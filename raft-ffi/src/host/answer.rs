@@ -3,11 +3,11 @@
 //! RAFTCORE_OK means that the command is durable on a quorum and applied on this member. Otherwise
 //! the status gives the outcome:
 //!
-//!   RAFTCORE_ERR_NOT_ACCEPTED     it was not and will not be applied: repeat it
-//!   RAFTCORE_ERR_OUTCOME_UNKNOWN  it may be applied, or not: repeat it only in a session, or
-//!                                 with its request id
-//!   RAFTCORE_ERR_REJECTED         the state machine refused it
-//!   RAFTCORE_ERR_CANNOT_CONTINUE  this process must be restarted when the cause is removed
+//!   RAFTCORE_ERR_NOT_ACCEPTED     the command was not and will not be applied: repeat it
+//!   RAFTCORE_ERR_OUTCOME_UNKNOWN  the command may or may not be applied: repeat it only with its
+//!                                 request id, or in a session
+//!   RAFTCORE_ERR_REJECTED         the state machine rejected the command
+//!   RAFTCORE_ERR_CANNOT_CONTINUE  remove the cause, then restart this process
 //!
 //! The error message gives the reason, and names the hosts that did not respond.
 

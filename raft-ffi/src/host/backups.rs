@@ -201,7 +201,9 @@ impl Read for Source {
             })?;
         }
         if len > size {
-            return Err(io::Error::other(format!("the source gave {len} bytes for {size}")));
+            return Err(io::Error::other(format!(
+                "the source returned {len} bytes for a buffer of {size}"
+            )));
         }
         Ok(len)
     }

@@ -47,8 +47,8 @@ pub unsafe extern "C" fn raftcore_state_machine_fail(
         // SAFETY: the caller guarantees that `reason` is valid or NULL.
         let reason = unsafe { CStr::from_ptr(reason) }.to_string_lossy().into_owned();
         if CALL.with_borrow(|call| matches!(call, Call::Outside)) {
-            let text = "this thread is in no function of a state machine or a backup that can give \
-                        a reason; apply writes its reason to its answer";
+            let text = "this thread is not in a state machine or backup callback that supports \
+                        this call; apply must write its reason to its answer";
             return Err(Failure::new(RAFTCORE_ERR_MISUSE, text));
         }
         CALL.set(Call::Failed(reason));

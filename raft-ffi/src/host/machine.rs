@@ -250,12 +250,15 @@ impl Machine {
         // From here on, dropping `machine` calls the finalizer, also on every error path.
         let machine = Self { table, has_freeze_failed: Cell::new(false) };
         sized::reserved(table.reserved)?;
-        let has_picture = table.save_frozen.is_some() && table.free_frozen.is_some();
+        let has_frozen_functions = table.save_frozen.is_some() && table.free_frozen.is_some();
         let missing = [
             ("machine->apply", table.apply.is_none() && table.apply_many.is_none()),
             ("machine->save", table.save.is_none()),
             ("machine->restore", table.restore.is_none()),
-            ("machine->save_frozen or free_frozen", table.freeze.is_some() && !has_picture),
+            (
+                "machine->save_frozen or free_frozen",
+                table.freeze.is_some() && !has_frozen_functions,
+            ),
             ("machine->persisted", table.persist.is_some() && table.persisted.is_none()),
             ("machine->on_deadline", table.next_deadline.is_some() && table.on_deadline.is_none()),
         ];
@@ -453,14 +456,14 @@ impl StateMachine for Machine {
             RAFTCORE_OK
         });
         let (save, free) = (self.table.save_frozen, self.table.free_frozen);
-        let picture = (!taken.is_null()).then(|| Picture { picture: taken, save, free });
+        let frozen = (!taken.is_null()).then(|| FrozenState { pointer: taken, save, free });
         if let Err(error) = outcome {
             // The host reports a snapshot that fails, and tries again.
             self.has_freeze_failed.set(true);
             return Some(Box::new(move |_| Err(error)));
         }
-        let picture = picture?;
-        Some(Box::new(move |out| picture.save(out)))
+        let frozen = frozen?;
+        Some(Box::new(move |out| frozen.save(out)))
     }
 
     fn persist(&mut self, mark: &[u8]) -> io::Result<bool> {
@@ -479,27 +482,27 @@ impl StateMachine for Machine {
 }
 
 /// The point-in-time copy of the state that `freeze` returned.
-struct Picture {
-    picture: *mut c_void,
+struct FrozenState {
+    pointer: *mut c_void,
     save: raftcore_save_fn,
     free: raftcore_finalizer_fn,
 }
 
 // SAFETY: the header documents that `save_frozen` runs on another thread.
-unsafe impl Send for Picture {}
+unsafe impl Send for FrozenState {}
 
-impl Picture {
+impl FrozenState {
     fn save(&self, out: &mut dyn Write) -> io::Result<()> {
         // SAFETY: the program supplied both the callback and the copy.
-        unsafe { write_with("save_frozen", self.save, self.picture, out) }
+        unsafe { write_with("save_frozen", self.save, self.pointer, out) }
     }
 }
 
-impl Drop for Picture {
+impl Drop for FrozenState {
     fn drop(&mut self) {
         if let Some(free) = self.free {
             // SAFETY: `drop` runs once, so the copy is freed once.
-            call_back(|| unsafe { free(self.picture) });
+            call_back(|| unsafe { free(self.pointer) });
         }
     }
 }

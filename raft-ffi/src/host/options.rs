@@ -227,7 +227,7 @@ pub(super) fn misuse(text: impl Into<String>) -> Failure {
 fn set<T: TryFrom<u64>>(field: &mut T, number: u64, name: &str) -> Result<(), Failure> {
     if number != 0 {
         let too_large = |_| {
-            let text = format!("options->{name} is {number}, more than this system can have");
+            let text = format!("options->{name} is {number}, which is too large for this platform");
             Failure::new(RAFTCORE_ERR_TOO_LARGE, text)
         };
         *field = number.try_into().map_err(too_large)?;
@@ -333,6 +333,8 @@ unsafe fn tls(options: &raftcore_host_options) -> Result<Option<Tls>, Failure> {
             let (authority, certificate) = (authority.into(), certificate.into());
             Ok(Some(Tls { authority, certificate, key: key.into() }))
         }
-        _ => Err(misuse("options->tls_authority, tls_certificate and tls_key belong together")),
+        _ => Err(misuse(
+            "set all three TLS options (tls_authority, tls_certificate, tls_key), or none",
+        )),
     }
 }

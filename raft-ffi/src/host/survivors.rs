@@ -61,7 +61,7 @@ pub unsafe extern "C" fn raftcore_host_recover_survivor(
         for (number, report) in (1_u64..).zip(reports) {
             // SAFETY: the caller guarantees that `reports` is valid or NULL.
             let bytes = unsafe { slice::array(report.data, report.len, "reports->data") }?;
-            let no_text = |_| misuse(format!("report {number} is no text: copy it again"));
+            let no_text = |_| misuse(format!("report {number} is not valid UTF-8: copy it again"));
             texts.push(str::from_utf8(bytes).map_err(no_text)?);
         }
         out.write(recoveries(&recover_survivor(&path, &texts)?, &[&path]));

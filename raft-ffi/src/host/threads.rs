@@ -22,7 +22,7 @@ pub(super) fn check_not_in_callback() -> Result<(), Failure> {
     if !IS_IN_CALLBACK.get() {
         return Ok(());
     }
-    let text = "a callback of the host cannot wait for the host: use the form that returns at once";
+    let text = "a callback of the host cannot make a blocking call: use the _async form";
     Err(Failure::new(RAFTCORE_ERR_REENTRY, text))
 }
 

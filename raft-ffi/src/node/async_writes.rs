@@ -58,7 +58,7 @@ pub unsafe extern "C" fn raftcore_node_release(
 impl State {
     fn storage_response(&mut self, number: u64) -> Result<(), Failure> {
         let Some(response) = self.awaited.take(number) else {
-            let text = format!("the node does not wait for a storage response {number}");
+            let text = format!("the node does not expect storage response {number}");
             return Err(Failure::new(RAFTCORE_ERR_STORAGE_RESPONSE, text));
         };
         Ok(self.core.storage_response(response)?)

@@ -35,7 +35,7 @@ pub const RAFTCORE_KEPT_MAX: u64 = 4194304;
 
 fn check_lengths(lengths: &[u64]) -> Result<(), Failure> {
     let Some(len) = lengths.iter().find(|len| **len > RAFTCORE_KEPT_MAX) else { return Ok(()) };
-    let text = format!("a payload of {len} bytes cannot be kept, only {RAFTCORE_KEPT_MAX}");
+    let text = format!("a kept payload has {len} bytes, but the limit is {RAFTCORE_KEPT_MAX}");
     Err(Failure::new(RAFTCORE_ERR_TOO_LARGE, text))
 }
 
@@ -84,7 +84,7 @@ pub(crate) fn check_storage(storage: &Backend, ready: &ReadyMemory) -> Result<()
 }
 
 fn bytes_needed() -> Failure {
-    let text = "a node with RAFTCORE_FORM_ENCODED or a storage in a folder needs its payloads";
+    let text = "kept payloads cannot be used with RAFTCORE_FORM_ENCODED or a storage in a folder";
     Failure::new(RAFTCORE_ERR_MISUSE, text)
 }
 
@@ -109,7 +109,7 @@ pub unsafe extern "C" fn raftcore_node_propose_kept(
         let proposed = node.call(|state| {
             state.refuse_kept()?;
             if state.core.soft_state().role != RoleKind::Leader {
-                let text = "this node does not lead, and what the program keeps is not forwarded";
+                let text = "this node is not the leader, and kept payloads cannot be forwarded";
                 return Err(Failure::new(RAFTCORE_ERR_DROPPED, text)
                     .with_detail(RAFTCORE_DROP_FORWARDING_DISABLED));
             }

@@ -1,4 +1,7 @@
 //! Proposals, reads and membership changes.
+//!
+//! Most programs need only raftcore_node_propose, and raftcore_node_propose_conf_change to change
+//! the members. The other forms of propose take batches, or changes that are already encoded.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 

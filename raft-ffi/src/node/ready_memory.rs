@@ -119,7 +119,7 @@ impl Slot {
 
     /// Returns the core's message behind a view in the outstanding Ready.
     pub(crate) fn message(&self, view: *const raftcore_message) -> Result<&Message, Failure> {
-        let text = "the message is none of this Ready's that travel";
+        let text = "the message is not an outgoing message of this Ready";
         let number = self.arrays.message_number(view);
         let found = number.and_then(|number| nth_message(self.outstanding.as_ref()?, number));
         found.ok_or_else(|| Failure::new(RAFTCORE_ERR_STALE_READY, text))
@@ -143,7 +143,7 @@ impl Slot {
             replies = ready.append.as_ref().map_or(replies, |append| &append.replies);
             &ready.messages_after_sync
         } else {
-            let text = "the messages are no list of this Ready's that travels";
+            let text = "the messages are not a list of outgoing messages of this Ready";
             return Err(Failure::new(RAFTCORE_ERR_STALE_READY, text));
         };
         let replies = replies.iter().filter_map(|reply| match reply {
@@ -238,7 +238,10 @@ impl Slot {
 
 #[cold]
 fn not_outstanding() -> Failure {
-    Failure::new(RAFTCORE_ERR_STALE_READY, "the Ready is not outstanding, or no longer")
+    Failure::new(
+        RAFTCORE_ERR_STALE_READY,
+        "the Ready is not outstanding: it was given back, or belongs to another node",
+    )
 }
 
 /// Returns the Ready's message at this position, counted in the order of the C views.
@@ -265,7 +268,7 @@ impl Head {
         }
     }
 
-    /// Fills in the single values that a Ready seldom has, such as the soft state and the snapshot.
+    /// Fills in the soft state and the snapshot, which a Ready seldom has.
     #[cold]
     fn show_rare(&mut self, ready: &Ready) {
         if let Some(state) = ready.soft_state {

@@ -159,7 +159,8 @@ impl Callbacks {
             }
             Some(status) => {
                 let text = error.text();
-                let text = if text.is_empty() { "the callback gave no text" } else { &text };
+                let text =
+                    if text.is_empty() { "the callback set no error message" } else { &text };
                 Err(StorageError::failed(format!("callback status {status}: {text}")))
             }
             // Unreachable: `new` has checked that the callback is set.

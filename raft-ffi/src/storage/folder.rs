@@ -405,7 +405,7 @@ unsafe fn open(
 }
 
 #[cfg(unix)]
-#[allow(clippy::unnecessary_wraps, reason = "elsewhere it can fail")]
+#[allow(clippy::unnecessary_wraps, reason = "the conversion can fail on other platforms")]
 pub(crate) fn to_path(text: &CStr) -> Result<PathBuf, Failure> {
     use std::os::unix::ffi::OsStrExt as _;
     Ok(std::ffi::OsStr::from_bytes(text.to_bytes()).into())

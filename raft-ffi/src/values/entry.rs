@@ -324,5 +324,5 @@ pub(crate) fn hard_state(state: raftcore_hard_state) -> Result<HardState, Failur
 /// Validates a member id.
 pub(crate) fn member(id: u64) -> Result<NodeId, Failure> {
     NodeId::new(id)
-        .ok_or_else(|| Failure::new(RAFTCORE_ERR_ID, format!("no member can have the id {id}")))
+        .ok_or_else(|| Failure::new(RAFTCORE_ERR_ID, format!("member id {id} is reserved")))
 }

@@ -106,7 +106,7 @@ pub struct raftcore_conf_change {
     pub id: u64,
 }
 
-/// Decodes the membership change of a committed entryfrom its kind and its data. The caller owns
+/// Decodes the membership change of a committed entry from its kind and its data. The caller owns
 /// the change and frees it with raftcore_conf_change_destroy. Fails with RAFTCORE_ERR_REFUSED when
 /// the bytes cannot be decoded, RAFTCORE_ERR_ENUM when the kind is not a membership change.
 #[unsafe(no_mangle)]
@@ -329,7 +329,7 @@ pub(crate) unsafe fn copy_change(
         }
         (RAFTCORE_CONF_CHANGE_FORM_V1, _) => Err(Failure::number(
             "form",
-            "V1 with other than one step, or with a transition other than AUTO,",
+            "V1, which requires exactly one step and the transition AUTO",
         )),
         (form, _) => Err(Failure::number("form", form)),
     }

@@ -6,7 +6,7 @@ use raftcore::{DecodeError, MessageKind, Refusal};
 /// Returns the kind of the encoded message in `bytes`.
 pub(crate) fn kind_of(bytes: &[u8]) -> Result<MessageKind, Refusal> {
     let number = scan(bytes).ok_or_else(|| {
-        let text = "the fields do not end where the bytes do".to_owned();
+        let text = "the message is truncated or has a malformed field".to_owned();
         Refusal::Malformed(DecodeError::Invalid(text))
     })?;
     match MessageKind::from_number(number) {
