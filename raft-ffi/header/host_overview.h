@@ -5,8 +5,8 @@
  *
  * OVERVIEW
  *
- * A program gives a state machine, a folder, its id and the first members. The host does the rest:
- * the log on disk, the network, elections, snapshots, restarts. Programs that bring their own
+ * A program supplies a state machine, a folder, its id and the initial members. The host handles
+ * the log on disk, the network, elections, snapshots and restarts. Programs that bring their own
  * storage and network use raftcore.h alone.
  *
  *     const raftcore_address members[] = {{1, "a:7001"}, {2, "b:7001"}, {3, "c:7001"}};
@@ -30,23 +30,23 @@
  *     raftcore_host_close(host, NULL);
  *     raftcore_group_destroy(group);
  *
- * What raftcore.h says of threads, ownership, errors, arguments and the ABI holds here too.
+ * The rules of raftcore.h for threads, ownership, errors, arguments and the ABI apply here too.
  *
  * THREADS. A host has a pool of at most 64 threads, named raftcore-host. They start when there is
- * work and end when they are idle, at the latest with raftcore_host_close. Any of them may call any
- * function of the program, so keep no state in thread-local variables.
+ * work and exit when they are idle, at the latest in raftcore_host_close. Any of them may run any
+ * callback of the program, so keep no state in thread-local variables.
  *
- * The functions of one state machine and the readers of its group run one at a time. The callbacks
- * of one group run one at a time, in the order of the answers. Everything else can run at the same
- * time: the state machines of different groups, a state machine and a callback, and on_event. Data
- * that they share needs a lock. A slow function delays only what must wait for it.
+ * The functions of one state machine and the readers of its group run one at a time. The answer
+ * callbacks of one group run one at a time, in the order of the answers. Everything else can run
+ * concurrently: the state machines of different groups, a state machine and an answer callback, and
+ * on_event. Data that they share needs a lock. A slow function delays only work that depends on it.
  *
  * With the option single_thread, one thread runs all of these except on_event, save_frozen and the
  * sink of a backup. They need no lock then, and may use thread-local variables; a slow one delays
- * all groups. Every thread that calls the program has the stack of the program's own threads, and
- * at least 8 MiB.
+ * all groups. Every thread that runs callbacks has the process's default stack size, but at least
+ * 8 MiB.
  *
- * A forked process keeps neither the port nor the folder, and its calls fail with
+ * A forked child keeps neither the port nor the folder, and its calls fail with
  * RAFTCORE_ERR_MISUSE.
  *
  * @CHAPTERS@

@@ -5,10 +5,11 @@
  *
  * OVERVIEW
  *
- * A node decides what is to be done; it does no I/O, reads no clock and starts no thread. The
- * application has the network and the clock, and drives the node: it hands messages in, ticks,
- * takes a Ready, persists, sends and applies what it says, and advances it. The storage can be one
- * of the library's, in a folder on disk, or the application's own.
+ * A node decides what must be done. It does no I/O, reads no clock and starts no thread. The
+ * application owns the network and the clock, and drives the node: it passes in messages and
+ * ticks, takes a Ready, persists, sends and applies its contents, and advances it. The storage is
+ * a folder on disk, memory, or the application's own log. The first chapter lists the ten functions
+ * that most programs need, and the later chapters are reference.
  *
  *     raftcore_error error = RAFTCORE_ERROR_INIT;
  *     raftcore_storage *storage;
@@ -39,49 +40,50 @@
  *         raftcore_node_advance(node, ready, NULL);
  *     }
  *
- * THREADING. Every object may be used from any thread; each locks itself. The exception is
- * destroying: no other call on the same object may run or come later. Two kinds of calls wait:
- * raftcore_node_poll_ready, and those that need the disk of a folder, among them
- * raftcore_node_persist and taking a Ready. Other calls on the same node go on meanwhile. A
- * storage's callback must not call into the node that is calling it (RAFTCORE_ERR_REENTRY); other
- * nodes, and every storage, it may use. A log function may call into its node too.
+ * THREADING. Every object may be used from any thread, and has its own lock. The exception is
+ * destroying an object: no other call on it may run at the same time or later. Two kinds of calls
+ * block: raftcore_node_poll_ready, and calls that need the disk of a folder, such as
+ * raftcore_node_persist and taking a Ready. Other calls on the same node can run meanwhile. A
+ * storage callback must not call the node that invoked it (RAFTCORE_ERR_REENTRY), but may use other
+ * nodes and any storage. A log function may also call its own node.
  *
- * PROCESS. The library installs no signal handler and no atexit function, and prints nothing. It
- * starts no thread, except that a folder may fill the next file of its log with zeros in one,
- * which ends when that is done, and for a host (raftcore_host.h). In a process without memory, the
- * allocation that fails says so on standard error and ends the process with abort(). A single
- * length that no memory holds is answered, with RAFTCORE_ERR_TOO_LARGE. Calls are not for signal
- * handlers: let a handler write to a descriptor of your own. After a fork only one side may go on
- * with a node; the other may destroy it, or leave it, and must not watch its descriptor, which
- * both share. With a folder, that is the side that opened it. Fork while no other thread is inside
- * a call: its lock would stay locked in the child.
+ * PROCESS. The library installs no signal handler and no atexit function, and prints nothing except
+ * a host's warnings. It starts threads only for a host (raftcore_host.h), and for a folder, which
+ * may use a short-lived thread to fill its next log file with zeros. If the process runs out of
+ * memory, the failing allocation prints a message to standard error and calls abort(). A single
+ * length that is too large to allocate gives RAFTCORE_ERR_TOO_LARGE instead. The calls are not
+ * async-signal-safe: let a signal handler write to a descriptor of your own. After a fork, only one
+ * process may keep using a node; with a folder, it must be the process that opened the folder. The
+ * other process may destroy or ignore the node, and must not watch its descriptor, which both
+ * share. Fork only while no other thread is inside a call, because its lock would stay locked in
+ * the child.
  *
- * OWNERSHIP. What a function takes it copies, unless its comment says otherwise. What it hands out
- * is of two kinds. A Ready and everything it points to belongs to the node and is valid until it is
- * given back with success (by raftcore_node_advance, raftcore_node_release, raftcore_node_next or
- * raftcore_node_next_among), or the node is destroyed. Anything else that a function writes a
- * pointer to is the caller's, to be freed with the function its comment names; never with free().
- * An object that was destroyed must not be used: a debug build of the library answers such a call
- * with RAFTCORE_ERR_MISUSE and a second destroy with abort(); a release build cannot tell.
+ * OWNERSHIP. A function copies its arguments, unless its comment says otherwise. Results are of two
+ * kinds. A Ready and everything it points to belongs to the node. It is valid until it is given
+ * back successfully (by raftcore_node_advance, raftcore_node_release, raftcore_node_next or
+ * raftcore_node_next_among), or the node is destroyed. Every other returned object belongs to the
+ * caller, who frees it with the function that the comment names, never with free(). A destroyed
+ * object must not be used. A debug build of the library returns RAFTCORE_ERR_MISUSE for such a
+ * call, and aborts on a second destroy; a release build cannot detect either.
  *
- * ERRORS. A call returns RAFTCORE_OK or a number below zero (see "Status codes"). Except for the
- * -5xx group, a call that failed left the node as it was (what "Status codes" excepts is Raft's
- * own), and wrote no output but its error argument, unless its comment says so. A message from a
+ * ERRORS. A call returns RAFTCORE_OK or a negative status. Except for the -5xx group, a failed call
+ * leaves the node unchanged; "Status codes" lists the two exceptions that Raft requires. A failed
+ * call writes no output other than its error argument, unless its comment says so. A message from a
  * peer can never stop a node.
  *
- * ARGUMENTS. A pointer may be NULL only where its comment says so; otherwise the answer is
+ * ARGUMENTS. A pointer may be NULL only where its comment says so; otherwise the call returns
  * RAFTCORE_ERR_NULL. Two exceptions hold everywhere: error may be NULL, and (NULL, 0) is an empty
- * array. A number that stands for something unknown is RAFTCORE_ERR_ENUM, and so is a field called
- * reserved that is not zero. Functions that only look take a const pointer.
+ * array. An unknown value of a kind, flag or option gives RAFTCORE_ERR_ENUM, and so does a nonzero
+ * field called reserved. Functions that only read an object take a const pointer.
  *
- * ABI. Within a major version programs need not be compiled again. What may change in a minor
- * version: new functions, new numbers, and new fields at the end of a struct. A struct that may
- * grow carries its size: one that the caller fills, or lets the library fill, begins with
- * struct_size, which the caller sets to its sizeof; what an older program does not know takes its
- * default, and what a newer program knows and the library does not must be zero. Arrays carry
- * their stride, the distance from one element to the next: walk through them with the _at and
- * _next functions. A struct whose comment says "never grows" does not. What never changes: the
- * meaning of a number, a field or a function. The soname carries the major version.
+ * ABI. Programs need not be recompiled within a major version, which the soname contains. A minor
+ * version may add functions, constants, and fields at the end of a struct, but never changes the
+ * meaning of an existing one. A struct that may grow carries its size. If the caller provides the
+ * struct, it sets the first field, struct_size, to the struct's sizeof. Fields that an older
+ * program lacks take their defaults, and fields that only a newer program has must be zero. Arrays
+ * carry their stride, the distance between elements in bytes: iterate over them with the _at and
+ * _next functions. A struct whose comment says "never grows" has a fixed size. For bindings,
+ * raftcore_layouts.txt beside this header lists the offsets of all fields.
  *
  * @CHAPTERS@
  */
@@ -102,3 +104,27 @@
 #ifdef __cplusplus
 extern "C" {
 #endif
+
+/* ------------------------------------------------------------------------------------------------
+ * The ten functions that most programs need.
+ *
+ * Call the first three at startup, and the others in a loop like the one in the overview. The later
+ * chapters declare them; raftcore_ready gives the order of the work in a Ready.
+ *
+ * 1. raftcore_storage_open opens or creates the durable log in a folder.
+ * 2. raftcore_config_init fills a configuration with the defaults. Set its id afterwards.
+ * 3. raftcore_node_create starts or restarts a node on the storage.
+ * 4. raftcore_node_tick advances the node's clock. Call it at a regular interval.
+ * 5. raftcore_node_step passes a message from a peer to the node.
+ * 6. raftcore_node_propose submits a payload for the log.
+ * 7. raftcore_node_poll_ready waits for the next Ready: the work to persist, send and apply.
+ * 8. raftcore_node_persist stores the Ready's snapshot, entries and hard state.
+ * 9. raftcore_node_apply_conf_change_entry applies a committed membership change.
+ * 10. raftcore_node_advance reports that the Ready is done.
+ *
+ * At shutdown, call raftcore_node_destroy and raftcore_storage_destroy. A long-running program also
+ * compacts its log, with raftcore_storage_create_snapshot and raftcore_storage_compact.
+ *
+ * The other forms of step and propose are for batches, for members in one process and for bindings.
+ * A C program can skip every function whose comment begins with "For bindings only".
+ * --------------------------------------------------------------------------------------------- */
