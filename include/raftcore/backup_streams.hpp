@@ -1,4 +1,4 @@
-/// Streams of the program's as the sink and the source of a backup. Part of raftcore_host.hpp.
+/// Adapts C++ streams as the sink and the source of a backup. Part of raftcore_host.hpp.
 #ifndef RAFTCORE_BACKUP_STREAMS_HPP
 #define RAFTCORE_BACKUP_STREAMS_HPP
 
@@ -6,8 +6,8 @@
 
 namespace raftcore::detail {
 
-/// Runs `act` on a stream. `has_failed` checks the stream afterwards: with an exception mask, a
-/// stream also throws at its end.
+/// Runs `act` on a stream. `has_failed` then checks the stream's state, because a stream with an
+/// exception mask also throws at end of file.
 template <class Act, class Check> status use_stream(Act act, Check has_failed) noexcept
 {
     std::string reason = "the stream is in a failed state: check that it is open, and the disk";
@@ -17,13 +17,15 @@ template <class Act, class Check> status use_stream(Act act, Check has_failed) n
     return RAFTCORE_ERR_STORAGE;
 }
 
-/// A raftcore_sink_fn for a std::ostream. It flushes each block, so that no error comes too late.
+/// A raftcore_sink_fn for a std::ostream. It flushes each block, so that a write error is seen
+/// before the backup reports success.
 inline status write_stream(void *it, raftcore_slice data) noexcept
 {
     std::ostream &out = *static_cast<std::ostream *>(it);
     const std::string_view bytes = text(data);
     const auto size = static_cast<std::streamsize>(bytes.size());
-    // An exception from a tied stream leaves this one good, with nothing written.
+    // Track success separately: an exception from a tied stream leaves this stream good, although
+    // nothing was written.
     bool is_written = false;
     return use_stream([&] { is_written = out.write(bytes.data(), size).flush().good(); },
                       [&] { return !is_written; });

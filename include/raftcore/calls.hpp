@@ -1,4 +1,5 @@
-/// How the calls of a host reach C, and how their answers come back. Part of raftcore_host.hpp.
+/// Helpers that forward a host's calls to the C library and return their results. Part of
+/// raftcore_host.hpp.
 #ifndef RAFTCORE_CALLS_HPP
 #define RAFTCORE_CALLS_HPP
 
@@ -10,12 +11,13 @@
 
 namespace raftcore {
 
-/// What a state machine answered, or why it did not.
+/// The result of a state machine's command or query, or an error.
 using answer = result<std::string>;
-/// Receives an answer, on a thread of the host: it must not wait. An exception that leaves it is
-/// written to standard error. With an empty function the call is made and its answer is dropped.
+/// Receives a call's result on a thread of the host. It must not block. An exception that escapes
+/// from it is written to standard error. If the function is empty, the call is made and its result
+/// is dropped.
 using answer_function = std::function<void(answer)>;
-/// How long a call waits at most; 0: as long as the host's options say.
+/// The timeout of a call. 0 selects the host's default timeout.
 using timeout = std::chrono::milliseconds;
 
 namespace detail {
@@ -27,20 +29,21 @@ inline uint32_t milliseconds(timeout time) noexcept
     return count < 0 ? 1U : count > UINT32_MAX ? UINT32_MAX : static_cast<uint32_t>(count);
 }
 
-/// Gives a result to its receiver, if there is one.
+/// Passes a result to its callback, unless the callback is empty.
 template <class T>
 void deliver(const std::function<void(result<T>)> &receive, result<T> got) noexcept
 {
     if (receive) notify("the receiver of an answer", [&] { receive(std::move(got)); });
 }
 
-/// Gives C's answer, or its value if it has one, to the receiver behind a pointer, and frees that.
+/// The C callback of an async call: passes the result to the std::function behind user_data, and
+/// deletes that function.
 template <class T, class... V>
 void call_answer(void *it, const raftcore_answer *got, V... value) noexcept
 {
     using receiver = std::function<void(result<T>)>;
     const std::unique_ptr<receiver> receive(static_cast<receiver *>(it));
-    // The answer of an older library ends before the detail.
+    // An older library's raftcore_answer has no `detail` field.
     const bool has_detail = got->struct_size > offsetof(raftcore_answer, detail);
     if (got->status != RAFTCORE_OK)
         deliver<T>(*receive, error(got->status, got->message, has_detail ? got->detail : 0));
@@ -50,8 +53,8 @@ void call_answer(void *it, const raftcore_answer *got, V... value) noexcept
         deliver<T>(*receive, result<T>{T(value)...});
 }
 
-/// The path of all calls that do not wait: F(arguments..., callback, user_data, error), where the
-/// callback takes V, if anything, after the answer.
+/// Starts an async call as F(arguments..., callback, user_data, error). The callback takes the
+/// extra arguments V, if any, after the answer.
 template <auto F, class T, class... V, class... A>
 void start(std::function<void(result<T>)> receive, A... arguments)
 {
@@ -64,7 +67,7 @@ void start(std::function<void(result<T>)> receive, A... arguments)
         deliver<T>(*box, started.error());
 }
 
-/// Calls `begin` with a receiver, and returns a future for what that receives.
+/// Calls `begin` with a callback, and returns a future for the callback's result.
 template <class T, class Begin> std::future<result<T>> promise_of(Begin begin)
 {
     auto promised = std::make_shared<std::promise<result<T>>>();
@@ -79,7 +82,7 @@ template <auto F, class T, class... V, class... A> std::future<result<T>> later(
     return promise_of<T>([&](auto receive) { start<F, T, V...>(receive, arguments...); });
 }
 
-/// Calls a function of C that waits for an answer: F(arguments..., buffer, error).
+/// Makes a blocking C call as F(arguments..., buffer, error).
 template <auto F, class... A> answer wait(std::string *rejection, A... arguments)
 {
     raftcore_error why;
@@ -92,13 +95,13 @@ template <auto F, class... A> answer wait(std::string *rejection, A... arguments
     return error(why);
 }
 
-/// What a read by function returns: a value, so that it never refers to the state.
+/// The result type of read_fn. It is always a value, so that it never refers to the state.
 template <class F, class... A> using read_value = std::decay_t<std::invoke_result_t<F &, A...>>;
 
-/// A read by function. C owns it, so it can outlive its caller.
+/// The state of a read_fn call. The C library owns it, so it can outlive its caller.
 template <class F> struct reader {
     using value = read_value<F>;
-    /// Where the function's result waits for the caller.
+    /// Holds the function's result until the caller takes it.
     using slot = std::optional<result<value>>;
 
     F function;

@@ -8,7 +8,7 @@ namespace raftcore {
 
 using folder_state = raftcore_folder_state;
 
-/// A folder on disk. It is closed with the last handle of it, its storages and their nodes.
+/// A folder on disk. It is closed when its last handle, storage and node are destroyed.
 class folder {
 public:
     using pointer = raftcore_folder *;
@@ -20,26 +20,26 @@ public:
     {
         return options.open<raftcore_folder_open, folder>(path.c_str());
     }
-    /// The folder that a storage is in.
+    /// Returns the folder that contains a storage.
     static result<folder> of(const storage &log)
     {
         return detail::make<raftcore_storage_folder, folder>(log.raw());
     }
 
-    /// A new group: of a new member, or one that is bootstrapped.
+    /// Creates an empty group, for a new member or for bootstrapping.
     result<storage> create_group(uint64_t id) { return created(id, nullptr); }
-    /// A new group that has had these members from the start.
+    /// Creates a group with this initial membership.
     result<storage> create_group(uint64_t id, const membership &members)
     {
         const conf_state it = members.raw();
         return created(id, &it);
     }
-    /// A storage of an existing group.
+    /// Opens the storage of an existing group.
     result<storage> open_group(uint64_t id)
     {
         return detail::make<raftcore_folder_open_group, storage>(raw(), id);
     }
-    /// Deletes a group and everything about it, for good after the next sync.
+    /// Deletes a group and all its data. The deletion is durable after the next sync.
     result<> delete_group(uint64_t id)
     {
         return detail::act<raftcore_folder_delete_group>(raw(), id);

@@ -14,7 +14,7 @@ namespace detail {
 inline std::vector<uint64_t> copy(raftcore_ids ids) { return {ids.items, ids.items + ids.count}; }
 } // namespace detail
 
-/// What group::verify has found. All states are equal if both lists are empty.
+/// The result of group::verify. All states are equal if both lists are empty.
 struct verification {
     explicit verification(const raftcore_verification *raw)
         : index(raw->index), differing(detail::copy(raw->differing)),
@@ -23,7 +23,8 @@ struct verification {
     }
     /// The index of the last command in the states that were compared.
     uint64_t index;
-    /// The hosts whose digest is not the most common one, and those that gave none.
+    /// `differing`: the hosts whose digest is not the most common one. `silent`: the hosts that
+    /// reported no digest.
     std::vector<uint64_t> differing, silent;
 };
 
@@ -41,14 +42,15 @@ private:
     std::unique_ptr<raftcore_group_state, detail::deleter<raftcore_group_state_destroy>> raw_;
 };
 
-/// Commands that are applied once, however often they are sent.
+/// A client session, whose commands are applied once however often they are sent.
 class session {
 public:
     using pointer = raftcore_session *;
     explicit session(raftcore_session *raw) noexcept : raw_(raw) {}
     raftcore_session *raw() const noexcept { return raw_.get(); }
 
-    /// Replicates a command. Writes its number to `number`, for repeat, also when it fails.
+    /// Replicates a command. Writes its sequence number to `number`, also on failure, for use with
+    /// `repeat`.
     answer propose(bytes_view command, uint64_t *number = nullptr)
     {
         return detail::wait<raftcore_session_propose>(nullptr, raw(), command.data(),
@@ -59,7 +61,7 @@ public:
         return detail::later<raftcore_session_propose_async, std::string>(raw(), command.data(),
                                                                           command.size(), number);
     }
-    /// Sends a command again whose outcome was unknown. It must be the same command.
+    /// Resends a command whose outcome was unknown. It must be the same command.
     answer repeat(uint64_t number, bytes_view command)
     {
         return detail::wait<raftcore_session_repeat>(nullptr, raw(), number, command.data(),
@@ -82,8 +84,8 @@ public:
     explicit group(raftcore_group *raw) noexcept : raw_(raw) {}
     raftcore_group *raw() const noexcept { return raw_.get(); }
 
-    /// Replicates a command, and returns what the state machine answered. `rejection` gets all that
-    /// it said if it rejected the command; the error has the beginning.
+    /// Replicates a command, and returns the state machine's result. If the state machine rejects
+    /// the command, `rejection` receives its full reason; the error has only the beginning.
     answer propose(bytes_view command, timeout time = {}, std::string *rejection = nullptr)
     {
         return detail::wait<raftcore_group_propose>(rejection, raw(), command.data(),
@@ -101,7 +103,7 @@ public:
     }
 
     /// As propose, exactly once for an id of 1 to 128 bytes that the client chose. A repetition on
-    /// any member returns the first result. An id that had another command fails with
+    /// any member returns the first result. Reusing an id for a different command fails with
     /// RAFTCORE_ERR_MISUSE and the detail RAFTCORE_MISUSE_REQUEST_ID_REUSED.
     answer propose_once(bytes_view request_id, bytes_view command, timeout time = {},
                         std::string *rejection = nullptr)
@@ -124,7 +126,7 @@ public:
             command.size(), detail::milliseconds(time));
     }
 
-    /// Lets the state machine of this host answer a query; linearizable.
+    /// Runs a linearizable query on this host's state machine.
     answer read(bytes_view query = {}, timeout time = {})
     {
         return detail::wait<raftcore_group_read>(nullptr, raw(), query.data(), query.size(),
@@ -142,8 +144,9 @@ public:
     }
 
     /// As read: runs `function` on a thread of the host while no function of the state machine
-    /// runs, and returns its result. It may run after this call has ended at its timeout, so it
-    /// must capture by value. The text of its exception comes back as RAFTCORE_ERR_REJECTED.
+    /// runs, and returns its result. It may run after this call has timed out, so it must capture
+    /// by value. If it throws, the call fails with RAFTCORE_ERR_REJECTED and the exception's
+    /// message.
     template <class F> result<detail::read_value<F>> read_fn(F function, timeout time = {})
     {
         using reader = detail::reader<F>;
@@ -174,14 +177,16 @@ public:
             reader::release, detail::milliseconds(time));
     }
 
-    /// Another handle, whose reads need no quorum. They wait until `min_index` is applied here.
+    /// Returns another handle, whose reads need no quorum. Those reads wait until this member has
+    /// applied `min_index`.
     result<group> local(uint64_t min_index = 0) const
     {
         return detail::make<raftcore_group_local, group>(raw(), min_index);
     }
     /// The index of the last command that was applied here. It never blocks.
     result<uint64_t> index() const { return detail::get<raftcore_group_index>(uint64_t(), raw()); }
-    /// Returns the index once everything that any member has acknowledged is applied here.
+    /// Waits until this member has applied every command that any member has acknowledged, and
+    /// returns the applied index.
     result<uint64_t> barrier(timeout time = {})
     {
         return detail::get<raftcore_group_barrier>(uint64_t(), raw(), detail::milliseconds(time));
@@ -191,7 +196,7 @@ public:
         return detail::later<raftcore_group_barrier_async, uint64_t, uint64_t>(
             raw(), detail::milliseconds(time));
     }
-    /// Returns the index once it is above `known_index`.
+    /// Waits until the applied index is above `known_index`, and returns it.
     result<uint64_t> wait_for_newer(uint64_t known_index, timeout time = {})
     {
         return detail::get<raftcore_group_wait_for_newer>(
@@ -203,7 +208,7 @@ public:
             raw(), known_index, detail::milliseconds(time));
     }
 
-    /// A session, whose calls wait so long at most.
+    /// Opens a session whose calls use this timeout.
     result<session> open_session(timeout time = {})
     {
         return detail::make<raftcore_group_open_session, session>(raw(),
@@ -248,7 +253,7 @@ public:
         return detail::later<raftcore_group_remove_member_async, void>(raw(), host,
                                                                        detail::milliseconds(time));
     }
-    /// Waits until a host that was added votes.
+    /// Waits until an added host is a voter.
     result<> wait_until_voter(uint64_t host, timeout time = {})
     {
         return detail::act<raftcore_group_wait_until_voter>(raw(), host,
@@ -259,7 +264,7 @@ public:
         return detail::later<raftcore_group_wait_until_voter_async, void>(
             raw(), host, detail::milliseconds(time));
     }
-    /// Adds `new_host`, waits until it votes, and removes `old_host`. `time` covers all steps.
+    /// Adds `new_host`, waits until it is a voter, and removes `old_host`. `time` covers all steps.
     result<> replace_member(uint64_t old_host, uint64_t new_host, const std::string &address,
                             timeout time = {})
     {
@@ -282,7 +287,7 @@ public:
         return detail::later<raftcore_group_transfer_leadership_async, void>(
             raw(), host, detail::milliseconds(time));
     }
-    /// Passes this member's leadership on, and returns when another member leads.
+    /// Hands this member's leadership over, and returns when another member is the leader.
     result<> hand_over(timeout time = {})
     {
         return detail::act<raftcore_group_hand_over>(raw(), detail::milliseconds(time));
@@ -292,8 +297,8 @@ public:
         return detail::later<raftcore_group_hand_over_async, void>(
             raw(), detail::milliseconds(time));
     }
-    /// Returns the term in which this member leads with a current state, or 0, as soon as that
-    /// differs from `known_term`.
+    /// Waits until this member's leader term differs from `known_term`, and returns it. It is 0
+    /// unless this member is the leader and its state is up to date.
     result<uint64_t> watch_leadership(uint64_t known_term, timeout time = {})
     {
         return detail::get<raftcore_group_watch_leadership>(
@@ -304,8 +309,9 @@ public:
         return detail::later<raftcore_group_watch_leadership_async, uint64_t, uint64_t>(
             raw(), known_term, detail::milliseconds(time));
     }
-    /// Runs `work` on a thread of its own each time that this member begins to lead, and signals it
-    /// to stop when that ends. This goes on until the result is destroyed or the group ends.
+    /// Runs `work` on a dedicated thread each time this member becomes the leader, and signals it
+    /// to stop when leadership ends. This continues until the returned task is destroyed or the
+    /// group closes.
     result<leader_task> lead(leader_function work) const
     {
         if (!work) return error(RAFTCORE_ERR_NULL, "the function for lead is empty");
@@ -324,7 +330,7 @@ public:
         return detail::later<raftcore_group_snapshot_async, uint64_t, uint64_t>(
             raw(), detail::milliseconds(time));
     }
-    /// Waits until the other voters are a live and current majority.
+    /// Waits until the other voters that are live and up to date form a majority.
     result<> wait_until_safe_to_stop(timeout time = {})
     {
         return detail::act<raftcore_group_wait_until_safe_to_stop>(
@@ -344,8 +350,8 @@ public:
                                                   static_cast<void *>(&out),
                                                   detail::milliseconds(time));
     }
-    /// Another thread writes the stream, also if the future is destroyed. So the backup shares it,
-    /// and releases it before the future is ready.
+    /// Another thread writes to the stream, even if the future is destroyed. So the backup shares
+    /// ownership of the stream, and releases it before the future is ready.
     std::future<result<uint64_t>> backup_async(std::shared_ptr<std::ostream> out, timeout time = {})
     {
         void *const stream = out.get();
@@ -360,7 +366,7 @@ public:
         });
     }
     /// Raises the group to this program's machine_version if every member supports it, and returns
-    /// the version in force.
+    /// the resulting version.
     result<uint32_t> upgrade(timeout time = {})
     {
         return detail::get<raftcore_group_upgrade>(uint32_t(), raw(), detail::milliseconds(time));
@@ -370,7 +376,7 @@ public:
         return detail::later<raftcore_group_upgrade_async, uint32_t, uint64_t>(
             raw(), detail::milliseconds(time));
     }
-    /// Compares the members' states at one place in the log.
+    /// Compares the members' states at the same log index.
     result<verification> verify(timeout time = {})
     {
         using owned =
@@ -397,7 +403,7 @@ public:
         return detail::later<raftcore_group_failed_command_async, std::string>(
             raw(), detail::milliseconds(time));
     }
-    /// Skips that command on all members; see raftcore_group_skip_command.
+    /// Skips the failed command on all members; see raftcore_group_skip_command.
     result<> skip_command(uint64_t index, timeout time = {})
     {
         return detail::act<raftcore_group_skip_command>(raw(), index, detail::milliseconds(time));
@@ -417,7 +423,7 @@ public:
     {
         return detail::later<raftcore_group_close_async, void>(raw(), detail::milliseconds(time));
     }
-    /// Closes the group, and deletes this host's data of it for good.
+    /// Closes the group, and permanently deletes its data on this host.
     result<> delete_data(timeout time = {})
     {
         return detail::act<raftcore_group_delete>(raw(), detail::milliseconds(time));

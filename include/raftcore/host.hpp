@@ -10,10 +10,10 @@
 
 namespace raftcore {
 
-/// Something that an operator should know; valid during the call.
+/// An event for operators. It is valid only during the callback.
 using event = raftcore_event;
-/// Receives events, on a thread of the host. An exception that leaves it is written to standard
-/// error.
+/// Receives events, on a thread of the host. An exception that escapes from it is written to
+/// standard error.
 using event_function = std::function<void(const event &)>;
 
 namespace detail {
@@ -23,7 +23,7 @@ inline void call_event(void *it, const event *happened) noexcept
 }
 inline void free_event(void *it) noexcept { delete static_cast<event_function *>(it); }
 
-/// C's form of first members. It points into `members`.
+/// Converts the initial members to C structs, which point into `members`.
 inline std::vector<raftcore_address> addresses(const std::map<uint64_t, std::string> &members)
 {
     std::vector<raftcore_address> list;
@@ -31,7 +31,7 @@ inline std::vector<raftcore_address> addresses(const std::map<uint64_t, std::str
     return list;
 }
 
-/// Calls a function of C that recovers groups, and copies its list.
+/// Calls one of the C recovery functions, and copies the list that it returns.
 template <auto F, class... A> result<std::vector<raftcore_recovered>> recover(A... arguments)
 {
     using owned = std::unique_ptr<raftcore_recoveries, deleter<raftcore_recoveries_destroy>>;
@@ -45,20 +45,20 @@ template <auto F, class... A> result<std::vector<raftcore_recovered>> recover(A.
 }
 } // namespace detail
 
-/// How a host is set up; 0 and empty are the defaults. What the fields mean stands at
-/// raftcore_host_options in raftcore_host.h.
+/// The options of a host. 0 and empty values select the defaults. raftcore_host_options in
+/// raftcore_host.h documents the fields.
 struct host_options {
     uint64_t id = 0;
-    /// The first members and their addresses.
+    /// The initial members: host ids and their addresses.
     std::map<uint64_t, std::string> members = {};
     std::string listen = {}, address = {};
     timeout call_timeout = {}, election_timeout = {};
     uint64_t snapshot_bytes = 0, snapshot_entries = 0, snapshot_bytes_per_second = 0;
     uint64_t max_waiting_bytes = 0, segment_bytes = 0, reserve_bytes = 0, memory_bytes = 0;
-    /// Three files in PEM form.
+    /// Paths of PEM files. Set all three, or none.
     std::string tls_authority = {}, tls_certificate = {}, tls_key = {};
     bool allow_unencrypted_network = false;
-    /// Without it, warnings are written to standard error.
+    /// Receives events. If it is empty, warnings are written to standard error.
     event_function on_event = {};
     raftcore_first_start first_start = RAFTCORE_FIRST_START_AUTO;
     std::string cluster = {};
@@ -68,7 +68,7 @@ struct host_options {
     bool balance_leaders = false;
     /// Whether the tool raftcore can reach this host.
     bool control = true;
-    /// Whether one thread runs all state machines, reads and receivers of answers. A slow one then
+    /// Whether one thread runs all state machines, reads and answer callbacks. A slow one then
     /// delays all groups, and their futures.
     bool single_thread = false;
 };
@@ -77,7 +77,7 @@ struct host_options {
 template <class Machine> struct basic_new_group {
     uint64_t id = 0;
     std::shared_ptr<Machine> machine = {};
-    /// Its own first members. Empty: those of the host's options.
+    /// The group's initial members. If empty, the members from the host's options are used.
     std::map<uint64_t, std::string> members = {};
 };
 using new_group = basic_new_group<state_machine>;
@@ -126,7 +126,7 @@ public:
         raw.disable_control = options.control ? 0U : 1U;
         raw.single_thread = options.single_thread ? 1U : 0U;
         if (options.on_event) {
-            // C frees it, also when opening fails.
+            // The C library frees this copy, also when opening fails.
             raw.event_user_data = new event_function(options.on_event);
             raw.on_event = detail::call_event;
             raw.event_finalizer = detail::free_event;
@@ -142,7 +142,7 @@ public:
         if (machine == nullptr) return error(RAFTCORE_ERR_NULL);
         auto adapter = std::make_unique<detail::machine_adapter>(machine);
         const raftcore_state_machine table = detail::machine_adapter::table(adapter.get());
-        // C frees it, also when opening fails.
+        // The C library frees the adapter, also when opening fails.
         static_cast<void>(adapter.release());
         result<group> opened = detail::make<raftcore_group_open, group>(raw(), id, &table);
         if (opened) detail::claim(*machine, id);
@@ -171,7 +171,7 @@ public:
         std::vector<group::pointer> handles(count);
         std::vector<group> groups;
         groups.reserve(count);
-        // C frees them, also when opening fails.
+        // The C library frees the adapters, also when opening fails.
         for (auto &adapter : adapters) static_cast<void>(adapter.release());
         const raftcore_new_groups list{items.data(), count, sizeof(raftcore_new_group)};
         const result<> opened = detail::act<raftcore_group_open_many>(raw(), &list, handles.data());
@@ -186,16 +186,17 @@ public:
     /// No other thread may use this object meanwhile, not even to close it. A later call fails.
     result<> close()
     {
-        // Ask without the pointer: another thread may be using this object during a callback.
+        // Pass NULL to check only whether this thread is in a callback: another thread may be using
+        // this object then.
         result<> asked = detail::act<raftcore_host_close>(pointer());
         if (asked.error().status() == RAFTCORE_ERR_REENTRY) return asked;
         return detail::act<raftcore_host_close>(raw_.release());
     }
-    /// Where it listens, as address:port.
+    /// Returns the listen address, as address:port.
     result<buffer> address() const { return detail::fill<raftcore_host_address>(raw()); }
     /// Counters and the state of its groups, in the text format of Prometheus.
     result<buffer> metrics() const { return detail::fill<raftcore_host_metrics>(raw()); }
-    /// The counters as numbers. group::state has those of a group.
+    /// Returns the host's counters as numbers. group::state returns a group's values.
     result<raftcore_metric_values> metric_values() const
     {
         raftcore_metric_values out{};
@@ -207,8 +208,8 @@ private:
     std::unique_ptr<raftcore_host, detail::deleter<raftcore_host_destroy>> raw_;
 };
 
-/// Lets groups go on that have lost more members than they can; see
-/// raftcore_host_recover_lost_quorum for what is lost with them.
+/// Recovers groups that have lost their quorum. This can lose data: see
+/// raftcore_host_recover_lost_quorum.
 inline result<std::vector<raftcore_recovered>>
 recover_lost_quorum(const std::vector<std::string> &folders)
 {
@@ -234,8 +235,8 @@ recover_survivor(const std::string &folder, const std::vector<std::string> &repo
                                                            texts.size());
 }
 
-/// Makes a folder the first member of a new cluster, from a binary stream with a backup, which it
-/// reads to its end. Call it only on the host with the lowest id in `members`; see
+/// Initialises a folder as the first member of a new cluster, from a binary stream with a backup,
+/// which it reads to its end. Call it only on the host with the lowest id in `members`; see
 /// raftcore_host_restore_backup.
 inline result<raftcore_restored> restore_backup(std::istream &from, const std::string &folder,
                                                 uint64_t id,

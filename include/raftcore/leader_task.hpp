@@ -18,19 +18,19 @@ public:
         const std::lock_guard lock(mutex_);
         return is_set_;
     }
-    /// Sleeps until the signal comes.
+    /// Blocks until a stop is requested.
     void wait() const
     {
         std::unique_lock lock(mutex_);
         changed_.wait(lock, [this] { return is_set_; });
     }
-    /// Sleeps until the signal comes or `time` is over. Returns whether the signal has come.
+    /// Blocks until a stop is requested or `time` has passed. Returns whether a stop was requested.
     bool wait_for(std::chrono::milliseconds time) const
     {
         std::unique_lock lock(mutex_);
         return changed_.wait_for(lock, detail::for_clock(time), [this] { return is_set_; });
     }
-    /// Gives the signal. The leader's work gets a const object, so it cannot call this.
+    /// Requests the stop. The leader's work gets a const object, so it cannot call this.
     void request_stop()
     {
         const std::lock_guard lock(mutex_);
@@ -44,19 +44,20 @@ private:
     bool is_set_ = false;
 };
 
-/// The leader's work. It is called once in each term that this member leads, and never twice at the
-/// same time. It may make calls that wait. An exception that leaves it is written to standard
-/// error. The member then hands over or begins a new term, so that the work starts again.
+/// The leader's work. It is called once in each term in which this member is the leader, and never
+/// twice at the same time. It may make blocking calls. An exception that escapes from it is written
+/// to standard error. The member then hands over or begins a new term, so that the work starts
+/// again.
 ///
-/// A member learns late that it leads no more, so two members can work at once for a moment. Pass
-/// the term to other systems as a fencing token.
+/// A member notices only after a delay that it has lost leadership, so two members can work at the
+/// same time for a moment. Pass the term to other systems as a fencing token.
 using leader_function = std::function<void(uint64_t term, const stop_signal &stop)>;
 
 namespace detail {
 /// Watches the leadership of a group, and starts and stops the work.
 class leader_watch : public std::enable_shared_from_this<leader_watch> {
 public:
-    /// Returns after cancel, or when the group has ended. The work has returned then.
+    /// Runs until `cancel` is called or the group closes. The work has returned by then.
     void run(raftcore_group *group, const leader_function &work)
     {
         while (const uint64_t term = next_term(group, 0)) {
@@ -79,14 +80,14 @@ public:
     }
 
 private:
-    /// Waits for a term other than `known`. Returns 0 after cancel, and when the group has ended.
-    /// A host that closes does not lead.
+    /// Waits for a leader term other than `known`. Returns 0 after `cancel` and when the group has
+    /// closed, because a closing host is not the leader.
     uint64_t next_term(raftcore_group *group, uint64_t known)
     {
         std::unique_lock lock(mutex_);
         while (!is_cancelled_) {
             answer_.reset();
-            // The answer can come during the call, or after this thread has ended.
+            // Unlock first: the callback can run inside the call, or after this thread has exited.
             lock.unlock();
             start<raftcore_group_watch_leadership_async, uint64_t, uint64_t>(
                 [self = shared_from_this()](const result<uint64_t> &got) { self->receive(got); },
@@ -121,8 +122,8 @@ private:
 };
 } // namespace detail
 
-/// What group::lead returns. Its destructor signals the work to stop and waits until it has
-/// returned, so the work itself must not destroy it.
+/// The handle that group::lead returns. Its destructor signals the work to stop and waits until it
+/// has returned, so the work itself must not destroy it.
 class leader_task {
 public:
     leader_task(leader_task &&) noexcept = default;

@@ -1,5 +1,5 @@
-/// The loop around a node: ticks, and what a Ready says in the order in which it must be done. Part
-/// of raftcore.hpp.
+/// The driver loop of a node: it ticks, and handles each Ready in the required order. Part of
+/// raftcore.hpp.
 #ifndef RAFTCORE_LOOP_HPP
 #define RAFTCORE_LOOP_HPP
 
@@ -10,23 +10,23 @@
 
 namespace raftcore {
 
-/// What the loop asks of a program. An error that a function returns ends the loop: the node is
-/// then in the middle of a Ready, to be destroyed and made again from what is stored.
+/// The interface that a program implements for the loop. If a function returns an error, the loop
+/// ends in the middle of a Ready: destroy the node and create it again from its storage.
 class application {
 public:
     virtual ~application() = default;
     /// Sends a message to its receiver. The network may lose it; it must not block.
     virtual void send(const message &what) = 0;
-    /// For a log of the program's own: writes snapshot, entries and hard state there, and syncs if
-    /// must_sync. The loop gives them to the node's storage afterwards.
+    /// Override this if the program has its own log: write the snapshot, entries and hard state
+    /// there, and sync if must_sync is set. The loop then writes them to the node's storage.
     virtual result<> write(const ready &) { return {}; }
-    /// Replaces the state by a snapshot's.
+    /// Replaces the application's state with the snapshot's.
     virtual result<> restore(const snapshot &from) = 0;
-    /// Applies a committed entry. Those without data are a new leader's first.
+    /// Applies a committed entry. A new leader's first entry has no data.
     virtual result<> apply(const entry &committed) = 0;
-    /// The membership changed: it belongs into the next snapshot.
+    /// Called when the membership has changed. Store the membership in the next snapshot.
     virtual result<> changed(const membership &) { return {}; }
-    /// Answers a read: everything that it must see is applied.
+    /// Serves a read. All entries up to its read index are applied.
     virtual void answer(std::string_view /* context of the read */) {}
 };
 
@@ -38,7 +38,7 @@ public:
     {
     }
 
-    /// Does what a Ready says, and advances it.
+    /// Persists, sends and applies the contents of a Ready, and advances it.
     result<> handle(const ready &what)
     {
         for (const message &one : what.messages()) application_.send(one);
@@ -56,7 +56,7 @@ public:
         return answer_reads();
     }
 
-    /// Handles what there is, without waiting.
+    /// Handles all pending Readies without waiting.
     result<> drain()
     {
         for (;;) {
@@ -68,7 +68,7 @@ public:
     }
 
     /// Ticks the node at this interval and handles its Readys as they come, until stop() or an
-    /// error. A process that stood still does not make up for the ticks that it missed.
+    /// error. Ticks that a paused process has missed are skipped.
     result<> run(std::chrono::milliseconds tick)
     {
         using clock = std::chrono::steady_clock;
@@ -88,7 +88,7 @@ public:
         return {};
     }
 
-    /// Ends run() soon, for good; from any thread.
+    /// Makes run() return soon; the loop cannot be restarted. It may be called from any thread.
     result<> stop()
     {
         stopped_.store(true);
@@ -96,7 +96,8 @@ public:
     }
 
 private:
-    /// To the program's own log, then to the node's storage unless it reads that log.
+    /// Writes a Ready to the program's own log, and then to the node's storage unless that storage
+    /// reads the program's log.
     result<> persist(const ready &what)
     {
         if (result<> done = application_.write(what); !done) return done;
@@ -114,7 +115,7 @@ private:
         return application_.changed(**now);
     }
 
-    /// Those whose index is applied by now.
+    /// Serves the pending reads whose index has been applied.
     result<> answer_reads()
     {
         if (reads_.empty()) return {};

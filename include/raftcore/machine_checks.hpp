@@ -9,7 +9,7 @@
 
 namespace raftcore::detail {
 
-/// What a class has under the name of an optional function of state_machine.
+/// Whether a class inherits, overrides or hides an optional function of state_machine.
 enum class function_kind { inherited, overriding, hiding, unknown };
 
 /// Whether two pointers to members of any classes have one signature, apart from `noexcept`.
@@ -19,7 +19,7 @@ inline constexpr bool has_signature<Found Class::*, Wanted state_machine::*> =
     std::is_convertible_v<Found Class::*, Wanted Class::*>;
 
 /// Compares the member that `find` takes from a Machine with that of state_machine. A member that
-/// is private, overloaded or no function is unknown.
+/// is private, overloaded or not a function gives `unknown`.
 template <class Machine, class Find> constexpr function_kind kind_of(Find)
 {
     if constexpr (std::is_invocable_v<Find, Machine *>) {
@@ -78,7 +78,7 @@ template <class Machine> void check_functions() noexcept
 
 #undef RAFTCORE_CHECK_FUNCTION
 
-/// Notes that a group has got a state machine, and warns if one had it before.
+/// Marks a state machine as used by a group, and warns if it was used before.
 inline void claim(state_machine &machine, uint64_t group) noexcept
 {
     if (!machine.raftcore_use_.is_set.exchange(true)) return;

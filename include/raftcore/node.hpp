@@ -10,8 +10,8 @@
 
 namespace raftcore {
 
-/// What is to be done now, in the order of raftcore_ready in raftcore.h; false when there is
-/// nothing. It is a view: valid until its advance.
+/// The work to do for a node, in the order that raftcore_ready in raftcore.h gives. It converts to
+/// false if there is none. It is a view, valid until it is advanced.
 class ready {
 public:
     explicit ready(const raftcore_ready *raw = nullptr) noexcept : raw_(raw) {}
@@ -19,21 +19,21 @@ public:
     const raftcore_ready *raw() const noexcept { return raw_; }
 
     uint64_t number() const noexcept { return raw_->number; }
-    /// The leader or the role changed; otherwise null.
+    /// The new soft state if the leader or the role has changed; otherwise null.
     const raftcore_soft_state *soft_state() const noexcept { return raw_->soft_state; }
-    /// To be persisted; null when it did not change.
+    /// The hard state to persist; null if it has not changed.
     const raftcore_hard_state *hard_state() const noexcept { return raw_->hard_state; }
-    /// To be persisted, and the application restored from it; otherwise null.
+    /// The snapshot to persist and to restore the application from, or null.
     const raftcore_snapshot *snapshot() const noexcept { return raw_->snapshot; }
-    /// To be persisted.
+    /// The entries to persist.
     view<entry> entries() const noexcept { return raw_->entries; }
-    /// To be applied.
+    /// The committed entries to apply.
     view<entry> committed() const noexcept { return raw_->committed; }
-    /// To be sent at once.
+    /// The messages to send immediately.
     view<message> messages() const noexcept { return raw_->messages; }
-    /// To be sent when what is to be persisted is durable.
+    /// The messages to send after the snapshot, entries and hard state are durable.
     view<message> messages_after_sync() const noexcept { return raw_->messages_after_sync; }
-    /// With asynchronous storage writes: to be passed on when `committed` is applied.
+    /// With asynchronous storage writes: the messages to pass on after `committed` is applied.
     view<message> messages_after_apply() const noexcept
     {
         // An older library's Ready is shorter.
@@ -65,12 +65,13 @@ public:
     explicit node(raftcore_node *raw) noexcept : raw_(raw) {}
     raftcore_node *raw() const noexcept { return raw_.get(); }
 
-    /// From what is in the storage: an empty one makes a new node, a filled one a restarted node.
+    /// Creates a node from a storage. An empty storage gives a new node; otherwise the node
+    /// restarts from the stored state.
     static result<node> create(const config &from, const storage &log)
     {
         return create_on(from, log.raw());
     }
-    /// With an empty memory storage of its own.
+    /// Creates a node with its own empty memory storage.
     static result<node> create(const config &from) { return create_on(from, nullptr); }
 
     result<> bootstrap(const std::vector<peer> &peers)
@@ -79,20 +80,22 @@ public:
         for (const peer &one : peers) list.push_back({one.id, bytes_view(one.context)});
         return act<raftcore_node_bootstrap>(list.data(), list.size());
     }
-    /// Makes this node the only member of its group, after the quorum was lost for good: the first
-    /// call on a node that was made from its stored state. See raftcore_node_recover_lost_quorum.
+    /// Makes this node the only member of its group, after the quorum was lost permanently. It must
+    /// be the first call on a node that was created from its stored state. See
+    /// raftcore_node_recover_lost_quorum.
     result<> recover_lost_quorum() { return act<raftcore_node_recover_lost_quorum>(); }
 
     // Time and messages.
 
     result<> tick() { return act<raftcore_node_tick>(); }
     result<> tick_quiesced() { return act<raftcore_node_tick_quiesced>(); }
-    /// Takes an encoded message of a peer's; refused ones change nothing.
+    /// Steps an encoded message from a peer. A refused message changes nothing.
     result<> step(bytes_view encoded)
     {
         return act<raftcore_node_step>(encoded.data(), encoded.size());
     }
-    /// Takes many: anything whose elements are bytes. What became of each goes to `statuses`.
+    /// Steps all encoded messages in a container of byte strings. `statuses` receives the status of
+    /// each.
     template <class C>
     result<> step_many(const C &messages, std::vector<raftcore_status> *statuses = nullptr)
     {
@@ -100,28 +103,29 @@ public:
         return act<raftcore_node_step_many>(list.data(), list.size(),
                                             room(statuses, list.size()));
     }
-    /// Takes many that stand one behind the other.
+    /// Steps encoded messages that are stored back to back in one buffer.
     result<> step_packed(bytes_view bytes, const std::vector<uint64_t> &lengths,
                          std::vector<raftcore_status> *statuses = nullptr)
     {
         return act<raftcore_node_step_packed>(bytes.data(), bytes.size(), lengths.data(),
                                               lengths.size(), room(statuses, lengths.size()));
     }
-    /// Takes messages as structs.
+    /// Steps messages that are given as structs.
     result<> step_messages(view<message> messages,
                            std::vector<raftcore_status> *statuses = nullptr)
     {
         const raftcore_messages list{messages.data(), messages.size(), messages.stride()};
         return act<raftcore_node_step_messages>(&list, room(statuses, list.count));
     }
-    /// Takes a message as a struct.
+    /// Steps a message that is given as a struct.
     result<> step_message(const message &what) { return act<raftcore_node_step_message>(&what); }
-    /// Takes a message of another node's outstanding Ready, without encoding it.
+    /// Steps a message from another node's outstanding Ready, without encoding it.
     result<> step_from(const node &from, const ready &which, const message &what)
     {
         return act<raftcore_node_step_from>(from.raw(), which.raw(), &what);
     }
-    /// Takes an append whose payloads the program keeps; 1 if the log ends with its last entry now.
+    /// Steps an append whose payloads the program keeps. Returns 1 if the log now ends with the
+    /// append's last entry.
     result<int32_t> step_kept(const message &head, const std::vector<uint64_t> &terms,
                               const std::vector<uint64_t> &lengths)
     {
@@ -145,7 +149,8 @@ public:
         return act<raftcore_node_report_snapshot>(to, how);
     }
 
-    /// Sends members what a storage of the program's own had to read first.
+    /// Retries the appends for which a custom storage had reported its entries as temporarily
+    /// unavailable.
     result<> retry_appends() { return act<raftcore_node_retry_appends>(); }
 
     // Proposals, reads and membership.
@@ -155,20 +160,20 @@ public:
         return detail::get<raftcore_node_propose>(sized<proposed>(), raw(), payload.data(),
                                                   payload.size());
     }
-    /// Proposes many, all or none: anything whose elements are bytes.
+    /// Proposes all payloads in a container of byte strings, or none of them.
     template <class C> result<proposed> propose_many(const C &payloads)
     {
         const std::vector<raftcore_slice> list = raftcore::slices(payloads);
         return detail::get<raftcore_node_propose_many>(sized<proposed>(), raw(), list.data(),
                                                        list.size());
     }
-    /// Proposes many, all or none, that stand one behind the other.
+    /// Proposes payloads that are stored back to back in one buffer, all or none.
     result<proposed> propose_packed(bytes_view bytes, const std::vector<uint64_t> &lengths)
     {
         return detail::get<raftcore_node_propose_packed>(
             sized<proposed>(), raw(), bytes.data(), bytes.size(), lengths.data(), lengths.size());
     }
-    /// Proposes payloads that the program keeps: only their lengths.
+    /// Proposes payloads that the program keeps in its own memory. Only their lengths are passed.
     result<proposed> propose_kept(const std::vector<uint64_t> &lengths)
     {
         return detail::get<raftcore_node_propose_kept>(sized<proposed>(), raw(), lengths.data(),
@@ -185,8 +190,8 @@ public:
         return detail::get<raftcore_node_propose_conf_change_entry>(
             sized<proposed>(), raw(), kind, data.data(), data.size());
     }
-    /// Applies the change in a committed entry that is not normal. The new membership, or nothing
-    /// when a snapshot that contains the change has overtaken it.
+    /// Applies the membership change in a committed entry. Returns the new membership, or nothing
+    /// if a newer snapshot already contains the change.
     result<std::optional<membership>> apply(const entry &change)
     {
         return applied<raftcore_node_apply_conf_change_entry>(&change);
@@ -205,67 +210,69 @@ public:
 
     // Ready.
 
-    /// Whether next_ready may have something to hand out or to say. Its Ready can still be empty.
+    /// Whether next_ready may return a Ready or an error. Its Ready can still be empty.
     bool has_ready() const noexcept { return raftcore_node_has_ready(raw()) != 0; }
     result<ready> next_ready() { return taken<raftcore_node_ready>(); }
-    /// Waits for one; without one when the time is over or somebody called wake. Negative: waits
-    /// without end.
+    /// Waits for a Ready. Returns an empty one after the timeout or a call of `wake`. A negative
+    /// timeout waits without limit.
     result<ready> poll_ready(std::chrono::milliseconds timeout)
     {
         const auto ms = std::clamp<std::chrono::milliseconds::rep>(timeout.count(), -1, INT32_MAX);
         return taken<raftcore_node_poll_ready>(static_cast<int32_t>(ms));
     }
-    /// Ends a poll_ready, from any thread.
+    /// Makes a waiting poll_ready return. It may be called from any thread.
     result<> wake() { return act<raftcore_node_wake>(); }
     /// A descriptor that is readable while there is a Ready to take. The node closes it.
     result<int> ready_fd()
     {
         return detail::get<raftcore_node_ready_fd>(int32_t(), raw());
     }
-    /// A word that says whether there is a Ready to take, without a call. It lives as long as the
-    /// node.
+    /// Returns the address of a flag that shows without a call whether there is a Ready. It is
+    /// valid as long as the node.
     result<const int32_t *> ready_word()
     {
         return detail::get<raftcore_node_ready_word>(static_cast<const int32_t *>(nullptr), raw());
     }
-    /// Stores what a Ready wants persisted. In a folder it is durable then, if must_sync says so.
+    /// Stores a Ready's snapshot, entries and hard state. In a folder they are durable on return if
+    /// must_sync is set.
     result<> persist(const ready &which) { return act<raftcore_node_persist>(which.raw()); }
     /// Stores some parts of a Ready: a sum of RAFTCORE_PERSIST_ bits.
     result<> persist(const ready &which, uint32_t parts)
     {
         return act<raftcore_node_persist_parts>(which.raw(), parts);
     }
-    /// Writes a Ready, and records of the program in one piece with it. In a folder they are
-    /// durable after its next sync.
+    /// Writes a Ready and application records atomically. In a folder they are durable after the
+    /// next sync.
     result<> write(const ready &which, const std::vector<record> &records = {})
     {
         return act<raftcore_node_write>(which.raw(), records.data(), records.size());
     }
-    /// Everything in the Ready is done: it is no longer valid.
+    /// Reports that the Ready has been handled completely, which invalidates it.
     result<> advance(const ready &which) { return act<raftcore_node_advance>(which.raw()); }
-    /// Gives one back, advanced or released, and takes the next, in one call.
+    /// Advances or releases a Ready, and takes the next one, in one call.
     result<ready> next(const ready &which) { return taken<raftcore_node_next>(which.raw()); }
-    /// The same, and what the next says to these members in this process is handed to them.
+    /// As above, and delivers the next Ready's messages to these members in the same process.
     result<ready> next(const ready &which, const std::vector<raftcore_node *> &members)
     {
         return taken<raftcore_node_next_among>(which.raw(), members.data(), members.size());
     }
-    /// With asynchronous storage writes: the Ready's memory is no longer needed.
+    /// With asynchronous storage writes: frees a Ready's memory.
     result<> release(const ready &which) { return act<raftcore_node_release>(which.raw()); }
-    /// With asynchronous storage writes: passes on a response of a storage thread's.
+    /// With asynchronous storage writes: reports that a storage thread has finished the work with
+    /// this response number.
     result<> storage_response(uint64_t number)
     {
         return act<raftcore_node_storage_response>(number);
     }
-    /// The node in a line, and on a leader each member in one more.
+    /// Describes the node in one line and, on a leader, each member in one more.
     result<buffer> describe() const { return detail::fill<raftcore_node_describe>(raw()); }
-    /// What a Ready contains, in a few lines.
+    /// Describes a Ready in a few lines.
     result<buffer> describe(const ready &which) const
     {
         return detail::fill<raftcore_node_describe_ready>(raw(), which.raw());
     }
 
-    // Looking at it.
+    // Status and metrics.
 
     result<node_state> state() const
     {
@@ -281,7 +288,7 @@ public:
     {
         return detail::get<raftcore_node_metrics>(sized<metrics>(), raw());
     }
-    /// Sets who takes the lines of the log; an empty function: nobody.
+    /// Sets the function that receives log lines. An empty function disables logging.
     result<> set_log(raftcore_log_level level, log_function log)
     {
         if (!log) return act<raftcore_node_set_log>(level, nullptr, nullptr, nullptr);

@@ -1,4 +1,4 @@
-/// What a call returned, or why it failed. Part of raftcore.hpp.
+/// The result and error types of all calls. Part of raftcore.hpp.
 #ifndef RAFTCORE_RESULT_HPP
 #define RAFTCORE_RESULT_HPP
 
@@ -27,7 +27,7 @@ using status = raftcore_status;
 /// Why a call failed.
 class error {
 public:
-    /// An error of a storage's own: a status of the -4xx group and a text for the log.
+    /// Creates an error for a custom storage, from a -4xx status and a message.
     explicit error(raftcore::status number, std::string_view text = {}, int32_t more = 0) noexcept
     {
         raw_.struct_size = sizeof raw_;
@@ -37,7 +37,7 @@ public:
         write(raw_, text);
         if (text.size() >= sizeof raw_.message) keep(text);
     }
-    /// The error of the call of C that has just failed on this thread.
+    /// Wraps the error of the C call that has just failed on this thread.
     explicit error(const raftcore_error &raw) noexcept : raw_(raw)
     {
         const std::string_view cut = raw_.message;
@@ -50,24 +50,24 @@ public:
     raftcore::status status() const noexcept { return raw_.status; }
     /// A RAFTCORE_REFUSAL_, RAFTCORE_DROP_, RAFTCORE_MISUSE_ or RAFTCORE_CONFIG_ number, or errno.
     int32_t detail() const noexcept { return raw_.detail; }
-    /// The whole text, of any length.
+    /// The full error message, of any length.
     const char *message() const noexcept { return whole_ ? whole_->c_str() : raw_.message; }
 
-    /// A message of a peer's was not taken: drop it.
+    /// A peer's message was refused: drop it.
     bool is_refused() const noexcept { return group() == 1; }
-    /// Nobody's fault: try again later or at the leader.
+    /// A temporary condition: try again later or at the leader.
     bool is_dropped() const noexcept { return group() == 2; }
     /// The calling program has a bug.
     bool is_misuse() const noexcept { return group() == 3; }
     /// The storage failed.
     bool is_storage() const noexcept { return group() == 4; }
-    /// The node has stopped for good.
+    /// The node has stopped permanently.
     bool is_fatal() const noexcept { return group() == 5; }
-    /// The operating system refused something.
+    /// A system call failed.
     bool is_os() const noexcept { return group() == 6; }
 
-    /// Puts a text into an error of C's. One that is too long is cut between two characters, and
-    /// ends with "[...]".
+    /// Writes a message into a raftcore_error. A message that is too long is truncated at a
+    /// character boundary, and ends with "[...]".
     static void write(raftcore_error &to, std::string_view text) noexcept
     {
         size_t size = text.size();
@@ -84,7 +84,7 @@ public:
 private:
     static constexpr std::string_view cut_mark = "[...]";
 
-    /// Without memory, the text stays cut.
+    /// Keeps a copy of the full message. If allocation fails, the message stays truncated.
     void keep(std::string_view whole) noexcept
     {
 #ifdef RAFTCORE_NO_EXCEPTIONS
@@ -98,12 +98,13 @@ private:
     }
     int group() const noexcept { return -raw_.status / 100; }
     raftcore_error raw_;
-    /// The text, if `raw_` has only its beginning. It is shared, so that a copy cannot throw.
+    /// The full message, if `raw_` holds a truncated one. It is shared, so that copying an error
+    /// cannot throw.
     std::shared_ptr<const std::string> whole_;
 };
 
 #ifndef RAFTCORE_NO_EXCEPTIONS
-/// What value() throws.
+/// The exception that result::value() throws.
 class exception : public std::exception {
 public:
     explicit exception(const raftcore::error &why) noexcept : why_(why) {}
@@ -126,7 +127,7 @@ namespace detail {
 }
 } // namespace detail
 
-/// What a call returned, or why it failed. The compiler warns about an unused one.
+/// The value or the error of a call. The compiler warns if a result is unused.
 template <class T = void> class [[nodiscard]] result {
 public:
     result(T value) : state_(std::move(value)) {}
@@ -134,7 +135,7 @@ public:
 
     bool ok() const noexcept { return state_.index() == 0; }
     explicit operator bool() const noexcept { return ok(); }
-    /// Why it failed; only of a result that is not ok().
+    /// Returns the error. The result must not be ok().
     const raftcore::error &error() const noexcept { return *std::get_if<1>(&state_); }
     T &value() &
     {
@@ -148,12 +149,12 @@ public:
     }
     T value() && { return std::move(value()); }
     T value_or(T other) && { return ok() ? std::move(value()) : std::move(other); }
-    /// The value; only of a result that is ok().
+    /// Returns the value. The result must be ok().
     T &operator*() noexcept { return *std::get_if<0>(&state_); }
     T *operator->() noexcept { return std::get_if<0>(&state_); }
     const T &operator*() const noexcept { return *std::get_if<0>(&state_); }
     const T *operator->() const noexcept { return std::get_if<0>(&state_); }
-    /// Says that it does not matter what became of the call.
+    /// Discards the result explicitly, which silences the compiler's warning.
     void ignore() const noexcept {}
 
 private:
@@ -179,9 +180,9 @@ private:
 };
 
 namespace detail {
-// How the functions of C are called: F(arguments..., output if there is one, error).
+// Helpers that call a C function as F(arguments..., output if there is one, error).
 
-/// One without an output.
+/// Calls a C function that has no output.
 template <auto F, class... A> result<> act(A... arguments)
 {
     raftcore_error why;
@@ -190,7 +191,7 @@ template <auto F, class... A> result<> act(A... arguments)
     return error(why);
 }
 
-/// One that writes a value.
+/// Calls a C function that writes a value to its output.
 template <auto F, class T, class... A> result<T> get(T out, A... arguments)
 {
     raftcore_error why;
@@ -199,7 +200,7 @@ template <auto F, class T, class... A> result<T> get(T out, A... arguments)
     return error(why);
 }
 
-/// One that makes something to own.
+/// Calls a C function that creates an object, and returns the object's owner.
 template <auto F, class Owner, class... A> result<Owner> make(A... arguments)
 {
     raftcore_error why;
@@ -216,7 +217,7 @@ inline std::chrono::milliseconds for_clock(std::chrono::milliseconds time) noexc
     return time > century ? century : time < -century ? -century : time;
 }
 
-/// Frees what C made.
+/// A deleter that calls the C function F.
 template <auto F> struct deleter {
     template <class T> void operator()(T *it) const noexcept { F(it); }
 };

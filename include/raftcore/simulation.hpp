@@ -6,17 +6,18 @@
 
 namespace raftcore {
 
-/// How a simulation of a Machine is set up; see raftcore_simulation_options.
+/// The options for simulating a Machine; see raftcore_simulation_options.
 template <class Machine> struct simulation_options {
     uint64_t seed = 0;
     uint32_t members = 3;
-    /// Returns a text that is equal for equal states. Empty: what `save` writes is compared.
+    /// Returns a string that is equal for equal states. If this is empty, the output of `save` is
+    /// compared.
     std::function<std::string(const Machine &)> digest = {};
     bool ignore_results = false;
 };
 
-/// A group whose members are simulated hosts. What its calls mean stands at raftcore_simulation in
-/// raftcore_host.h. Group is `group`, or `typed_group<Machine>`.
+/// A group whose members are simulated hosts. raftcore_host.h documents its calls, as
+/// raftcore_simulation_*. Group is `group`, or `typed_group<Machine>`.
 template <class Machine, class Group = raftcore::group> class simulation {
 public:
     /// Gets the id of a member at each of its starts, and returns a new state machine.
@@ -57,13 +58,13 @@ public:
         return check();
     }
     result<> check() { return detail::act<raftcore_simulation_check>(raw()); }
-    /// What `run` or `check` has found; empty if they have not failed.
+    /// Returns the report of a failed `run` or `check`; empty if neither has failed.
     result<buffer> report()
     {
         return detail::fill<raftcore_simulation_report>(raw(), static_cast<uint64_t *>(nullptr));
     }
 
-    /// The group on a member. It answers with errors once the member has crashed or restarted.
+    /// Returns the group on a member. Its calls fail once the member has crashed or restarted.
     result<Group> group(uint64_t id)
     {
         auto plain = detail::make<raftcore_simulation_group, raftcore::group>(raw(), id);
@@ -73,7 +74,7 @@ public:
         else
             return Group(std::move(*plain), program_->machines[id]);
     }
-    /// The member that leads in the latest term, or 0.
+    /// Returns the id of the leader with the highest term, or 0.
     result<uint64_t> leader() { return detail::get<raftcore_simulation_leader>(uint64_t{}, raw()); }
     result<> advance(std::chrono::milliseconds time)
     {
@@ -90,7 +91,7 @@ private:
     using handle =
         std::unique_ptr<raftcore_simulation, detail::deleter<raftcore_simulation_destroy>>;
 
-    /// What C calls. Its address stays when the simulation moves.
+    /// The user_data of the C callbacks. Its address does not change when the simulation is moved.
     struct program {
         factory make;
         std::function<std::string(const Machine &)> digest;

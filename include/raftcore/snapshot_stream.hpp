@@ -1,4 +1,4 @@
-/// Snapshots that are written and read in pieces. Part of raftcore.hpp.
+/// Snapshots that are written and read in chunks. Part of raftcore.hpp.
 #ifndef RAFTCORE_SNAPSHOT_STREAM_HPP
 #define RAFTCORE_SNAPSHOT_STREAM_HPP
 
@@ -40,12 +40,12 @@ public:
     using pointer = raftcore_snapshot_reader *;
     explicit snapshot_reader(raftcore_snapshot_reader *raw) noexcept : raw_(raw) {}
 
-    /// Fills the buffer with the next piece; how many bytes it has, 0 at the end.
+    /// Reads the next chunk into the buffer. Returns its length, which is 0 at the end.
     result<size_t> read(void *buffer, size_t size)
     {
         return detail::get<raftcore_snapshot_reader_read>(size_t(), raw_.get(), buffer, size);
     }
-    /// Goes on at this offset. The length of the whole contents.
+    /// Moves the read position to `offset`. Returns the total length of the contents.
     result<uint64_t> seek(uint64_t offset)
     {
         return detail::get<raftcore_snapshot_reader_seek>(uint64_t(), raw_.get(), offset);

@@ -1,4 +1,4 @@
-/// What a host replicates. Part of raftcore_host.hpp.
+/// The state machine interface that a host replicates. Part of raftcore_host.hpp.
 #ifndef RAFTCORE_STATE_MACHINE_HPP
 #define RAFTCORE_STATE_MACHINE_HPP
 
@@ -18,11 +18,11 @@
 
 namespace raftcore {
 
-/// The place of a command in the history of its group: the same on all members.
+/// The index and timestamp of a command, which are the same on all members.
 struct position {
-    /// The number of the command, counted from one.
+    /// The command's index, counted from one.
     uint64_t index;
-    /// When the leader took it, since 1970. It never goes back.
+    /// The time since 1970 at which the leader accepted the command. It never decreases.
     std::chrono::microseconds time;
 };
 
@@ -32,14 +32,15 @@ struct committed_command {
     position at;
 };
 
-/// What became of a command: a text is the answer to its caller.
+/// The outcome of a command. A string converts to a success, and is returned to the caller.
 class applied {
 public:
     applied(std::string answer) : data_(std::move(answer)) {}
     applied(const char *answer) : data_(answer) {}
-    /// The command is refused, and nothing was changed.
+    /// Rejects the command. The state must be unchanged.
     static applied rejected(std::string why) { return {RAFTCORE_ERR_REJECTED, std::move(why)}; }
-    /// Something failed that the other members may not see: this member stops, and says why.
+    /// Reports a local failure that other members may not have. This member stops and reports the
+    /// reason.
     static applied failed(std::string why) { return {RAFTCORE_ERR_STORAGE, std::move(why)}; }
 
     raftcore::status status() const noexcept { return status_; }
@@ -54,7 +55,8 @@ private:
 class state_machine;
 
 namespace detail {
-/// Says that a group has or has had a state machine. It belongs to the object, not to its value.
+/// Records that a group uses or has used a state machine. The mark stays with the object, and is
+/// not copied with its value.
 struct use_mark {
     use_mark() = default;
     use_mark(const use_mark &) noexcept {}
@@ -63,7 +65,7 @@ struct use_mark {
 };
 inline void claim(state_machine &machine, uint64_t group) noexcept;
 
-/// Runs a function of the program. The text of an exception goes to `report`.
+/// Runs application code, and passes the message of any exception to `report`.
 template <class Act, class Report>
 void catching(Act act, [[maybe_unused]] Report report) noexcept
 {
@@ -75,7 +77,7 @@ void catching(Act act, [[maybe_unused]] Report report) noexcept
     } catch (const std::exception &e) {
         report(e.what());
     } catch (...) {
-        report("an exception that is no std::exception");
+        report("an exception that is not a std::exception");
     }
 #endif
 }
@@ -85,10 +87,10 @@ void catching(Act act, [[maybe_unused]] Report report) noexcept
 /// apply must depend on nothing else. The functions are called one at a time, on any thread of the
 /// host. Those of different groups can run at the same time, unless the host has single_thread.
 ///
-/// The text of an exception is reported. One that leaves `read` goes to the caller, as
-/// RAFTCORE_ERR_REJECTED. After one from `save`, `freeze` or its function, the snapshot is tried
-/// again later. After one from `state_digest`, this member gives no digest. Any other exception
-/// stops this member.
+/// The message of an exception is reported. An exception from `read` goes to the caller, as
+/// RAFTCORE_ERR_REJECTED. After an exception from `save`, `freeze` or the function that `freeze`
+/// returned, the snapshot is retried later. After an exception from `state_digest`, this member
+/// reports no digest. Any other exception stops this member.
 ///
 /// Views and streams that a function gets are valid until it returns. Each opening of a group needs
 /// a new state machine: one that is used again gets a warning on standard error.
@@ -101,10 +103,11 @@ public:
     /// the empty `results`. It may stop after one that has failed. Override it where a batch is
     /// cheaper, such as one transaction; the host never calls `apply` itself.
     ///
-    /// Append each result before the next command begins: after an exception, the results so far
-    /// go to their callers, and the first command without one is named as the failed one. If all
-    /// have one, the batch has failed as a whole: no result counts, and no command is named,
-    /// unless it has a session or a request id: such a command is a batch of its own.
+    /// Append each result before the next command begins. After an exception, the results so far go
+    /// to their callers, and the first command without a result is reported as the failed command.
+    /// If all commands have a result, the batch has failed as a whole: all results are discarded,
+    /// and no command is reported as failed. The exception to that is a command with a session or a
+    /// request id, which is always a batch of its own.
     virtual void apply_many(const std::vector<committed_command> &commands,
                             std::vector<applied> &results)
     {
@@ -122,26 +125,30 @@ public:
     virtual void restore(std::istream &in) = 0;
 
     /// Returns a point-in-time copy of the state: a function that writes what `save` would, on
-    /// another thread, while commands go on. Return an empty one if there is no cheap copy.
+    /// another thread, while further commands are applied. Return an empty function if there is no
+    /// cheap copy.
     virtual std::function<void(std::ostream &)> freeze() const { return {}; }
 
-    /// When `on_deadline` is to be called next, since 1970. It must depend on the state alone.
+    /// Returns the time since 1970 at which `on_deadline` is to be called next. It must depend on
+    /// the state alone.
     virtual std::optional<std::chrono::microseconds> next_deadline() const noexcept { return {}; }
     /// Handles everything that is due at `at.time`, so that the next deadline is later. All members
-    /// call it at the same place among the commands, and it has an index of its own.
+    /// call it at the same position in the command sequence, and it has an index of its own.
     virtual void on_deadline([[maybe_unused]] position at) {}
 
-    /// Whether it has a durable state of its own, and the next two functions.
+    /// Whether the state machine has its own durable storage, and implements `persist` and
+    /// `persisted`.
     virtual bool is_durable() const { return false; }
     /// Makes everything that was applied durable, together with `mark`, in one transaction.
     virtual void persist([[maybe_unused]] std::string_view mark) {}
-    /// The mark of the last `persist` that succeeded; empty: there was none.
+    /// Returns the mark of the last successful `persist`, or an empty string if there was none.
     virtual std::string persisted() { return {}; }
 
-    /// The latest version of the state machine that this program supports. It is asked once.
+    /// The latest version of the state machine that this program supports. The host calls this
+    /// once.
     virtual uint32_t machine_version() const { return 1; }
-    /// Tells the version that is in force for all later calls; see raftcore_on_version_fn. It is 1
-    /// until the first call, and may come several times with one version.
+    /// Announces the version that applies to all later calls; see raftcore_on_version_fn. The
+    /// version is 1 until the first call, and the same version may be announced several times.
     virtual void on_version([[maybe_unused]] uint32_t version) {}
     /// Bytes that are equal for equal states, for group::verify. Without them the host hashes what
     /// `save` writes, which is wrong for a state with an unordered container.
@@ -153,7 +160,8 @@ private:
 };
 
 namespace detail {
-/// Runs a receiver of the program. Nobody waits for it, so an exception goes to standard error.
+/// Runs an application callback. No caller could catch its exception, so that is written to
+/// standard error.
 template <class Act> void notify(const char *receiver, Act act) noexcept
 {
     catching(act, [receiver](const char *why) {
@@ -161,7 +169,7 @@ template <class Act> void notify(const char *receiver, Act act) noexcept
     });
 }
 
-/// Writes to an output of C's.
+/// A stream buffer that writes to a raftcore_output.
 class output_buffer : public std::streambuf {
 public:
     explicit output_buffer(raftcore_output *out) : out_(out) { setp(room_, room_ + sizeof room_); }
@@ -189,7 +197,7 @@ private:
     char room_[4096];
 };
 
-/// Reads from an input of C's.
+/// A stream buffer that reads from a raftcore_input.
 class input_buffer : public std::streambuf {
 public:
     explicit input_buffer(raftcore_input *in) : in_(in) {}
@@ -207,7 +215,7 @@ private:
     char room_[4096];
 };
 
-/// What C calls for a state_machine. It keeps the answers to the last batch.
+/// Implements the C callbacks for a state_machine. It keeps the results of the last batch alive.
 class machine_adapter {
 public:
     explicit machine_adapter(std::shared_ptr<state_machine> machine) : machine_(std::move(machine))
@@ -226,7 +234,7 @@ public:
         out.finalizer = [](void *it) noexcept { delete static_cast<machine_adapter *>(it); };
         out.freeze = freeze;
         out.save_frozen = save_frozen;
-        out.free_frozen = [](void *it) noexcept { delete static_cast<picture *>(it); };
+        out.free_frozen = [](void *it) noexcept { delete static_cast<frozen_state *>(it); };
         out.next_deadline = next_deadline;
         out.on_deadline = on_deadline;
         out.on_version = on_version;
@@ -240,7 +248,7 @@ public:
     }
 
 private:
-    using picture = std::function<void(std::ostream &)>;
+    using frozen_state = std::function<void(std::ostream &)>;
 
     static state_machine &of(void *it) noexcept
     {
@@ -251,7 +259,7 @@ private:
         return {command.index, std::chrono::microseconds(command.time_us)};
     }
     static void fail(const char *why) noexcept { raftcore_state_machine_fail(why, nullptr); }
-    /// Runs a function of the program, and fails the call of C with the text of its exception.
+    /// Runs application code. If that throws, it fails the C callback with the exception's message.
     template <class Act> static status guarded(Act act) noexcept
     {
         status done = RAFTCORE_ERR_STORAGE;
@@ -312,7 +320,7 @@ private:
     static uint64_t next_deadline(void *it) noexcept
     {
         const auto time = of(it).next_deadline();
-        // For C, 0 means that there is none.
+        // In C, 0 means no deadline, so an earlier time is raised to 1.
         return !time ? 0 : time->count() < 1 ? 1 : static_cast<uint64_t>(time->count());
     }
     static status on_deadline(void *it, const raftcore_command *at) noexcept
@@ -344,15 +352,15 @@ private:
     }
     static void *freeze(void *it) noexcept
     {
-        picture *kept = nullptr;
+        frozen_state *kept = nullptr;
         guarded([&] {
-            if (picture taken = of(it).freeze()) kept = new picture(std::move(taken));
+            if (frozen_state taken = of(it).freeze()) kept = new frozen_state(std::move(taken));
         });
         return kept;
     }
     static status save_frozen(void *it, raftcore_output *to) noexcept
     {
-        return save_with(to, *static_cast<picture *>(it));
+        return save_with(to, *static_cast<frozen_state *>(it));
     }
     static status persist(void *it, raftcore_slice mark) noexcept
     {

@@ -7,7 +7,7 @@
 
 namespace raftcore {
 
-/// An entry that a storage of the program's own returns.
+/// An entry that a custom storage returns.
 struct stored_entry {
     uint64_t term = 0;
     uint64_t index = 0;
@@ -15,7 +15,7 @@ struct stored_entry {
     raftcore_entry_kind kind = RAFTCORE_ENTRY_NORMAL;
 };
 
-/// A snapshot that a storage of the program's own returns; index 0: there is none.
+/// A snapshot that a custom storage returns. Index 0 means no snapshot.
 struct stored_snapshot {
     uint64_t index = 0;
     uint64_t term = 0;
@@ -29,10 +29,11 @@ struct stored_state {
     membership members;
 };
 
-/// A log that the program keeps itself; each function answers from what is durable, as raftcore.h
-/// says at raftcore_storage_callbacks. What goes wrong is an error of the -4xx group, for example
-/// `return raftcore::error(RAFTCORE_ERR_COMPACTED)`. An exception becomes RAFTCORE_ERR_STORAGE with
-/// the text of its what(). They are called one at a time, and must not call the node.
+/// A log that the program keeps itself; each function returns only durable data, as
+/// raftcore_storage_callbacks in raftcore.h describes. Report a failure as a -4xx error, for
+/// example `return raftcore::error(RAFTCORE_ERR_COMPACTED)`. An exception becomes
+/// RAFTCORE_ERR_STORAGE with the text of its what(). The functions are called one at a time, and
+/// must not call the node.
 class stored_log {
 public:
     virtual ~stored_log() = default;
@@ -46,7 +47,8 @@ public:
 };
 
 namespace detail {
-/// What C calls for a stored_log. It keeps the last answer, which C copies before its next call.
+/// Implements the C callbacks for a stored_log. It keeps the last result alive, which the library
+/// copies before its next call.
 class log_adapter {
 public:
     explicit log_adapter(std::shared_ptr<stored_log> log) : log_(std::move(log)) {}
@@ -67,7 +69,8 @@ public:
     }
 
 private:
-    /// Answers C: what `ask` returns goes to `take`; no exception passes.
+    /// Runs one C callback: passes the result of `ask` to `take`, and converts errors and
+    /// exceptions to a status.
     template <class Ask, class Take>
     static status answer(void *user_data, raftcore_error *out, Ask ask, Take take) noexcept
     {
@@ -84,7 +87,7 @@ private:
         } catch (const std::exception &e) {
             return fail(out, RAFTCORE_ERR_STORAGE, e.what());
         } catch (...) {
-            return fail(out, RAFTCORE_ERR_STORAGE, "an exception that is no std::exception");
+            return fail(out, RAFTCORE_ERR_STORAGE, "an exception that is not a std::exception");
         }
 #endif
     }
@@ -159,15 +162,15 @@ private:
 };
 } // namespace detail
 
-/// How a folder is used; a size of 0 is the default. What the fields mean stands at
-/// raftcore_folder_options in raftcore.h.
+/// The options of a folder. A size of 0 selects the default. raftcore_folder_options in raftcore.h
+/// documents the fields.
 struct folder_options {
     uint64_t segment_bytes = 0;
     uint64_t reserve_bytes = 0;
     uint64_t memory_bytes = 0;
     log_function log;
 
-    /// Calls a function of C that opens a folder: F(path, options, arguments...).
+    /// Calls a C function that opens a folder, as F(path, options, arguments...).
     template <auto F, class Owner, class... A>
     result<Owner> open(const char *path, A... arguments) const
     {
@@ -189,31 +192,32 @@ struct folder_options {
     }
 };
 
-/// A log that a node reads. Node and program may let go of it in either order.
+/// A log that a node reads. The storage and its node may be destroyed in either order.
 class storage {
 public:
     using pointer = raftcore_storage *;
     explicit storage(raftcore_storage *raw) noexcept : raw_(raw) {}
     raftcore_storage *raw() const noexcept { return raw_.get(); }
 
-    /// The durable storage of a program with one group, in a folder that is created if it does not
-    /// exist. A new group has these members from the start; without any it is that of a new member,
-    /// or is bootstrapped.
+    /// Opens the durable storage of a program with one group, in a folder that is created if it
+    /// does not exist. `members` is the initial membership of a new group; leave it empty for a
+    /// joining member or for bootstrapping.
     static result<storage> open(const std::string &path, const membership &members = {},
                                 const folder_options &options = {})
     {
         const conf_state it = members.raw();
         return options.open<raftcore_storage_open, storage>(path.c_str(), &it);
     }
-    /// An empty memory storage: of a new member, or of a group that is bootstrapped.
+    /// Creates an empty memory storage, for a new member or for bootstrapping.
     static result<storage> memory() { return memory_of(nullptr); }
-    /// A memory storage of a group that has had these members from the start.
+    /// Creates a memory storage with this initial membership.
     static result<storage> memory(const membership &members)
     {
         const conf_state it = members.raw();
         return memory_of(&it);
     }
-    /// A log of the program's own. It is let go of when neither storage nor node uses it.
+    /// Wraps the program's own log. The pointer is released when neither the storage nor a node
+    /// uses it.
     static result<storage> own(std::shared_ptr<stored_log> log)
     {
         if (log == nullptr) return error(RAFTCORE_ERR_NULL, "log is null");
@@ -224,15 +228,15 @@ public:
         return made;
     }
 
-    // What changes it: not for a log of the program's own. See raftcore.h for what is durable when.
+    // Writes. A custom storage does not support them. raftcore.h documents when each is durable.
 
-    /// Appends entries; they replace what is there from their first index on.
+    /// Appends entries; they replace the stored entries from their first index on.
     result<> append(view<entry> entries)
     {
         const raftcore_entries list{entries.data(), entries.size(), entries.stride()};
         return detail::act<raftcore_storage_append>(raw(), &list);
     }
-    /// For a memory storage.
+    /// Sets the membership that a new node starts with; see raftcore_storage_set_conf_state.
     result<> set_membership(const membership &members)
     {
         const conf_state it = members.raw();
@@ -246,13 +250,14 @@ public:
     {
         return detail::act<raftcore_storage_apply_snapshot>(raw(), &from);
     }
-    /// Makes a snapshot of the application's state after `index`, with the stored members and the
+    /// Creates a snapshot of the application's state after `index`, with the stored members and the
     /// later changes in the log. After a veto, pass the members or set them first.
     result<owned_snapshot> create_snapshot(uint64_t index, bytes_view data)
     {
         return snapshot_of(index, nullptr, data);
     }
-    /// Makes a snapshot of the application's state after `index`, when these were the members.
+    /// Creates a snapshot of the application's state after `index`, with the membership at that
+    /// index.
     result<owned_snapshot> create_snapshot(uint64_t index, const membership &members,
                                            bytes_view data)
     {
@@ -261,9 +266,9 @@ public:
     }
     result<> compact(uint64_t index) { return detail::act<raftcore_storage_compact>(raw(), index); }
 
-    // For a storage in a folder. What these write is durable after the folder's next sync.
+    // Calls for a storage in a folder. Their writes are durable after the folder's next sync.
 
-    /// Writes small records of the program, in one piece; an empty one removes that with its key.
+    /// Writes small application records atomically. An empty value deletes the record with its key.
     result<> write_records(const std::vector<record> &records)
     {
         return detail::act<raftcore_storage_write_records>(raw(), records.data(), records.size());
@@ -273,7 +278,8 @@ public:
     {
         return detail::fill<raftcore_storage_record>(raw(), key);
     }
-    /// Begins a snapshot of the application's state after `index`, with the membership of then.
+    /// Starts writing a snapshot of the application's state after `index`, with the membership at
+    /// that index.
     result<snapshot_writer> write_snapshot(uint64_t index)
     {
         snapshot about{};
@@ -281,12 +287,12 @@ public:
         about.index = index;
         return write_snapshot(about);
     }
-    /// Begins one that another member sends: `about` is the snapshot in its message.
+    /// Starts writing a snapshot that another member sends. `about` is the snapshot in its message.
     result<snapshot_writer> write_snapshot(const snapshot &about)
     {
         return detail::make<raftcore_storage_write_snapshot, snapshot_writer>(raw(), &about);
     }
-    /// Makes a snapshot of the application's own state the latest one.
+    /// Stores a snapshot of the application's state as the latest snapshot.
     result<> store_snapshot(const snapshot &finished)
     {
         return detail::act<raftcore_storage_store_snapshot>(raw(), &finished);
@@ -303,9 +309,9 @@ public:
         return detail::act<raftcore_storage_write_membership>(raw(), index, &it);
     }
 
-    // For every storage.
+    // Calls for every kind of storage.
 
-    /// Lets several nodes use it at a time, of which one at most may run.
+    /// Allows several nodes on this storage at a time. At most one of them may run.
     result<> set_shared(bool shared)
     {
         return detail::act<raftcore_storage_set_shared>(raw(), shared ? 1U : 0U);

@@ -32,7 +32,8 @@ public:
         std::string reason;
         detail::catching([&] { is_decoded = Codec::decode(bytes, command); },
                          [&](const char *why) { reason = std::string(": ") + why; });
-        // At these words the host advises another program, and not a skip.
+        // The host matches on this message, and then advises upgrading the program instead of
+        // skipping the command.
         if (!is_decoded)
             return applied::failed("command " + std::to_string(at.index) + " cannot be decoded" +
                                    reason + "; run a program that knows this command");
@@ -84,7 +85,8 @@ public:
         return result<std::vector<typed_group>>(std::move(groups));
     }
 
-    /// As in group. RAFTCORE_ERR_MISUSE when the codec cannot encode the command and decode it.
+    /// As group::propose. Fails with RAFTCORE_ERR_MISUSE if the codec cannot encode the command and
+    /// decode it again.
     result<value> propose(const command &it, timeout time = {})
     {
         const answer bytes = encode(it);
@@ -154,8 +156,8 @@ private:
         : group(std::move(opened)), machine_(std::move(machine))
     {
     }
-    /// Returns a pointer with a count of its own, for the host. It expires when the group closes,
-    /// even if the program keeps the state machine.
+    /// Returns a shared_ptr with its own reference count, for the host. It expires when the group
+    /// closes, even if the program keeps the state machine.
     static std::shared_ptr<Machine> lend(std::shared_ptr<Machine> machine)
     {
         return {machine.get(), [machine](Machine *) mutable { machine.reset(); }};
@@ -171,7 +173,8 @@ private:
         if (is_done) return {};
         return error(RAFTCORE_ERR_MISUSE, failure + reason);
     }
-    /// Decodes the command once more: one that no member can decode would stop all of them.
+    /// Encodes a command and checks that it decodes again, because an undecodable command would
+    /// stop all members.
     static answer encode(const command &it)
     {
         std::string bytes;
@@ -220,7 +223,7 @@ private:
         return std::move(*got);
     }
 
-    /// It expires when the group closes, so an old handle never reads a state that is not current.
+    /// This pointer expires when the group closes, so an old handle never reads a stale state.
     std::weak_ptr<const Machine> machine_;
 };
 

@@ -1,5 +1,4 @@
-/// What a program fills and what it gets to own: memberships, changes, the configuration. Part of
-/// raftcore.hpp.
+/// Value types: memberships, membership changes and the configuration. Part of raftcore.hpp.
 #ifndef RAFTCORE_VALUES_HPP
 #define RAFTCORE_VALUES_HPP
 
@@ -10,8 +9,8 @@
 #include <memory>
 
 namespace raftcore {
-// ---- What C has as plain structs, under its C++ name. They are read through references: a later
-// library's may be larger than this header knows.
+// ---- C++ names for the plain C structs. Access them by reference, because the structs of a later
+// library may be larger than this header declares.
 
 using entry = raftcore_entry;
 using message = raftcore_message;
@@ -26,7 +25,8 @@ using node_state = raftcore_node_state;
 using metrics = raftcore_metrics;
 using record = raftcore_record;
 
-/// What the library made for its caller: frees itself. `view` of the last has its entries.
+/// Smart pointers for objects that the library allocates. Use `view` to iterate over
+/// `owned_entries`.
 using owned_message = std::unique_ptr<message, detail::deleter<raftcore_message_destroy>>;
 using owned_snapshot = std::unique_ptr<snapshot, detail::deleter<raftcore_snapshot_destroy>>;
 using owned_conf_state = std::unique_ptr<conf_state, detail::deleter<raftcore_conf_state_destroy>>;
@@ -35,11 +35,11 @@ using owned_conf_change =
 using owned_details = std::unique_ptr<raftcore_details, detail::deleter<raftcore_details_destroy>>;
 using owned_entries = std::unique_ptr<raftcore_entries, detail::deleter<raftcore_entries_destroy>>;
 
-/// Takes lines of a log. An exception that it throws is dropped with its line.
+/// Receives log lines. If it throws, the exception and the line are dropped.
 using log_function = std::function<void(raftcore_log_level, std::string_view)>;
 
 namespace detail {
-/// Calls the log_function behind a pointer of C's.
+/// The C log callback: calls the log_function behind user_data.
 inline void call_log(void *it, raftcore_log_level level, const char *line, size_t size) noexcept
 {
 #ifndef RAFTCORE_NO_EXCEPTIONS
@@ -54,9 +54,9 @@ inline void call_log(void *it, raftcore_log_level level, const char *line, size_
 inline void free_log(void *it) noexcept { delete static_cast<log_function *>(it); }
 } // namespace detail
 
-// ---- What a program fills
+// ---- Values that a program builds
 
-/// The members of a group, as a value of the program's own.
+/// The members of a group, as a value that owns its data.
 struct membership {
     std::vector<uint64_t> voters, learners, voters_outgoing, learners_next;
     bool auto_leave = false;
@@ -71,7 +71,7 @@ struct membership {
     {
     }
 
-    /// In C's form, which borrows from this.
+    /// Returns the C struct, which borrows from this object.
     conf_state raw() const noexcept
     {
         conf_state out{};
@@ -111,8 +111,8 @@ private:
     }
 };
 
-/// A membership change: `conf_change().add_learner(4).remove(2)`. Without steps it is the order to
-/// leave a joint configuration.
+/// A membership change: `conf_change().add_learner(4).remove(2)`. A change without steps leaves a
+/// joint configuration.
 class conf_change {
 public:
     conf_change() = default;
@@ -140,7 +140,7 @@ public:
     const std::string &context() const noexcept { return context_; }
     uint64_t id() const noexcept { return id_; }
 
-    /// In C's form, which borrows from this.
+    /// Returns the C struct, which borrows from this object.
     raftcore_conf_change raw() const noexcept
     {
         raftcore_conf_change out{};
@@ -154,7 +154,7 @@ public:
         return out;
     }
 
-    /// The payload of an entry, whose kind goes to `kind`.
+    /// Encodes the change as an entry's payload, and writes the entry's kind to `kind`.
     result<buffer> encode(raftcore_entry_kind *kind = nullptr) const
     {
         const raftcore_conf_change it = raw();
@@ -184,8 +184,8 @@ private:
     uint64_t id_ = 0;
 };
 
-/// What a node is told once: the defaults of raftcore.h, and what is set here. It can be a chain:
-/// `config(1).election_timeout_ticks(20).pre_vote(false)`.
+/// The configuration of a node, which starts with the defaults of raftcore.h. The setters can be
+/// chained: `config(1).election_timeout_ticks(20).pre_vote(false)`.
 class config {
 public:
     explicit config(uint64_t id) noexcept
@@ -193,7 +193,8 @@ public:
     {
         raw_.id = id;
     }
-    /// Whether the operating system gave a seed; if not, node::create fails with its error.
+    /// Whether the operating system supplied a random seed. If not, node::create fails with this
+    /// error.
     const result<> &drawn() const noexcept { return drawn_; }
     const raftcore_config &raw() const noexcept { return raw_; }
 
@@ -236,7 +237,7 @@ private:
     result<> drawn_;
 };
 
-// Encoding and decoding: raftpb's forms.
+// Encoding and decoding, in the raftpb format.
 
 inline result<buffer> encode(const entry &from)
 {
@@ -254,7 +255,7 @@ inline result<buffer> encode(const message &from)
 {
     return detail::fill<raftcore_message_encode>(&from);
 }
-/// Decodes entries: from anything whose elements are bytes.
+/// Decodes the entries in a container of byte strings.
 template <class C> result<owned_entries> decode_entries(const C &from)
 {
     const std::vector<raftcore_slice> list = slices(from);
@@ -268,7 +269,7 @@ inline result<owned_snapshot> decode_snapshot(bytes_view from)
 {
     return detail::make<raftcore_snapshot_decode, owned_snapshot>(from.data(), from.size());
 }
-/// A message, for a program that wants to see its fields before it steps it.
+/// Decodes a message, for a program that wants to see its fields before it steps it.
 inline result<owned_message> decode_message(bytes_view from)
 {
     return detail::make<raftcore_message_decode, owned_message>(from.data(), from.size());
@@ -282,7 +283,7 @@ inline result<raftcore_message_kind> kind_of(bytes_view from)
 
 // Descriptions, for logs and debugging.
 
-/// What an encoded message says, in a line.
+/// Describes an encoded message in one line.
 inline result<buffer> describe_message(bytes_view from)
 {
     return detail::fill<raftcore_message_describe>(from.data(), from.size());
@@ -320,11 +321,11 @@ inline std::string_view message_kind_text(raftcore_message_kind kind)
     return raftcore_message_kind_text(kind);
 }
 
-/// The version of the library that is linked, as a text and as a number.
+/// The version of the linked library, as a string and as a number.
 inline std::string_view version() { return raftcore_version(); }
 inline uint32_t version_number() { return raftcore_version_number(); }
 
-/// The text of the last call that failed on this thread.
+/// The error message of the last call that failed on this thread.
 inline std::string_view last_error() { return raftcore_last_error(); }
 
 } // namespace raftcore

@@ -11,8 +11,8 @@
 
 namespace raftcore {
 
-/// Bytes that belong to somebody else: what a std::string, std::string_view, std::vector<uint8_t>,
-/// std::array, std::span<std::byte> or a text holds.
+/// A non-owning view of the bytes of a std::string, std::string_view, std::vector<uint8_t>,
+/// std::array, std::span<std::byte> or C string.
 class bytes_view {
 public:
     bytes_view() = default;
@@ -50,7 +50,7 @@ private:
 /// A payload as text.
 inline std::string_view text(raftcore_slice slice) noexcept { return bytes_view(slice).text(); }
 
-/// C's form of many payloads: of anything whose elements are bytes.
+/// Converts a container of byte strings to C slices.
 template <class C> std::vector<raftcore_slice> slices(const C &from)
 {
     std::vector<raftcore_slice> list;
@@ -58,7 +58,7 @@ template <class C> std::vector<raftcore_slice> slices(const C &from)
     return list;
 }
 
-/// The elements of one of C's arrays, by their stride: a random access range.
+/// A random access range over a C array that has a stride.
 template <class T> class view {
 public:
     class iterator {
@@ -109,7 +109,7 @@ public:
     using const_iterator = iterator;
 
     view() = default;
-    /// From a struct of C's that has items, count and stride.
+    /// Constructs the view from a C struct with items, count and stride.
     template <class Array, class = decltype(std::declval<const Array &>().stride)>
     view(const Array &array) noexcept
         : items_(array.items), count_(array.count), stride_(array.stride)
@@ -134,7 +134,7 @@ private:
     size_t stride_ = sizeof(T);
 };
 
-/// Bytes that the library made.
+/// Owns bytes that the library allocated.
 class buffer {
 public:
     buffer() = default;
