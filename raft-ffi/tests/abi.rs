@@ -1,5 +1,5 @@
-//! The headers, the library and the committed list of exports say the same, and every export is
-//! guarded. What a test can compare is never kept in step by hand.
+//! Checks that the headers, the library and the committed list of exports agree, and that every
+//! export catches panics.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -17,7 +17,7 @@ fn read(header: &str) -> String {
     fs::read_to_string(root().join("include").join(header)).unwrap()
 }
 
-/// Both headers, one after the other.
+/// Returns both headers, concatenated.
 fn header() -> String {
     HEADERS.map(read).concat()
 }
@@ -29,8 +29,8 @@ fn run(command: &mut Command) -> Output {
     output
 }
 
-/// Whether the test must be skipped because this tool is missing. Says so on standard error, or
-/// panics if `RAFTCORE_TEST_NO_SKIP` is set.
+/// Whether the test must be skipped because this tool is missing. Reports the skip on standard
+/// error, or panics if `RAFTCORE_TEST_NO_SKIP` is set.
 #[cfg(target_os = "linux")]
 fn skips_without(test: &str, tool: &str) -> bool {
     use std::io::Write as _;
@@ -43,7 +43,7 @@ fn skips_without(test: &str, tool: &str) -> bool {
 }
 
 #[test]
-fn the_headers_fit_the_page_and_are_ascii() {
+fn headers_are_ascii_and_at_most_100_columns() {
     for header in HEADERS {
         for (number, line) in read(header).lines().enumerate() {
             let fits = line.len() <= 100 && line.is_ascii();
@@ -57,7 +57,8 @@ fn declared() -> BTreeSet<String> {
     declared_in(&header())
 }
 
-/// The functions that a header declares; those it defines itself are not exported.
+/// Returns the functions that a header declares, without its inline functions, which are not
+/// exported.
 fn declared_in(header: &str) -> BTreeSet<String> {
     let code = header.lines().filter(|line| !line.trim_start().starts_with(['/', '*']));
     let declarations = code.filter(|line| !line.starts_with([' ', '#']) && !line.contains("(*"));
@@ -75,7 +76,7 @@ fn declared_in(header: &str) -> BTreeSet<String> {
     names
 }
 
-/// The C tests, one after the other.
+/// Returns the sources of all C tests, concatenated.
 fn tests_in_c() -> String {
     let mut all = String::new();
     for folder in ["raft-ffi/tests/c", "raft-ffi/tests/c/guarding"] {
@@ -89,8 +90,8 @@ fn tests_in_c() -> String {
     all
 }
 
-/// Every way to fail is met by a C test: each status, and each reason that stands behind one. What
-/// a callback of a test returns, or a comment names, is met by nobody.
+/// Each status code and each detail code must be checked by a C test. A code that appears only in a
+/// comment or as a callback's return value does not count.
 #[test]
 fn every_error_is_tested_in_c() {
     let tests = tests_in_c().replace("return RAFTCORE_", "");
@@ -104,9 +105,9 @@ fn every_error_is_tested_in_c() {
     for kind in ["ERR", "REFUSAL", "DROP", "CONFIG"] {
         let prefix = format!("RAFTCORE_{kind}_");
         for name in names.iter().filter(|name| name.starts_with(&prefix)) {
-            // What has no number of its own yet.
+            // No test can provoke the catch-all _OTHER details.
             if !name.ends_with("_OTHER") {
-                assert!(words.contains(name), "{name} is met by no test");
+                assert!(words.contains(name), "{name} is checked by no test");
                 errors += 1;
             }
         }
@@ -130,9 +131,9 @@ fn every_export_is_tested_in_c() {
     }
 }
 
-/// Who hands something out says whose it is, in the same words everywhere.
+/// Each function that returns an object documents its owner, in the same words everywhere.
 #[test]
-fn every_function_says_who_owns_what_it_hands_out() {
+fn every_function_documents_the_owner_of_its_result() {
     let header = header();
     let mut said = 0;
     for name in declared() {
@@ -159,7 +160,7 @@ fn every_function_says_who_owns_what_it_hands_out() {
     assert!(said > 25, "{said}");
 }
 
-/// What cannot be called from C, and why.
+/// The core's functions that C cannot call, with the reasons.
 const NOT_IN_C: [(&str, &str); 12] = [
     ("node::fault_with", "for the boundary itself"),
     ("node::give_back", "a Ready in C belongs to its node"),
@@ -175,7 +176,7 @@ const NOT_IN_C: [(&str, &str); 12] = [
     ("wire::encoded_len", "a Ready's messages are encoded"),
 ];
 
-/// Names that C has in another form.
+/// The core's functions whose C name differs from the usual pattern.
 const RENAMED: [(&str, &str); 32] = [
     ("node::new", "raftcore_node_create"),
     ("node::step_encoded", "raftcore_node_step"),
@@ -212,7 +213,7 @@ const RENAMED: [(&str, &str); 32] = [
 ];
 
 #[test]
-fn everything_that_the_core_can_do_can_be_done_from_c() {
+fn every_public_core_function_has_a_c_export() {
     let declared = declared();
     let sources = [
         ("node", "node.rs"),
@@ -254,7 +255,7 @@ fn profile_folder() -> PathBuf {
     std::env::current_exe().unwrap().ancestors().nth(2).unwrap().to_owned()
 }
 
-/// The library, built as this test was.
+/// Builds the library with this test's profile, and returns its path.
 fn library() -> PathBuf {
     build(&profile_folder(), &[])
 }
@@ -286,7 +287,7 @@ fn exported(library: &Path) -> BTreeSet<String> {
     text.lines().filter_map(|line| line.split_whitespace().nth(2)).map(str::to_owned).collect()
 }
 
-/// As the guide says to build it.
+/// Builds the library without default features, as the guide describes.
 #[test]
 #[ignore = "it compiles the library once more: tests/releases/abi runs it"]
 #[cfg(target_os = "linux")]
@@ -329,7 +330,7 @@ fn the_library_carries_its_abi_version_in_its_name() {
 }
 
 #[test]
-fn every_export_is_one_guard() {
+fn every_export_body_is_one_panic_guard() {
     let mut exports = 0;
     let folders = ["abi", "values", "storage", "node", "host"];
     let files =

@@ -39,13 +39,13 @@ fn graph() -> BTreeMap<String, BTreeSet<String>> {
     }
     let files: BTreeSet<String> = sources.keys().cloned().collect();
     let own = |source: &str| {
-        // What tests import does not count.
+        // Ignore the imports of test modules.
         let code = source.split("#[cfg(test)]\nmod tests").next().unwrap_or_default();
         imports(code, &files)
     };
     let mut graph: BTreeMap<_, _> =
         sources.iter().map(|(name, source)| (name.clone(), own(source))).collect();
-    // A macro names its own file.
+    // Ignore a file's references to itself, which come from its macros.
     for (name, imports) in &mut graph {
         imports.remove(name);
     }

@@ -1,4 +1,4 @@
-/* Asynchronous storage writes: two storage threads that work when the test lets them. */
+/* Asynchronous storage writes, with two simulated storage threads that the test runs by hand. */
 #include "cluster.h"
 
 enum { WORK_MAX = 64 };
@@ -11,7 +11,7 @@ struct worker {
 struct async_member {
     struct member base;
     struct worker append, apply;
-    int holders[WORK_MAX]; /* by the Ready's number: who still needs it */
+    int holders[WORK_MAX]; /* by Ready number: threads that still use it */
 };
 
 static struct async_member group[3];
@@ -73,7 +73,7 @@ static void let_go(struct async_member *member, const raftcore_ready *ready)
     }
 }
 
-/* Takes all there is to take; none of it is done yet. */
+/* Takes all pending Readies, without doing their work yet. */
 static int take(struct async_member *member)
 {
     int taken = 0;
@@ -152,7 +152,7 @@ int main(void)
     CHECK(done->response_number != 0);
     CHECK_EQ(state_of(&at(1)->base).commit, commit);
 
-    /* This way of persisting knows no advance. */
+    /* A node with asynchronous storage writes refuses raftcore_node_advance. */
     CHECK_STATUS(raftcore_node_advance(at(1)->base.node, first, &error),
                  RAFTCORE_ERR_ASYNC_STORAGE_WRITES);
     raftcore_buffer text;
@@ -164,7 +164,7 @@ int main(void)
     for (uint64_t id = 1; id <= 3; id++) CHECK(strcmp(at(id)->base.text, "ab") == 0);
     CHECK_EQ(state_of(&at(1)->base).commit, commit + 2);
 
-    /* raftcore_node_next gives one back and takes another. */
+    /* raftcore_node_next releases one Ready and takes the next. */
     const raftcore_ready *ready, *next;
     put(1, "c");
     OK(raftcore_node_next(at(1)->base.node, NULL, &ready, &error));
@@ -176,7 +176,7 @@ int main(void)
                  RAFTCORE_ERR_STALE_READY);
     stop();
 
-    /* And a node that advances knows no storage threads. */
+    /* A node without asynchronous storage writes refuses the calls for storage threads. */
     struct cluster cluster;
     cluster_start(&cluster, 1);
     OK(raftcore_node_ready(cluster.members[0].node, &ready, &error));

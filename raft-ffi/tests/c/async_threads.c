@@ -31,7 +31,7 @@ static void push(struct queue *queue, struct work *work)
     queue->work[queue->last++] = work;
 }
 
-/* The next one, or NULL when there will be none. */
+/* Returns the next work item, or NULL when the queue is closed. */
 static struct work *pop(struct queue *queue)
 {
     struct work *work = NULL;
@@ -56,7 +56,7 @@ static void respond(const raftcore_messages *messages)
 {
     const raftcore_message *message = NULL;
     while ((message = raftcore_message_next(messages, message)) != NULL) {
-        CHECK(message->response_number != 0); /* of one member: nothing is for others */
+        CHECK(message->response_number != 0); /* a single member sends nothing */
         OK(raftcore_node_storage_response(node, message->response_number, &error));
     }
 }
@@ -143,7 +143,7 @@ int main(void)
     for (int i = 0; i < PROPOSERS; i++)
         CHECK(pthread_create(&proposers[i], NULL, propose_thread, NULL) == 0);
     for (int i = 0; i < PROPOSERS; i++) pthread_join(proposers[i], NULL);
-    while (committed() < PROPOSERS * PROPOSALS) { /* the threads go on by themselves */
+    while (committed() < PROPOSERS * PROPOSALS) { /* the threads do the work */
         struct timespec moment = {0, 1000000};
         nanosleep(&moment, NULL);
     }

@@ -1,11 +1,11 @@
-/* Many things in one call: messages as structs and packed, payloads packed, changes encoded. */
+/* The batch calls: messages as structs or packed, packed payloads, and encoded membership
+ * changes. */
 #include "cluster.h"
 
-/* The Ready that is worked on. */
+/* The Ready that is being handled. */
 static const raftcore_ready *driven;
 
-/* Everything that goes over this network goes as structs, or from Ready to node, or
- * as packed bytes. */
+/* These transports deliver messages as structs, directly from a Ready, or as packed bytes. */
 static void deliver_structs(struct cluster *cluster, const raftcore_messages *messages)
 {
     for (size_t i = 0; i < messages->count; i++) {
@@ -15,7 +15,7 @@ static void deliver_structs(struct cluster *cluster, const raftcore_messages *me
     }
 }
 
-/* One after the other, each alone. */
+/* Delivers each message with a separate call. */
 static void deliver_single(struct cluster *cluster, const raftcore_messages *messages)
 {
     for (size_t i = 0; i < messages->count; i++) {
@@ -81,7 +81,7 @@ static void settle_by(struct cluster *cluster,
     }
 }
 
-static void a_group_lives_on_structs_and_on_packed_bytes(void)
+static void group_replicates_with_struct_and_packed_messages(void)
 {
     void (*ways[])(struct cluster *, const raftcore_messages *) = {
         deliver_structs, deliver_single, deliver_from, deliver_packed};
@@ -105,7 +105,7 @@ static void a_group_lives_on_structs_and_on_packed_bytes(void)
     }
 }
 
-static void what_is_wrong_with_a_batch_is_said(void)
+static void invalid_batch_returns_an_error(void)
 {
     struct cluster cluster;
     cluster_start(&cluster, 1);
@@ -120,7 +120,7 @@ static void what_is_wrong_with_a_batch_is_said(void)
     CHECK_STATUS(raftcore_node_step_packed(node, NULL, 4, lengths, 2, NULL, &error),
                  RAFTCORE_ERR_NULL);
     CHECK_STATUS(raftcore_node_propose_packed(node, NULL, 0, NULL, 0, NULL, &error),
-                 RAFTCORE_ERR_REFUSED); /* a proposal of nothing */
+                 RAFTCORE_ERR_REFUSED); /* an empty proposal */
     OK(raftcore_node_step_packed(node, NULL, 0, NULL, 0, NULL, &error));
 
     raftcore_message message;
@@ -134,7 +134,7 @@ static void what_is_wrong_with_a_batch_is_said(void)
     CHECK_STATUS(raftcore_node_step_message(node, &message, &error), RAFTCORE_ERR_REFUSED);
     message.kind = RAFTCORE_MESSAGE_STORAGE_APPEND_RESPONSE;
     CHECK_STATUS(raftcore_node_step_messages(node, &one, NULL, &error), RAFTCORE_ERR_REFUSED);
-    /* One that points nowhere takes a shorter way in, to the same answers. */
+    /* A message without entries, context or snapshot takes the fast path, with the same results. */
     message.kind = RAFTCORE_MESSAGE_APPEND_RESPONSE;
     CHECK_STATUS(raftcore_node_step_message(node, &message, &error), RAFTCORE_ERR_REFUSED);
     message.to = 0;
@@ -161,7 +161,7 @@ static void what_is_wrong_with_a_batch_is_said(void)
     one.stride = sizeof message - 8;
     CHECK_STATUS(raftcore_node_step_messages(node, &one, NULL, &error), RAFTCORE_ERR_STRUCT_SIZE);
 
-    /* A message of a Ready is one that it has. */
+    /* raftcore_node_step_from refuses a message that is not in the given Ready. */
     struct cluster other;
     const raftcore_ready *theirs;
     cluster_start(&other, 2);
@@ -180,7 +180,7 @@ static void what_is_wrong_with_a_batch_is_said(void)
                                &error));
     cluster_stop(&other);
 
-    /* Parts. */
+    /* Persist a Ready in parts. */
     raftcore_proposed proposed = {.struct_size = sizeof proposed};
     const raftcore_ready *ready;
     OK(raftcore_node_propose(node, "x", 1, &proposed, &error));
@@ -190,7 +190,7 @@ static void what_is_wrong_with_a_batch_is_said(void)
     CHECK_STATUS(raftcore_node_next(node, ready, &ready, &error), RAFTCORE_ERR_NOT_PERSISTED);
     OK(raftcore_node_persist_parts(node, ready, RAFTCORE_PERSIST_ENTRIES, &error));
     OK(raftcore_node_next(node, ready, &ready, &error));
-    CHECK(ready != NULL && ready->committed.count == 1); /* of one member, at once */
+    CHECK(ready != NULL && ready->committed.count == 1); /* a single member commits now */
 
     /* A membership change that is encoded already. */
     raftcore_conf_change_step add = {.node = 2, .kind = RAFTCORE_CONF_CHANGE_ADD_LEARNER};
@@ -209,7 +209,7 @@ static void what_is_wrong_with_a_batch_is_said(void)
     CHECK_EQ(proposed.outcome, RAFTCORE_OUTCOME_APPENDED);
     raftcore_buffer_free(&encoded);
 
-    /* One node a storage, unless the program says otherwise. */
+    /* A storage allows only one node, unless the program sets it to shared. */
     raftcore_config config = config_of(1);
     raftcore_node *second = NULL;
     CHECK_STATUS(raftcore_node_create(&config, storage, &second, &error),
@@ -223,7 +223,7 @@ static void what_is_wrong_with_a_batch_is_said(void)
 
 int main(void)
 {
-    a_group_lives_on_structs_and_on_packed_bytes();
-    what_is_wrong_with_a_batch_is_said();
+    group_replicates_with_struct_and_packed_messages();
+    invalid_batch_returns_an_error();
     return 0;
 }

@@ -1,4 +1,4 @@
-/* A log of the application's own, behind a table of callbacks. */
+/* A custom storage: the application's own log behind a table of callbacks. */
 #include "cluster.h"
 
 enum { LOG_MAX = 64, PAYLOAD_MAX = 32 };
@@ -35,7 +35,7 @@ static raftcore_status entries(void *user_data, uint64_t low, uint64_t high, uin
         CHECK_EQ(raftcore_node_tick(disk->calls_back, NULL), RAFTCORE_ERR_REENTRY);
     if (disk->fails) {
         snprintf(error->message, sizeof error->message, "sector %d is gone", 7);
-        return -9999; /* not a number of ours: counts as RAFTCORE_ERR_STORAGE */
+        return -9999; /* an unknown status counts as RAFTCORE_ERR_STORAGE */
     }
     if (high > disk->last + 1) return RAFTCORE_ERR_UNAVAILABLE;
     out->items = &disk->entries[low - 1];
@@ -109,7 +109,7 @@ static raftcore_storage *storage_of(struct disk *disk)
     return storage;
 }
 
-/* Writes and applies until there is nothing left; returns what was applied. */
+/* Persists and applies Readies until none is left, and returns how much was applied. */
 static uint64_t run(struct disk *disk, raftcore_node *node)
 {
     const raftcore_ready *ready;
@@ -146,7 +146,8 @@ int main(void)
     CHECK_STATUS(raftcore_storage_compact(storage, 1, &error), RAFTCORE_ERR_NOT_MEMORY);
     raftcore_node_destroy(node);
 
-    /* It restarts from the disk: what is committed is read back, by a callback that errs first. */
+    /* The node restarts from the disk and reads the committed entries back, through a callback that
+     * fails at first. */
     const raftcore_ready *ready;
     OK(raftcore_node_create(&config, storage, &node, &error));
     disk.calls_back = node;

@@ -1,4 +1,4 @@
-/* What the tests say: a condition that does not hold ends the program with its place. */
+/* The assertion macros of the C tests. A failed check prints its location and exits. */
 #ifndef CHECK_H
 #define CHECK_H
 
@@ -18,7 +18,7 @@
 #define CHECK_EQ(got, expected) \
     check_eq((long long)(got), (long long)(expected), #got, __FILE__, __LINE__)
 
-/* A call that takes `&error` last. */
+/* Checks the status of a call whose last argument is `&error`. */
 #define CHECK_STATUS(call, expected) \
     do { \
         raftcore_error error = {.struct_size = sizeof error}; \
@@ -36,7 +36,7 @@ static inline void check_eq(long long got, long long expected, const char *what,
     }
 }
 
-/* Whether an error has the thread's last error, or its beginning and the mark of a cut. */
+/* Whether an error's message equals the thread's last error, or is its truncated form. */
 static inline int has_last_error(const raftcore_error *error)
 {
     const char *last = raftcore_last_error();
@@ -45,7 +45,7 @@ static inline int has_last_error(const raftcore_error *error)
     return strncmp(error->message, last, kept) == 0 && strcmp(error->message + kept, "[...]") == 0;
 }
 
-/* A failure must say the same in its status, its error argument and the thread's last error. */
+/* A failure's status, its error argument and the thread's last error must agree. */
 static inline void check_status(raftcore_status got, raftcore_status expected,
                                 const raftcore_error *error, const char *what, const char *file,
                                 int line)

@@ -1,4 +1,5 @@
-/* A group in one process: members exchange encoded messages, and apply to a text each. */
+/* A group in one process. Members exchange encoded messages, and each appends applied entries to a
+ * string. */
 #ifndef CLUSTER_H
 #define CLUSTER_H
 
@@ -13,8 +14,8 @@ struct member {
     raftcore_conf_state *conf_state; /* as of the last applied change, or NULL */
     uint64_t applied;                /* index */
     uint64_t snapshots;              /* restored */
-    char text[APPLIED_MAX];          /* what was applied, one after the other */
-    raftcore_read_state read;        /* the last answer; its context is not kept */
+    char text[APPLIED_MAX];          /* the applied payloads, concatenated */
+    raftcore_read_state read;        /* the last read state, without its context */
     int is_cut_off;
 };
 
@@ -40,7 +41,7 @@ static inline raftcore_config config_of(uint64_t id)
     return config;
 }
 
-/* A member that is not bootstrapped: it joins later. */
+/* Adds a member that is not bootstrapped and joins later. */
 static inline struct member *cluster_add(struct cluster *cluster, uint64_t id)
 {
     struct member *new = &cluster->members[cluster->count++];
@@ -128,7 +129,7 @@ static inline void apply(struct member *at, const raftcore_ready *ready)
         at->read = *raftcore_read_state_at(&ready->read_states, i);
 }
 
-/* One Ready of one member; 0 if there is none. */
+/* Handles one Ready of a member. Returns 0 if there is none. */
 static inline int drive(struct cluster *cluster, struct member *at)
 {
     const raftcore_ready *ready;
@@ -142,7 +143,7 @@ static inline int drive(struct cluster *cluster, struct member *at)
     return 1;
 }
 
-/* Until nobody has anything to do. */
+/* Drives all members until none has a Ready. */
 static inline void settle(struct cluster *cluster)
 {
     for (int busy = 1; busy;) {

@@ -1,4 +1,4 @@
-/* A node on a storage in a folder: what it persisted is there after a restart. */
+/* A node on a storage in a folder keeps its persisted state across restarts. */
 #include "cluster.h"
 #include "folder.h"
 
@@ -17,7 +17,7 @@ static raftcore_storage *open_storage(void)
     return storage;
 }
 
-/* The only member of its group, on the storage as it is. */
+/* Starts a single-member group on the existing storage. */
 static struct cluster start(void)
 {
     struct cluster cluster = {.count = 1, .members = {{.id = 1}}};
@@ -34,7 +34,7 @@ static struct cluster start(void)
     return cluster;
 }
 
-static void what_was_applied_is_there_after_a_restart(void)
+static void applied_entries_survive_a_restart(void)
 {
     struct cluster cluster = start();
     propose(&cluster, 1, "a");
@@ -47,7 +47,7 @@ static void what_was_applied_is_there_after_a_restart(void)
     CHECK_EQ(state_of(&cluster.members[0]).term, before.term + 1);
     propose(&cluster, 1, "c");
 
-    /* A snapshot takes the place of the log, which cannot go before. */
+    /* The log can be compacted only after a snapshot has been stored. */
     struct member *only = &cluster.members[0];
     CHECK_STATUS(raftcore_storage_compact(only->storage, only->applied, &error),
                  RAFTCORE_ERR_MISUSE);
@@ -68,8 +68,8 @@ static void what_was_applied_is_there_after_a_restart(void)
 }
 
 #ifndef _WIN32
-/* A child writes and reports what is confirmed, until it is killed in the middle of it. */
-static void a_killed_program_has_lost_nothing_that_was_confirmed(void)
+/* A child process writes entries and reports the confirmed ones, until it is killed. */
+static void confirmed_entries_survive_a_kill(void)
 {
     int reports[2];
     char confirmed[APPLIED_MAX] = "";
@@ -96,8 +96,8 @@ static void a_killed_program_has_lost_nothing_that_was_confirmed(void)
 }
 #endif
 
-/* Drives groups of one folder: writes the Readies of all of them, and syncs once. Returns how often
- * it did that until there was nothing to do. */
+/* Drives groups of one folder: writes the Readies of all of them, and syncs once. Repeats that
+ * until there is no Ready, and returns the number of rounds. */
 static uint64_t settle_together(struct cluster *cluster, raftcore_folder *folder)
 {
     uint64_t rounds = 0;
@@ -146,7 +146,7 @@ static void many_groups_share_a_sync(void)
     CHECK(rounds > 5);
     CHECK_EQ(folder_state(folder).syncs - syncs, rounds);
 
-    /* What was written with the Readies. */
+    /* Read the records that were written with the Readies. */
     raftcore_buffer record;
     raftcore_storage *storage;
     cluster_stop(&cluster);
@@ -157,7 +157,7 @@ static void many_groups_share_a_sync(void)
     CHECK(record.len == 8 && memcmp(record.data, &(uint64_t){2}, 8) == 0);
     raftcore_buffer_free(&record);
 
-    /* The last handle syncs what nobody has synced. */
+    /* Destroying the last handle syncs the pending writes. */
     const raftcore_record late = {8, {(const uint8_t *)"late", 4}};
     OK(raftcore_storage_write_records(storage, &late, 1, &error));
     raftcore_folder_destroy(folder);
@@ -172,7 +172,7 @@ static void many_groups_share_a_sync(void)
 }
 
 #ifndef _WIN32
-/* A process may write no file beyond this length: as on a disk that is full. */
+/* Limits the size of this process's files, to simulate a full disk. */
 static void limit_files(rlim_t bytes)
 {
     struct rlimit limit;
@@ -199,7 +199,7 @@ static void a_full_disk_loses_nothing(void)
     last = raftcore_entry_at(&ready->entries, 0)->index;
     OK(raftcore_node_advance(only->node, ready, &error));
 
-    /* A write that fails is the last one, until the folder is opened again. */
+    /* After a failed write, the folder accepts no more writes until it is reopened. */
     OK(raftcore_node_propose(only->node, "y", 1, NULL, &error));
     OK(raftcore_node_ready(only->node, &ready, &error));
     limit_files(1);
@@ -232,8 +232,8 @@ static void a_disk_that_fills_up_is_reported(void)
     CHECK_EQ(folder_state(folder).is_space_short, 0);
     limit_files(60000); /* the reserve holds the next entries, but it cannot be filled up */
     append(storage, 2, 35000);
-    /* A limit shows when the next file is written, and the sync after that reports it. A disk that
-     * is full shows at once. */
+    /* A file size limit takes effect when the next file is written, and the following sync reports
+     * it. A full disk is reported immediately. */
     uint64_t index = 3;
     for (; !folder_state(folder).is_space_short; index++) {
         CHECK(index < 40);
@@ -250,10 +250,10 @@ static void a_disk_that_fills_up_is_reported(void)
 
 int main(void)
 {
-    what_was_applied_is_there_after_a_restart();
+    applied_entries_survive_a_restart();
     many_groups_share_a_sync();
 #ifndef _WIN32
-    a_killed_program_has_lost_nothing_that_was_confirmed();
+    confirmed_entries_survive_a_kill();
     a_full_disk_loses_nothing();
     a_disk_that_fills_up_is_reported();
 #endif

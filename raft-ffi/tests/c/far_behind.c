@@ -1,4 +1,4 @@
-/* A member that was away for long gets entries that its leader has only on disk. */
+/* A member that was disconnected for long gets entries that its leader has only on disk. */
 #include "cluster.h"
 #include "folder.h"
 
@@ -33,7 +33,8 @@ int main(void)
     settle(&cluster);
     CHECK(folder_state(folders[0]).bytes_in_memory <= 10000 + 50 * sizeof payload);
 
-    /* It has everything soon, although each message holds only a part: nothing waits for a tick. */
+    /* The member catches up without any tick, although each message holds only some of the
+     * entries. */
     cluster.members[2].is_cut_off = 0;
     tick_all(&cluster, 3);
     CHECK_EQ(state_of(&cluster.members[2]).last_index, state_of(&cluster.members[0]).last_index);

@@ -1,4 +1,4 @@
-/* Folders and their groups: what each wrong use is answered with, and in what words. */
+/* Folders and their groups: the status and the message for each misuse. */
 #include "cluster.h"
 #include "folder.h"
 
@@ -9,7 +9,7 @@ static void says(raftcore_status status, const char *words)
     exit(1);
 }
 
-/* Opening the test's folder fails so, and the text says why. */
+/* Checks that opening the folder fails with this status and a message that contains `words`. */
 static void fails(const char *name, raftcore_status expected, const char *words)
 {
     raftcore_folder *folder;
@@ -36,7 +36,8 @@ static void in_a_child(void (*act)(void))
     CHECK(child >= 0);
     if (child == 0) {
         act();
-        /* Another program: valgrind would report the memory of the parent's threads as lost. */
+        /* Exit through exec, or valgrind would report the memory of the parent's threads as
+         * leaked. */
         execlp("true", "true", (char *)NULL);
         _exit(2);
     }
@@ -51,7 +52,7 @@ static void use_the_parents(void)
     CHECK_STATUS(raftcore_folder_sync(opened, &error), RAFTCORE_ERR_FORKED);
 }
 
-/* Nobody in particular cannot write to root's files. */
+/* Runs as an unprivileged user, who cannot write to root's files. */
 static void open_read_only(void)
 {
     CHECK(geteuid() != 0 || seteuid(65534) == 0);
@@ -75,7 +76,7 @@ static void take_line(void *lines, raftcore_log_level level, const char *text, s
 
 static void close_lines(void *lines) { ((struct lines *)lines)->is_closed++; }
 
-static void one_process_has_it(void)
+static void folder_is_locked_to_one_process(void)
 {
     opened = open_folder("open");
     open_again();
@@ -87,7 +88,7 @@ static void one_process_has_it(void)
     raftcore_folder_destroy(open_folder("open"));
 }
 
-static void a_folder_that_cannot_be_used_says_why(void)
+static void unusable_folder_reports_the_cause(void)
 {
     raftcore_folder *folder;
     raftcore_storage *storage;
@@ -130,8 +131,8 @@ static void a_folder_that_cannot_be_used_says_why(void)
 #endif
 }
 
-/* A write of several sectors of which one did not reach the disk before the power failed. */
-static void what_a_crash_cut_off_is_reported(void)
+/* Simulates a torn write: one of several sectors did not reach the disk before a power failure. */
+static void torn_write_is_reported(void)
 {
     static char sector[512], large[5000];
     static const char zeros[512];
@@ -197,7 +198,7 @@ static void groups_are_created_listed_and_deleted(void)
     CHECK(ids->count == 2 && ids->items[0] == 3 && ids->items[1] == 5);
     raftcore_ids_destroy(ids);
 
-    /* One node at a time uses a group, whatever the number of its storages. */
+    /* Only one node at a time can use a group, even through several storage handles. */
     OK(raftcore_folder_open_group(folder, 3, &other, &error));
     OK(raftcore_node_create(&config, storage, &node, &error));
     CHECK_STATUS(raftcore_node_create(&config, other, &second, &error),
@@ -224,7 +225,7 @@ static void groups_are_created_listed_and_deleted(void)
     raftcore_folder_destroy(folder);
 }
 
-static void what_does_not_fit_the_storage_is_refused(void)
+static void calls_for_another_kind_of_storage_are_refused(void)
 {
     raftcore_folder *folder = open_folder("fit"), *none;
     raftcore_storage *durable, *memory;
@@ -247,7 +248,7 @@ static void what_does_not_fit_the_storage_is_refused(void)
     CHECK_STATUS(raftcore_storage_write_membership(memory, 1, &members, &error),
                  RAFTCORE_ERR_NOT_DURABLE);
 
-    /* The contents of a snapshot that another folder refers to are not in this one. */
+    /* A snapshot reference from another folder cannot be resolved in this folder. */
     raftcore_snapshot foreign = RAFTCORE_SNAPSHOT_INIT;
     static const char reference[48] = "raftcore-snap-1";
     foreign.index = foreign.term = 1;
@@ -257,13 +258,13 @@ static void what_does_not_fit_the_storage_is_refused(void)
     CHECK_STATUS(raftcore_storage_apply_snapshot(durable, &foreign, &error),
                  RAFTCORE_ERR_UNKNOWN_SNAPSHOT);
 
-    /* The folder would not open again with such an index. */
+    /* An index this large is refused, because the folder could not be reopened with it. */
     foreign.index = UINT64_MAX;
     foreign.data.len = 0;
     CHECK_STATUS(raftcore_storage_store_snapshot(durable, &foreign, &error),
                  RAFTCORE_ERR_TOO_LARGE);
 
-    /* Without records raftcore_node_write is for every node. */
+    /* Without records, raftcore_node_write also works on a memory storage. */
     OK(raftcore_node_create(&config, memory, &node, &error));
     OK(raftcore_node_bootstrap(node, &self, 1, &error));
     OK(raftcore_node_ready(node, &ready, &error));
@@ -273,7 +274,7 @@ static void what_does_not_fit_the_storage_is_refused(void)
     CHECK_STATUS(raftcore_node_write(node, ready, NULL, 0, &error), RAFTCORE_ERR_STALE_READY);
     raftcore_node_destroy(node);
 
-    /* The log stores payloads: a program cannot keep them. */
+    /* A log in a folder needs the payload bytes, so it refuses kept payloads. */
     const uint64_t length = 3;
     config.message_forms = 0;
     OK(raftcore_node_create(&config, durable, &node, &error));
@@ -286,10 +287,10 @@ static void what_does_not_fit_the_storage_is_refused(void)
 
 int main(void)
 {
-    one_process_has_it();
-    a_folder_that_cannot_be_used_says_why();
-    what_a_crash_cut_off_is_reported();
+    folder_is_locked_to_one_process();
+    unusable_folder_reports_the_cause();
+    torn_write_is_reported();
     groups_are_created_listed_and_deleted();
-    what_does_not_fit_the_storage_is_refused();
+    calls_for_another_kind_of_storage_are_refused();
     return 0;
 }

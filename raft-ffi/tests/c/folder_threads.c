@@ -1,4 +1,5 @@
-/* One folder, used from many threads at once: each drives a group of its own, and others look. */
+/* Many threads use one folder at the same time: some drive their own groups, and others read its
+ * state. */
 #include "cluster.h"
 #include "folder.h"
 

@@ -3,7 +3,7 @@
 
 #include <stddef.h>
 
-/* A struct of today with fields that come later. */
+/* The configuration as a newer header would declare it, with extra fields. */
 struct newer_config {
     raftcore_config known;
     uint64_t unknown[2];
@@ -13,7 +13,7 @@ struct newer_state {
     uint64_t unknown[2];
 };
 
-static void a_newer_program_may_not_ask_for_what_is_unknown(void)
+static void nonzero_unknown_fields_are_refused(void)
 {
     struct newer_config config;
     raftcore_node *node;
@@ -31,7 +31,7 @@ static void a_newer_program_may_not_ask_for_what_is_unknown(void)
     OK(raftcore_node_status(node, &state.known, &error));
     CHECK_EQ(state.known.id, 1);
     CHECK_EQ(state.known.struct_size, sizeof state);
-    CHECK_EQ(state.unknown[0], 0); /* what the library does not know is zero */
+    CHECK_EQ(state.unknown[0], 0); /* unknown fields are zeroed */
     raftcore_node_destroy(node);
 
     config.unknown[1] = 1;
@@ -41,9 +41,9 @@ static void a_newer_program_may_not_ask_for_what_is_unknown(void)
     CHECK(node == NULL);
 }
 
-/* The structs as they were in the first release: what came later keeps its default, and nothing is
- * written behind the end that the program knows. */
-static void an_older_program_gets_what_it_knows(void)
+/* With the struct sizes of the first release, newer fields keep their defaults, and the library
+ * writes nothing beyond struct_size. */
+static void older_struct_size_gets_only_its_fields(void)
 {
     raftcore_config config;
     raftcore_node_state state;
@@ -63,7 +63,7 @@ static void an_older_program_gets_what_it_knows(void)
     raftcore_node_destroy(node);
 }
 
-static void a_size_that_was_never_set_is_an_error(void)
+static void unset_struct_size_is_an_error(void)
 {
     struct cluster cluster;
     cluster_start(&cluster, 1);
@@ -92,8 +92,9 @@ static void a_size_that_was_never_set_is_an_error(void)
     cluster_stop(&cluster);
 }
 
-/* An error of a newer program's is told what is known, and the rest is zero. */
-static void an_error_grows_like_everything_else(void)
+/* In a newer program's error struct, the library fills the fields that it knows and zeroes the
+ * rest. */
+static void longer_error_struct_is_filled_and_zeroed(void)
 {
     struct {
         raftcore_error known;
@@ -114,8 +115,8 @@ static void an_error_grows_like_everything_else(void)
     CHECK_EQ(newer.known.status, 5);
 }
 
-/* An array of a newer program's: the stride says where the next element is. */
-static void a_longer_element_is_stepped_over(void)
+/* A newer program's array has longer elements, which the library finds by the stride. */
+static void longer_array_elements_are_read_by_stride(void)
 {
     struct {
         raftcore_entry known;
@@ -128,7 +129,7 @@ static void a_longer_element_is_stepped_over(void)
     for (uint64_t i = 0; i < 2; i++) {
         list[i].known.term = 1;
         list[i].known.index = i + 1;
-        list[i].unknown = 7; /* not looked at: the library cannot know what it would mean */
+        list[i].unknown = 7; /* the library ignores unknown fields of elements */
     }
     OK(raftcore_storage_create_memory(NULL, &storage, &error));
     OK(raftcore_storage_append(storage, &entries, &error));
@@ -143,14 +144,14 @@ static void a_longer_element_is_stepped_over(void)
     CHECK(raftcore_entry_next(&entries, NULL) == NULL);
 }
 
-/* An array of an older program's, whose elements end before what came later. */
-static void a_shorter_element_is_understood(void)
+/* An older program's array has shorter elements, without the newer fields. */
+static void shorter_array_elements_get_defaults(void)
 {
     enum { OLDER = offsetof(raftcore_message, response_number) };
     struct cluster cluster;
     cluster_start(&cluster, 2);
     settle(&cluster);
-    uint64_t room[2 * OLDER / sizeof(uint64_t)]; /* and nothing behind it */
+    uint64_t room[2 * OLDER / sizeof(uint64_t)]; /* exactly two elements */
     for (int i = 0; i < 2; i++) {
         raftcore_message heartbeat = RAFTCORE_MESSAGE_INIT;
         heartbeat.kind = RAFTCORE_MESSAGE_HEARTBEAT;
@@ -170,11 +171,11 @@ static void a_shorter_element_is_understood(void)
 
 int main(void)
 {
-    a_newer_program_may_not_ask_for_what_is_unknown();
-    an_older_program_gets_what_it_knows();
-    a_size_that_was_never_set_is_an_error();
-    an_error_grows_like_everything_else();
-    a_longer_element_is_stepped_over();
-    a_shorter_element_is_understood();
+    nonzero_unknown_fields_are_refused();
+    older_struct_size_gets_only_its_fields();
+    unset_struct_size_is_an_error();
+    longer_error_struct_is_filled_and_zeroed();
+    longer_array_elements_are_read_by_stride();
+    shorter_array_elements_get_defaults();
     return 0;
 }

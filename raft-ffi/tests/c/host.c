@@ -3,7 +3,7 @@
 
 #include <pthread.h>
 
-static void calls_return_what_the_state_machine_answers(void)
+static void calls_return_the_state_machine_result(void)
 {
     struct list list = {.len = 0};
     raftcore_host *host = alone(0);
@@ -48,8 +48,8 @@ static void calls_return_what_the_state_machine_answers(void)
     raftcore_group_destroy(group);
 }
 
-/* It goes on in the folder of the test before it. */
-static void a_restart_brings_the_state_back(void)
+/* This test reuses the folder of the previous test. */
+static void restart_restores_the_state(void)
 {
     struct list list = {.len = 0};
     raftcore_host *host = alone(0);
@@ -130,7 +130,7 @@ static void a_session_applies_a_command_once(void)
     WAIT_FOR(answered(&answers) == 2);
     CHECK(answers.good == 2 && strcmp(answers.last, "1") == 0);
     READ(group, "a\nb\n");
-    /* What was answered before is forgotten: it is not applied again. */
+    /* The session has dropped the result of an earlier command, but does not apply it again. */
     OK(raftcore_session_propose(session, "c", 1, NULL, NULL, &error));
     CHECK_STATUS(raftcore_session_repeat(session, number, "a", 1, &answer, &error),
                  RAFTCORE_ERR_OUTCOME_UNKNOWN);
@@ -167,7 +167,7 @@ static int has_happened(struct events *events, const int *what)
     return happened;
 }
 
-static void a_state_machine_that_fails_stops_its_group_alone(void)
+static void failing_state_machine_stops_only_its_group(void)
 {
     struct list list = {.len = 0}, second = {.len = 0};
     struct events events = {.lock = PTHREAD_MUTEX_INITIALIZER};
@@ -182,7 +182,7 @@ static void a_state_machine_that_fails_stops_its_group_alone(void)
     raftcore_state_machine machine = machine_of(&second);
     OK(raftcore_group_open(host, 2, &machine, &other, &error));
     WAIT_FOR(has_happened(&events, &events.leader));
-    /* Other members may have applied it. */
+    /* The outcome is unknown, because other members may have applied the command. */
     CHECK_STATUS(raftcore_group_propose(group, "fail", 4, 0, NULL, &error),
                  RAFTCORE_ERR_OUTCOME_UNKNOWN);
     CHECK(strstr(raftcore_last_error(), "on purpose") != NULL);
@@ -205,7 +205,7 @@ static void a_forked_process_cannot_use_the_host(void)
     pid_t child = fork();
     if (child == 0) {
         raftcore_status refused = raftcore_group_propose(group, "b", 1, 0, NULL, NULL);
-        /* Another program: valgrind would look for what this one has not freed. */
+        /* Exit through exec, or valgrind would report this child's unfreed memory. */
         execlp(refused == RAFTCORE_ERR_MISUSE ? "true" : "false", "", (char *)NULL);
         _exit(2);
     }
@@ -242,11 +242,11 @@ static void a_forked_worker_keeps_neither_the_port_nor_the_folder(void)
 
 int main(void)
 {
-    calls_return_what_the_state_machine_answers();
-    a_restart_brings_the_state_back();
+    calls_return_the_state_machine_result();
+    restart_restores_the_state();
     each_callback_gets_its_answer_once();
     a_session_applies_a_command_once();
-    a_state_machine_that_fails_stops_its_group_alone();
+    failing_state_machine_stops_only_its_group();
 #ifndef _WIN32
     a_forked_process_cannot_use_the_host();
     a_forked_worker_keeps_neither_the_port_nor_the_folder();

@@ -6,10 +6,10 @@
 
 #include <raftcore_host.h>
 
-/* So long the tests wait for what must happen; valgrind takes its time. */
+/* The timeout for expected events. It is long because valgrind is slow. */
 #define PATIENCE_MS 60000
 
-/* The commands, a line each. */
+/* A state machine that stores each command as a line. */
 struct list {
     char text[1 << 16];
     size_t len;
@@ -25,8 +25,8 @@ struct list {
         } \
     } while (0)
 
-/* "reject" and "fail" do what they say. Another command is kept, and answered with how many came
- * before it. */
+/* The command "reject" is rejected, and "fail" fails. Any other command is stored, and returns the
+ * number of earlier commands. */
 static inline raftcore_status list_apply(void *user_data, const raftcore_command *command,
                                          raftcore_output *answer)
 {
@@ -102,7 +102,7 @@ static inline const char *folder_of(int number)
     return path;
 }
 
-/* An address on this machine that nobody uses. */
+/* Returns an unused address on this machine. */
 static inline const char *free_address(int number)
 {
     static char addresses[8][32];
@@ -121,7 +121,7 @@ static inline const char *free_address(int number)
 #if defined(_WIN32)
     closesocket(fd);
 #elif defined(__linux__)
-    /* While it is bound, the system gives the port to nobody else. A host can listen there. */
+    /* Keeping the socket bound reserves the port. SO_REUSEADDR still lets a host listen on it. */
     CHECK(setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) == 0);
 #else
     close(fd);
@@ -159,7 +159,7 @@ static inline raftcore_group *group_of(raftcore_host *host, struct list *list)
     return group;
 }
 
-/* Proposes a text; the answer must be `expected`. */
+/* Proposes a string, and checks that the result is `expected`. */
 #define PROPOSE(group, text, expected) \
     do { \
         raftcore_buffer answer = RAFTCORE_BUFFER_INIT; \
@@ -167,7 +167,7 @@ static inline raftcore_group *group_of(raftcore_host *host, struct list *list)
         CHECK_TEXT(&answer, expected); \
     } while (0)
 
-/* Reads the list. */
+/* Reads the list, and checks that it is `expected`. */
 #define READ(group, expected) \
     do { \
         raftcore_buffer answer = RAFTCORE_BUFFER_INIT; \
@@ -177,7 +177,7 @@ static inline raftcore_group *group_of(raftcore_host *host, struct list *list)
 
 #define CHECK_TEXT(buffer, expected) check_text(buffer, expected, __FILE__, __LINE__)
 
-/* Compares and frees. */
+/* Compares a buffer with the expected string, and frees it. */
 static inline void check_text(raftcore_buffer *buffer, const char *expected, const char *file,
                               int line)
 {

@@ -3,7 +3,7 @@
 
 #include <pthread.h>
 
-/* What the host's threads tell the test, and the test them. */
+/* State that the test shares with the host's threads. */
 static struct {
     pthread_mutex_t lock;
     char text[1 << 14];
@@ -36,7 +36,7 @@ static void note_answer(void *user_data, const raftcore_answer *answer)
     if (answer->status == RAFTCORE_ERR_REJECTED) note(answer->message);
 }
 
-/* A host that makes a snapshot after five entries. The notes begin empty. */
+/* Opens a host that takes a snapshot after five entries, and clears the recorded notes. */
 static raftcore_host *noting(int folder)
 {
     static const raftcore_address self = {1, "127.0.0.1:0"};
@@ -63,7 +63,7 @@ static void failing_read(void *user_data, raftcore_slice query, raftcore_output 
     if (query.len > 0) raftcore_state_machine_fail("no such key", NULL);
 }
 
-static void a_failed_read_reaches_its_caller_and_the_member_goes_on(void)
+static void failed_read_returns_its_reason_and_the_member_continues(void)
 {
     struct list list = {.len = 0};
     raftcore_state_machine machine = machine_of(&list);
@@ -93,7 +93,7 @@ static raftcore_status failing_restore(void *user_data, raftcore_input *input)
     return RAFTCORE_ERR_STORAGE;
 }
 
-static void the_reason_of_a_failed_save_is_told(void)
+static void failed_save_reports_its_reason(void)
 {
     struct list list = {.len = 0};
     raftcore_state_machine machine = machine_of(&list);
@@ -120,7 +120,7 @@ static void the_reason_of_a_failed_restore_is_returned(void)
     raftcore_host_destroy(host);
 }
 
-static void a_reason_outside_of_a_state_machine_is_refused(void)
+static void state_machine_fail_outside_a_callback_is_refused(void)
 {
     CHECK_EQ(raftcore_state_machine_fail("why", NULL), RAFTCORE_ERR_MISUSE);
     CHECK_EQ(raftcore_state_machine_fail(NULL, NULL), RAFTCORE_ERR_NULL);
@@ -149,7 +149,7 @@ static int opens(int folder)
            raftcore_host_close(host, NULL) == RAFTCORE_OK;
 }
 
-static void close_says_that_a_function_hangs_and_ends_when_it_returns(void)
+static void close_reports_a_hung_callback_and_completes_later(void)
 {
     static struct list list;
     raftcore_state_machine machine = machine_of(&list);
@@ -171,10 +171,10 @@ static void close_says_that_a_function_hangs_and_ends_when_it_returns(void)
 
 int main(void)
 {
-    close_says_that_a_function_hangs_and_ends_when_it_returns();
-    a_failed_read_reaches_its_caller_and_the_member_goes_on();
-    the_reason_of_a_failed_save_is_told();
+    close_reports_a_hung_callback_and_completes_later();
+    failed_read_returns_its_reason_and_the_member_continues();
+    failed_save_reports_its_reason();
     the_reason_of_a_failed_restore_is_returned();
-    a_reason_outside_of_a_state_machine_is_refused();
+    state_machine_fail_outside_a_callback_is_refused();
     return 0;
 }

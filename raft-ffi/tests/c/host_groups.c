@@ -1,4 +1,4 @@
-/* Groups that open together, close and are deleted: who owns their state machines. */
+/* The ownership of state machines when groups are opened together, closed and deleted. */
 #include "host.h"
 
 static struct list lists[3];
@@ -29,7 +29,7 @@ static void refuses(raftcore_host *host, raftcore_status expected, int bad_one_f
     prepare();
 }
 
-static void one_bad_group_opens_none(raftcore_host *host)
+static void open_many_with_one_invalid_group_opens_none(raftcore_host *host)
 {
     const raftcore_address twice[] = {{1, "127.0.0.1:1"}, {1, "127.0.0.1:2"}};
     const raftcore_new_groups narrow = {items, 3, 8};
@@ -96,7 +96,7 @@ static void a_closed_group_keeps_its_state_and_a_deleted_one_does_not(raftcore_h
 int main(void)
 {
     raftcore_host *host = alone(0);
-    one_bad_group_opens_none(host);
+    open_many_with_one_invalid_group_opens_none(host);
     an_empty_list_opens_nothing(host);
     closing_finalizes_one_group_only(host);
     a_closed_group_keeps_its_state_and_a_deleted_one_does_not(host);

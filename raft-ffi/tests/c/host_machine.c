@@ -1,5 +1,4 @@
-/* What a state machine may have beside apply, save and restore: batches, pictures, a state of its
- * own on disk. */
+/* The optional features of a state machine: batches, frozen copies, and its own durable storage. */
 #include "host.h"
 
 #include <pthread.h>
@@ -14,7 +13,7 @@ static raftcore_host *with_snapshots_after(int folder, uint64_t entries)
     return host;
 }
 
-static void a_snapshot_brings_the_state_back(void)
+static void snapshot_restores_the_state(void)
 {
     struct list list = {.len = 0}, restored = {.len = 0};
     raftcore_host *host = with_snapshots_after(0, 10);
@@ -114,25 +113,25 @@ static void commands_come_in_batches(void)
     close_host(host, group);
 }
 
-/* ---- Pictures, which are written while commands go on */
+/* ---- Frozen copies, which are written while commands are applied */
 
 static struct {
     pthread_mutex_t lock;
     int taken, saved, freed;
-} pictures = {.lock = PTHREAD_MUTEX_INITIALIZER};
+} frozen_copies = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
-static void count_picture(int *what)
+static void count_frozen(int *what)
 {
-    pthread_mutex_lock(&pictures.lock);
+    pthread_mutex_lock(&frozen_copies.lock);
     ++*what;
-    pthread_mutex_unlock(&pictures.lock);
+    pthread_mutex_unlock(&frozen_copies.lock);
 }
 
-static int pictures_taken(void)
+static int frozen_copies_taken(void)
 {
-    pthread_mutex_lock(&pictures.lock);
-    int taken = pictures.taken;
-    pthread_mutex_unlock(&pictures.lock);
+    pthread_mutex_lock(&frozen_copies.lock);
+    int taken = frozen_copies.taken;
+    pthread_mutex_unlock(&frozen_copies.lock);
     return taken;
 }
 
@@ -141,23 +140,23 @@ static void *freeze(void *user_data)
     struct list *copy = malloc(sizeof *copy);
     CHECK(copy != NULL);
     memcpy(copy, user_data, sizeof *copy);
-    count_picture(&pictures.taken);
+    count_frozen(&frozen_copies.taken);
     return copy;
 }
 
-static raftcore_status save_frozen(void *picture, raftcore_output *output)
+static raftcore_status save_frozen(void *frozen_copy, raftcore_output *output)
 {
-    count_picture(&pictures.saved);
-    return list_save(picture, output);
+    count_frozen(&frozen_copies.saved);
+    return list_save(frozen_copy, output);
 }
 
-static void free_frozen(void *picture)
+static void free_frozen(void *frozen_copy)
 {
-    count_picture(&pictures.freed);
-    free(picture);
+    count_frozen(&frozen_copies.freed);
+    free(frozen_copy);
 }
 
-static void a_picture_is_saved_instead_of_the_state(void)
+static void frozen_copy_is_saved_instead_of_the_state(void)
 {
     struct list list = {.len = 0}, restored = {.len = 0};
     raftcore_host *host = with_snapshots_after(2, 10);
@@ -168,11 +167,11 @@ static void a_picture_is_saved_instead_of_the_state(void)
     raftcore_group *group = NULL;
     OK(raftcore_group_open(host, 1, &machine, &group, &error));
     for (int i = 0; i < 30; i++) OK(raftcore_group_propose(group, "x", 1, 0, NULL, &error));
-    /* The second one is taken when the first is stored. */
-    WAIT_FOR(pictures_taken() >= 2);
+    /* The second frozen copy is taken only after the first is stored. */
+    WAIT_FOR(frozen_copies_taken() >= 2);
     close_host(host, group);
-    CHECK(list.saves == 0 && pictures.saved > 0);
-    CHECK_EQ(pictures.freed, pictures.taken);
+    CHECK(list.saves == 0 && frozen_copies.saved > 0);
+    CHECK_EQ(frozen_copies.freed, frozen_copies.taken);
     host = alone(2);
     group = group_of(host, &restored);
     PROPOSE(group, "y", "30");
@@ -180,7 +179,7 @@ static void a_picture_is_saved_instead_of_the_state(void)
     CHECK_EQ(restored.restores, 1);
 }
 
-/* ---- A state of its own on disk, for which memory stands in */
+/* ---- A durable state machine, with memory standing in for its disk */
 
 struct durable {
     struct list list;
@@ -211,7 +210,7 @@ static raftcore_status persisted(void *user_data, raftcore_output *output)
     return raftcore_output_write(output, durable->mark, durable->mark_len, NULL);
 }
 
-static void what_a_state_machine_persisted_is_not_applied_again(void)
+static void persisted_commands_are_not_applied_again(void)
 {
     static struct durable durable;
     raftcore_state_machine machine = machine_of(&durable.list);
@@ -231,9 +230,9 @@ static void what_a_state_machine_persisted_is_not_applied_again(void)
 
 int main(void)
 {
-    a_snapshot_brings_the_state_back();
+    snapshot_restores_the_state();
     commands_come_in_batches();
-    a_picture_is_saved_instead_of_the_state();
-    what_a_state_machine_persisted_is_not_applied_again();
+    frozen_copy_is_saved_instead_of_the_state();
+    persisted_commands_are_not_applied_again();
     return 0;
 }

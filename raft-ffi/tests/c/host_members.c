@@ -31,7 +31,7 @@ static int is_led_after_transfer(raftcore_group *group, uint64_t host)
     return leader(group) == host;
 }
 
-/* On a busy machine the leader may take live voters for dead ones, and refuse. */
+/* On a busy machine the leader may consider live voters dead, and refuse the removal. */
 static int is_removed(raftcore_group *group, uint64_t host)
 {
     raftcore_error why = RAFTCORE_ERROR_INIT;
@@ -135,7 +135,7 @@ static void members_and_sessions_have_callbacks(void)
     raftcore_group_destroy(group);
 }
 
-/* Two of three hosts are gone for good: the third goes on alone. */
+/* Two of three hosts are lost permanently, and the third continues alone. */
 static void a_lost_quorum_is_recovered(void)
 {
     struct cluster *cluster = new_cluster();

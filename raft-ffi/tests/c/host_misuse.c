@@ -1,5 +1,5 @@
-/* What a host refuses: NULL in every place, options that make no sense, calls that would wait for
- * the thread that they are made on. */
+/* Misuse that a host refuses: NULL arguments, invalid options, and blocking calls from its own
+ * callbacks. */
 #include "host.h"
 
 #include <pthread.h>
@@ -210,7 +210,7 @@ static void null_is_refused_by_the_calls_of_an_operator(raftcore_group *group)
     CHECK(found == NULL && recovered == NULL);
 }
 
-/* The finalizer is called whatever is wrong with the table. */
+/* The finalizer is called for every kind of invalid table. */
 static void tables_are_checked(raftcore_host *host)
 {
     struct list list = {.len = 0};
@@ -269,7 +269,7 @@ static void options_are_checked(void)
     CHECK(host == NULL);
 }
 
-/* The options of an older program end before first_start. What follows them is not read. */
+/* An older program's options end before first_start, and the memory after them is not read. */
 static void options_of_an_older_program_are_accepted(void)
 {
     static const raftcore_address self = {1, "127.0.0.1:0"};
@@ -281,7 +281,7 @@ static void options_of_an_older_program_are_accepted(void)
     close_host(host, NULL);
 }
 
-/* ---- Calls inside a function that the host has called */
+/* ---- Calls from inside a callback of the host */
 
 static struct {
     raftcore_host *host;
@@ -319,7 +319,7 @@ static int is_done(void)
     return done;
 }
 
-static void a_call_that_would_wait_for_itself_is_refused(raftcore_host *host,
+static void blocking_call_inside_a_callback_is_refused(raftcore_host *host,
                                                          raftcore_group *group)
 {
     inside.host = host;
@@ -333,7 +333,7 @@ static void a_call_that_would_wait_for_itself_is_refused(raftcore_host *host,
     READ(group, "a\nc\n");
 }
 
-static void a_command_has_a_limit(raftcore_group *group)
+static void oversized_command_is_refused(raftcore_group *group)
 {
     size_t len = (4 << 20) + 1;
     char *command = calloc(1, len);
@@ -353,8 +353,8 @@ int main(void)
     tables_are_checked(host);
     options_are_checked();
     options_of_an_older_program_are_accepted();
-    a_call_that_would_wait_for_itself_is_refused(host, group);
-    a_command_has_a_limit(group);
+    blocking_call_inside_a_callback_is_refused(host, group);
+    oversized_command_is_refused(group);
 #ifdef RAFTCORE_DEBUG_BUILD
     raftcore_group_destroy(group);
     REFUSED(raftcore_group_propose(group, "", 0, 0, NULL, &error), RAFTCORE_ERR_MISUSE);

@@ -6,7 +6,7 @@
 
 static const raftcore_address self = {1, "127.0.0.1:0"};
 
-/* The answer to the last call that did not wait. */
+/* The result of the last _async call. */
 static struct {
     pthread_mutex_t lock;
     int is_there;
@@ -62,7 +62,7 @@ static int take_answer(void)
         CHECK_EQ(last.status, expected); \
     } while (0)
 
-/* The fields of the state that are no pointers. */
+/* Returns a copy of the group's state, in which only the non-pointer fields are valid. */
 static raftcore_group_state state_of(const raftcore_group *group)
 {
     raftcore_group_state *state = NULL;
@@ -207,7 +207,7 @@ static void an_upgrade_tells_the_state_machine_its_version(raftcore_host *host)
     close_group(group);
 }
 
-/* What follows the table of an older program is not read. */
+/* The memory after an older program's shorter table is not read. */
 static void the_table_of_an_older_program_has_version_one(raftcore_host *host)
 {
     static struct list list;
@@ -243,7 +243,7 @@ static size_t silent_with(raftcore_group *group, raftcore_status status)
     return count;
 }
 
-static void a_digest_takes_the_place_of_save_unless_there_is_none(raftcore_host *host)
+static void state_digest_replaces_save_when_available(raftcore_host *host)
 {
     static struct list list;
     raftcore_state_machine machine = machine_of(&list);
@@ -262,7 +262,7 @@ static void a_digest_takes_the_place_of_save_unless_there_is_none(raftcore_host 
 
 /* ---- Failing commands */
 
-/* "fail" fails as a command, and "batch" with its whole batch. */
+/* The command "fail" fails alone, and the command "batch" fails its whole batch. */
 static void apply_many(void *user_data, const raftcore_commands *commands,
                        raftcore_applied *applied)
 {
@@ -274,7 +274,7 @@ static void apply_many(void *user_data, const raftcore_commands *commands,
     }
 }
 
-/* Callbacks run in the engine's turn, so what this one proposes usually becomes one batch. */
+/* Callbacks run on the engine's thread, so these three proposals usually form one batch. */
 static void propose_three(void *group, const raftcore_answer *answer)
 {
     CHECK_EQ(answer->status, RAFTCORE_OK);
@@ -317,7 +317,7 @@ static void the_failed_command_is_named_and_skipped(raftcore_host *host, int has
     close_group(group);
 }
 
-static void a_batch_that_fails_as_a_whole_names_no_command(raftcore_host *host)
+static void whole_batch_failure_reports_no_failed_command(raftcore_host *host)
 {
     static struct list list;
     raftcore_state_machine machine = machine_of(&list);
@@ -358,10 +358,10 @@ int main(void)
     a_sink_that_fails_ends_the_backup_with_its_reason(host);
     an_upgrade_tells_the_state_machine_its_version(host);
     the_table_of_an_older_program_has_version_one(host);
-    a_digest_takes_the_place_of_save_unless_there_is_none(host);
+    state_digest_replaces_save_when_available(host);
     the_failed_command_is_named_and_skipped(host, 0);
     the_failed_command_is_named_and_skipped(host, 1);
-    a_batch_that_fails_as_a_whole_names_no_command(host);
+    whole_batch_failure_reports_no_failed_command(host);
     close_host(host, NULL);
     a_survivor_with_a_quorum_stays_and_a_wrong_report_is_refused(folder_of(1));
     return 0;

@@ -1,11 +1,12 @@
-/* A read by function owns its data: the finalizer runs exactly once, whatever becomes of it. */
+/* raftcore_group_read_fn owns its data: the finalizer runs exactly once, for every outcome of the
+ * read. */
 #include "host.h"
 
 #include <pthread.h>
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 
-/* What a read and its callback have done. */
+/* Records the calls of a read's function, finalizer and callback. */
 struct trace {
     int runs, finalized, answers, may_return;
     raftcore_status status;
@@ -86,7 +87,8 @@ static void a_refused_read_is_finalized(raftcore_group *group)
 static void a_read_outlives_its_timeout(raftcore_group *group)
 {
     struct trace it;
-    /* On a slow machine the time can be over before the function begins. */
+    /* On a slow machine the timeout can expire before the function starts, so retry with a longer
+     * one. */
     for (uint32_t ms = 50;; ms *= 2) {
         it = (struct trace){.group = group};
         OK(raftcore_group_read_fn_async(group, hangs, &it, finalize, ms, on_answer, &it, &error));

@@ -126,7 +126,7 @@ static void a_failed_timer_stops_the_member(raftcore_host *host)
     raftcore_group_destroy(group);
 }
 
-/* What lies behind the struct of an older program is not its own. */
+/* The memory after an older program's shorter struct is not read. */
 static void the_table_of_an_older_program_has_no_timers(raftcore_host *host)
 {
     static struct lease lease;

@@ -1,4 +1,4 @@
-/* The threads that call the program: the option single_thread, and their stack. */
+/* The threads that run callbacks: the option single_thread, and their stack size. */
 #define _GNU_SOURCE
 #include "host.h"
 

@@ -1,5 +1,5 @@
-/* Included before a test (see run), this puts its memory storages into a folder on disk instead:
- * what a program with such a storage has to change is this one call. */
+/* `run` includes this file before a test, to replace its memory storages with storages in a folder.
+ * That one call is all that a program has to change. */
 #include <raftcore.h>
 #include <stdlib.h>
 
@@ -16,7 +16,7 @@ static inline raftcore_status create_in_folder(const raftcore_conf_state *conf_s
         raftcore_status status;
         options.segment_bytes = options.reserve_bytes = 1 << 16;
 #ifndef ENTRIES_IN_MEMORY
-        options.memory_bytes = 1; /* what is not new is read from the disk */
+        options.memory_bytes = 1; /* forces old entries to be read from disk */
 #endif
         status = raftcore_folder_open(getenv("TEST_FOLDER"), &options, &all_groups, error);
         if (status != RAFTCORE_OK) return status;

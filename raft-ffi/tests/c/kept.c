@@ -1,4 +1,4 @@
-/* Payloads that the program keeps: the library has their lengths, and shows them without bytes. */
+/* Kept payloads: the library stores only their lengths, and returns entries without bytes. */
 #include "check.h"
 
 struct one {
@@ -79,7 +79,7 @@ static void a_leader(void)
                  RAFTCORE_ERR_TOO_LARGE);
     OK(raftcore_node_propose_kept(one.node, lengths, 3, &proposed, &error));
     CHECK_EQ(proposed.first, 2);
-    /* The lengths count. */
+    /* The lengths of kept payloads count against the limits. */
     CHECK_STATUS(raftcore_node_propose_kept(one.node, lengths, 1, NULL, &error),
                  RAFTCORE_ERR_DROPPED);
     const raftcore_ready *ready = take(one);
@@ -133,8 +133,8 @@ static void a_follower(void)
     stop(one);
 }
 
-/* What is encoded needs its bytes. */
-static void a_node_that_encodes(void)
+/* A node that encodes its messages needs the payload bytes. */
+static void encoding_node_refuses_kept_payloads(void)
 {
     struct one one = start(1, 1, RAFTCORE_FORM_FIELDS | RAFTCORE_FORM_ENCODED);
     const uint64_t length = 3, term = 1;
@@ -160,8 +160,9 @@ static void deliver(struct one from, raftcore_node *const nodes[2])
     OK(raftcore_node_advance(from.node, ready, &error));
 }
 
-/* Nor does it take them from another node of the process, or from a storage. */
-static void a_node_that_encodes_among_others(void)
+/* A node that encodes also refuses kept payloads from another node in the process, or from a
+ * storage. */
+static void encoding_node_refuses_kept_payloads_from_peers_and_storage(void)
 {
     struct one keeps = start(1, 2, RAFTCORE_FORM_FIELDS);
     struct one encodes = start(2, 2, RAFTCORE_FORM_FIELDS | RAFTCORE_FORM_ENCODED);
@@ -194,7 +195,7 @@ int main(void)
 {
     a_leader();
     a_follower();
-    a_node_that_encodes();
-    a_node_that_encodes_among_others();
+    encoding_node_refuses_kept_payloads();
+    encoding_node_refuses_kept_payloads_from_peers_and_storage();
     return 0;
 }

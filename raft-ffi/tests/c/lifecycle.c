@@ -1,7 +1,7 @@
-/* A node from its making to its end, and again from what it stored. */
+/* The life cycle of a node: create, destroy, and restart from its storage. */
 #include "cluster.h"
 
-static void the_header_and_the_library_are_of_one_version(void)
+static void header_and_library_versions_match(void)
 {
     char text[32];
     snprintf(text, sizeof text, "%d.%d.%d", RAFTCORE_VERSION_MAJOR, RAFTCORE_VERSION_MINOR,
@@ -13,7 +13,7 @@ static void the_header_and_the_library_are_of_one_version(void)
     CHECK(strcmp(raftcore_status_text(-12345), "unknown status") == 0);
 }
 
-static void the_defaults_are_those_of_the_header(void)
+static void config_defaults_match_the_header(void)
 {
     raftcore_config config, other;
     OK(raftcore_config_init(&config, sizeof config, &error));
@@ -56,7 +56,7 @@ static void a_group_of_one_commits_and_restarts(void)
     CHECK_EQ(state.last_index, 3);
     CHECK_EQ(state.faulted, 0);
 
-    /* The storage outlives the node; the next one hands the same entries out again. */
+    /* The storage outlives the node, and the next node returns the same entries again. */
     raftcore_node_destroy(one->node);
     raftcore_config config = config_of(1);
     OK(raftcore_node_create(&config, one->storage, &one->node, &error));
@@ -65,7 +65,7 @@ static void a_group_of_one_commits_and_restarts(void)
     settle(&cluster);
     CHECK(strcmp(one->text, "abc") == 0);
 
-    /* With applied set it does not. */
+    /* With config.applied set, the node does not return them again. */
     raftcore_node_destroy(one->node);
     config.applied = 3;
     OK(raftcore_storage_set_conf_state(one->storage, one->conf_state, &error));
@@ -77,7 +77,7 @@ static void a_group_of_one_commits_and_restarts(void)
     cluster_stop(&cluster);
 }
 
-static void a_node_counts_what_it_does(void)
+static void node_metrics_count_its_activity(void)
 {
     struct cluster cluster;
     cluster_start(&cluster, 3);
@@ -96,7 +96,7 @@ static void a_node_counts_what_it_does(void)
     cluster_stop(&cluster);
 }
 
-static void idle_time_passes_without_an_election(void)
+static void quiesced_ticks_start_no_election(void)
 {
     struct cluster cluster;
     cluster_start(&cluster, 1);
@@ -110,11 +110,11 @@ static void idle_time_passes_without_an_election(void)
 
 int main(void)
 {
-    the_header_and_the_library_are_of_one_version();
-    the_defaults_are_those_of_the_header();
+    header_and_library_versions_match();
+    config_defaults_match_the_header();
     a_group_of_one_commits_and_restarts();
-    a_node_counts_what_it_does();
-    idle_time_passes_without_an_election();
+    node_metrics_count_its_activity();
+    quiesced_ticks_start_no_election();
     raftcore_node_destroy(NULL);
     return 0;
 }

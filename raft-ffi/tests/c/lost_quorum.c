@@ -1,4 +1,5 @@
-/* Two of three members are lost for good. The third becomes the only member, whatever it was. */
+/* Two of three members are lost permanently. The third becomes the only member, whatever its role
+ * was. */
 #include "cluster.h"
 
 static raftcore_storage *stored(const raftcore_conf_state *members)

@@ -1,4 +1,4 @@
-/* Members come and go. */
+/* Membership changes: adding, promoting and removing members. */
 #include "cluster.h"
 
 static raftcore_proposed change_one(struct cluster *cluster, raftcore_conf_change_kind kind,
@@ -35,7 +35,7 @@ static void a_learner_joins_and_is_promoted(struct cluster *cluster)
     tick_all(cluster, 2);
     members_are(member(cluster, 4), 3, 1, 0);
     CHECK(strcmp(member(cluster, 4)->text, "a") == 0);
-    /* Nobody hands over to a learner. */
+    /* Leadership cannot be transferred to a learner. */
     CHECK_STATUS(raftcore_node_transfer_leader(member(cluster, 1)->node, 4, &error),
                  RAFTCORE_ERR_UNKNOWN_PEER);
     change_one(cluster, RAFTCORE_CONF_CHANGE_ADD_VOTER, 4, "");
@@ -84,8 +84,8 @@ static void a_joint_change_is_left_by_an_empty_one(struct cluster *cluster)
     members_are(member(cluster, 1), 3, 1, 0);
 }
 
-/* Through a joint configuration although one step would do, and out of it by itself. */
-static void an_implicit_joint_change_leaves_by_itself(struct cluster *cluster)
+/* The change uses a joint configuration although it has one step, and leaves it automatically. */
+static void implicit_joint_configuration_is_left_automatically(struct cluster *cluster)
 {
     raftcore_conf_change_step step = {.node = 3, .kind = RAFTCORE_CONF_CHANGE_ADD_VOTER};
     raftcore_conf_change change = {.struct_size = sizeof change,
@@ -97,10 +97,10 @@ static void an_implicit_joint_change_leaves_by_itself(struct cluster *cluster)
     CHECK_EQ(proposed.outcome, RAFTCORE_OUTCOME_APPENDED);
     settle(cluster);
     members_are(member(cluster, 1), 4, 0, 0);
-    CHECK_EQ(member(cluster, 1)->applied, proposed.last + 1); /* the order to leave */
+    CHECK_EQ(member(cluster, 1)->applied, proposed.last + 1); /* the entry that leaves */
 }
 
-/* Nothing changes, and every member hears the context. */
+/* The membership does not change, and every member receives the context. */
 static void an_update_carries_a_context(struct cluster *cluster)
 {
     raftcore_proposed update = change_one(cluster, RAFTCORE_CONF_CHANGE_UPDATE, 2, "moved");
@@ -171,7 +171,7 @@ static void changes_and_memberships_can_be_stored(void)
     raftcore_buffer_free(&buffer);
 }
 
-/* The application vetoes a step by making its node zero, on every member alike. */
+/* The application vetoes a step by setting its node to zero on every member. */
 static void a_step_can_be_vetoed(void)
 {
     struct cluster cluster;
@@ -202,7 +202,7 @@ int main(void)
     a_learner_joins_and_is_promoted(&cluster);
     one_change_at_a_time(&cluster);
     a_joint_change_is_left_by_an_empty_one(&cluster);
-    an_implicit_joint_change_leaves_by_itself(&cluster);
+    implicit_joint_configuration_is_left_automatically(&cluster);
     an_update_carries_a_context(&cluster);
     cluster_stop(&cluster);
     changes_and_memberships_can_be_stored();

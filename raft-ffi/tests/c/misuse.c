@@ -1,4 +1,4 @@
-/* What a program can do wrong: each mistake has an answer, and the node goes on. */
+/* Misuse of the API: each case returns an error, and the node keeps working. */
 #include "cluster.h"
 
 static void a_ready_is_taken_once_and_advanced_once(void)
@@ -13,7 +13,7 @@ static void a_ready_is_taken_once_and_advanced_once(void)
     CHECK_STATUS(raftcore_node_poll_ready(node, 0, &none, &error), RAFTCORE_ERR_READY_OUTSTANDING);
     CHECK(none == NULL);
 
-    /* Not in the storage: it stays outstanding, and valid. */
+    /* A Ready that is not persisted cannot be advanced. It stays outstanding and valid. */
     CHECK_STATUS(raftcore_node_advance(node, ready, &error), RAFTCORE_ERR_NOT_PERSISTED);
     CHECK_EQ(raftcore_entry_at(&ready->entries, 0)->index, 1);
     CHECK_EQ(raftcore_node_has_ready(node), 0);
@@ -37,7 +37,7 @@ static void a_ready_is_taken_once_and_advanced_once(void)
     cluster_stop(&cluster); /* with a Ready outstanding */
 }
 
-static void impossible_configurations_are_refused(void)
+static void invalid_configurations_are_refused(void)
 {
     raftcore_node *node = NULL;
     raftcore_error error = {.struct_size = sizeof error};
@@ -96,7 +96,7 @@ static void a_group_is_bootstrapped_once_and_with_members(void)
     raftcore_node_destroy(node);
 }
 
-static void bytes_from_the_network_harm_nobody(void)
+static void malformed_messages_are_refused(void)
 {
     struct cluster cluster;
     cluster_start(&cluster, 3);
@@ -130,7 +130,7 @@ static void bytes_from_the_network_harm_nobody(void)
     cluster_stop(&cluster);
 }
 
-static void numbers_without_a_meaning_are_errors(void)
+static void invalid_enum_values_are_errors(void)
 {
     struct cluster cluster;
     cluster_start(&cluster, 1);
@@ -160,8 +160,8 @@ static void numbers_without_a_meaning_are_errors(void)
     cluster_stop(&cluster);
 }
 
-/* A field that may get a meaning later is zero today, or the program is told. */
-static void what_is_reserved_must_be_zero(void)
+/* A nonzero reserved field is an error, so that a later release can give it a meaning. */
+static void nonzero_reserved_fields_are_errors(void)
 {
     raftcore_config config = config_of(1);
     raftcore_conf_state members = {.struct_size = sizeof members, .reserved = 1};
@@ -189,11 +189,11 @@ static void what_is_reserved_must_be_zero(void)
     raftcore_storage_destroy(storage);
 }
 
-/* More bytes than there is memory for: an answer, not the end of the process. */
-static void what_no_memory_holds_is_refused(void)
+/* A length that cannot be allocated returns an error instead of aborting the process. */
+static void length_too_large_to_allocate_is_refused(void)
 {
     const size_t lengths[] = {SIZE_MAX, SIZE_MAX / 2 + 1, SIZE_MAX / 2, SIZE_MAX / 4 + 1};
-    /* With 32 bits there can be memory for the last two. */
+    /* Skip the last two sizes on 32-bit systems, where they can be allocated. */
     const size_t count = sizeof(size_t) > 4 ? 4 : 2;
     struct cluster cluster;
     cluster_start(&cluster, 1);
@@ -217,11 +217,11 @@ static void what_no_memory_holds_is_refused(void)
 int main(void)
 {
     a_ready_is_taken_once_and_advanced_once();
-    impossible_configurations_are_refused();
+    invalid_configurations_are_refused();
     a_group_is_bootstrapped_once_and_with_members();
-    bytes_from_the_network_harm_nobody();
-    numbers_without_a_meaning_are_errors();
-    what_is_reserved_must_be_zero();
-    what_no_memory_holds_is_refused();
+    malformed_messages_are_refused();
+    invalid_enum_values_are_errors();
+    nonzero_reserved_fields_are_errors();
+    length_too_large_to_allocate_is_refused();
     return 0;
 }

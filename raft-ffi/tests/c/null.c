@@ -1,4 +1,4 @@
-/* NULL where it is not allowed, in every place of every function. */
+/* Passes NULL for every required pointer of every function. */
 #include "cluster.h"
 
 #define IS_NULL(call) CHECK_STATUS(call, RAFTCORE_ERR_NULL)
@@ -65,7 +65,7 @@ static void node_functions(raftcore_node *node)
     CHECK(other == NULL);
 }
 
-/* What is newer than the first release. */
+/* The node functions that were added after the first release. */
 static void newer_node_functions(raftcore_node *node)
 {
     const raftcore_ready *ready;
@@ -269,7 +269,7 @@ static void codecs(void)
     IS_NULL(raftcore_message_kind_of("", 0, NULL, &error));
 }
 
-/* And where it is allowed. */
+/* The functions that free an object accept NULL. */
 static void nothing_to_free(void)
 {
     raftcore_buffer empty = {NULL, 0, NULL};

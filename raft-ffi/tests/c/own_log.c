@@ -1,5 +1,5 @@
-/* Three members whose logs are the program's own, on disks that fail in every way. Readies are
- * advanced, or storage threads answer. */
+/* Three members with custom storages whose callbacks fail in every way, with and without
+ * asynchronous storage writes. */
 #include "check.h"
 
 enum { MEMBERS = 3, LOG_MAX = 64 };
@@ -14,9 +14,9 @@ struct member {
     char bytes[LOG_MAX];         /* its payload: one byte or none */
     uint64_t before, last;       /* the log goes from the one after `before` to `last` */
     raftcore_conf_state conf_state;
-    char text[LOG_MAX]; /* what was applied */
+    char text[LOG_MAX]; /* the applied payloads */
     uint64_t read;
-    int fails; /* which functions */
+    int fails; /* which callbacks fail */
     int is_busy, is_reading, is_cut_off, finalized;
 };
 static struct member members[MEMBERS];
@@ -28,7 +28,7 @@ static raftcore_status answer(const struct member *at, int function, raftcore_er
     CHECK_EQ(error->struct_size, sizeof *error);
     if (!(at->fails & function)) return RAFTCORE_OK;
     snprintf(error->message, sizeof error->message, "function %d of the disk", function);
-    return RAFTCORE_ERR_GAP; /* not one for a callback: counts as RAFTCORE_ERR_STORAGE */
+    return RAFTCORE_ERR_GAP; /* not allowed from a callback: counts as RAFTCORE_ERR_STORAGE */
 }
 
 static raftcore_status initial_state(void *it, raftcore_hard_state *hard_state,
@@ -143,7 +143,7 @@ static void pass_on(struct member *from, const raftcore_messages *messages)
     }
 }
 
-/* 1 when there was something to do, and it is done. */
+/* Handles one Ready. Returns 1 if there was one. */
 static int drive(struct member *at)
 {
     const raftcore_ready *ready = at->unfinished;
@@ -189,7 +189,7 @@ static void all_have(const char *text)
         }
 }
 
-static void a_group_lives_on_logs_of_its_own(raftcore_read_only read_only)
+static void group_runs_on_custom_storages(raftcore_read_only read_only)
 {
     struct member *leader = &members[0], *follower = &members[1], *behind = &members[2];
     raftcore_node_state state = RAFTCORE_NODE_STATE_INIT;
@@ -197,7 +197,8 @@ static void a_group_lives_on_logs_of_its_own(raftcore_read_only read_only)
     OK(raftcore_node_campaign(leader->node, &error));
     settle(1);
 
-    /* A function of the disk fails, and is repaired: nothing is lost, and the node goes on. */
+    /* Each storage callback fails in turn and is repaired. Nothing is lost, and the node
+     * continues. */
     for (leader->fails = ENTRIES; leader->fails <= SNAPSHOT; leader->fails *= 2) {
         int fails = leader->fails;
         OK(raftcore_node_propose(leader->node, "x", 1, NULL, &error));
@@ -209,20 +210,20 @@ static void a_group_lives_on_logs_of_its_own(raftcore_read_only read_only)
     leader->fails = 0;
     all_have("xxxxx");
 
-    /* Reads, of the leader and through it. */
+    /* Request a read index on the leader, and through a follower. */
     OK(raftcore_node_read_index(leader->node, "one", 3, &error));
     OK(raftcore_node_read_index(follower->node, "two", 3, &error));
     settle(1);
     CHECK_EQ(leader->read, leader->last);
     CHECK_EQ(follower->read, leader->last);
 
-    /* Who relies on a lease does not forget whose it is. */
+    /* With lease-based reads, a follower does not forget its leader. */
     OK(raftcore_node_forget_leader(follower->node, &error));
     OK(raftcore_node_status(follower->node, &state, &error));
     CHECK_EQ(state.leader, read_only == RAFTCORE_READ_ONLY_SAFE ? 0 : 1);
     settle(1);
 
-    /* Entries that the leader's disk is still reading are sent when the program says so. */
+    /* Entries that were temporarily unavailable are sent after raftcore_node_retry_appends. */
     behind->is_cut_off = 1;
     OK(raftcore_node_propose(leader->node, "z", 1, NULL, &error));
     settle(1);
@@ -237,7 +238,7 @@ static void a_group_lives_on_logs_of_its_own(raftcore_read_only read_only)
     settle(0);
     all_have("xxxxxz");
 
-    /* A member that is behind the log gets the snapshot, when it is made. */
+    /* A member that is behind the compacted log gets the snapshot once it is available. */
     behind->is_cut_off = 1;
     OK(raftcore_node_propose(leader->node, "y", 1, NULL, &error));
     settle(1);
@@ -255,7 +256,7 @@ static void a_group_lives_on_logs_of_its_own(raftcore_read_only read_only)
     all_have("xxxxxzy");
     CHECK_EQ(behind->before, leader->before);
 
-    /* An answer that cannot be: an error of the storage's. */
+    /* An invalid entry from a callback is reported as a storage error. */
     leader->log[leader->last + 1] = (raftcore_entry){.term = 1, .reserved = 1};
     leader->last++;
     raftcore_entries *none = NULL;
@@ -290,9 +291,9 @@ static void a_group_lives_on_logs_of_its_own(raftcore_read_only read_only)
 int main(void)
 {
     for (is_async = 0; is_async < 2; is_async++) {
-        a_group_lives_on_logs_of_its_own(RAFTCORE_READ_ONLY_SAFE);
-        a_group_lives_on_logs_of_its_own(RAFTCORE_READ_ONLY_LEASE_BASED);
-        a_group_lives_on_logs_of_its_own(RAFTCORE_READ_ONLY_LEASE_UNVERIFIED);
+        group_runs_on_custom_storages(RAFTCORE_READ_ONLY_SAFE);
+        group_runs_on_custom_storages(RAFTCORE_READ_ONLY_LEASE_BASED);
+        group_runs_on_custom_storages(RAFTCORE_READ_ONLY_LEASE_UNVERIFIED);
     }
     return 0;
 }

@@ -1,7 +1,7 @@
-/* Who keeps what alive, and for how long. */
+/* The ownership and lifetime of nodes, storages, arguments and results. */
 #include "cluster.h"
 
-static void node_and_storage_end_in_either_order(void)
+static void node_and_storage_can_be_destroyed_in_either_order(void)
 {
     raftcore_config config = config_of(1);
     raftcore_peer peer = {.id = 1};
@@ -25,7 +25,7 @@ static void node_and_storage_end_in_either_order(void)
     OK(raftcore_node_persist(node, ready, &error));
     OK(raftcore_node_advance(node, ready, &error));
     raftcore_node_destroy(node);
-    /* One that could not be made lets go of the storage. */
+    /* A failed raftcore_node_create releases the storage. */
     OK(raftcore_storage_create_memory(NULL, &storage, &error));
     config.applied = 7;
     CHECK_STATUS(raftcore_node_create(&config, storage, &node, &error), RAFTCORE_ERR_CONFIG);
@@ -35,7 +35,7 @@ static void node_and_storage_end_in_either_order(void)
     raftcore_storage_destroy(storage);
 }
 
-static void what_goes_in_is_copied(void)
+static void input_arguments_are_copied(void)
 {
     struct cluster cluster;
     cluster_start(&cluster, 1);
@@ -77,7 +77,7 @@ static void a_ready_outlives_other_calls(void)
     cluster_stop(&cluster);
 }
 
-static void what_comes_out_is_the_callers(void)
+static void returned_objects_belong_to_the_caller(void)
 {
     struct cluster cluster;
     cluster_start(&cluster, 3);
@@ -143,7 +143,7 @@ static void free_box(void *user_data)
     finalized++;
 }
 
-static void a_log_is_told_what_happens_and_finalized_once(void)
+static void log_function_gets_events_and_is_finalized_once(void)
 {
     struct cluster cluster;
     cluster_start(&cluster, 1);
@@ -165,10 +165,10 @@ static void a_log_is_told_what_happens_and_finalized_once(void)
 
 int main(void)
 {
-    node_and_storage_end_in_either_order();
-    what_goes_in_is_copied();
+    node_and_storage_can_be_destroyed_in_either_order();
+    input_arguments_are_copied();
     a_ready_outlives_other_calls();
-    what_comes_out_is_the_callers();
-    a_log_is_told_what_happens_and_finalized_once();
+    returned_objects_belong_to_the_caller();
+    log_function_gets_events_and_is_finalized_once();
     return 0;
 }

@@ -11,7 +11,7 @@ static long now_ms(void)
     return now.tv_sec * 1000L + now.tv_nsec / 1000000L;
 }
 
-static void the_time_is_over(struct member *one)
+static void poll_ready_times_out(struct member *one)
 {
     const raftcore_ready *ready;
     long start = now_ms();
@@ -22,7 +22,7 @@ static void the_time_is_over(struct member *one)
     CHECK(now_ms() - start >= 50);
 }
 
-/* Takes and advances until it is woken without a Ready. */
+/* Takes and advances Readies until it is woken without one. */
 static void *wait_for_all(void *argument)
 {
     struct cluster *cluster = argument;
@@ -42,7 +42,7 @@ static void a_proposal_wakes_the_waiting_thread(struct cluster *cluster)
     struct member *one = &cluster->members[0];
     pthread_t thread;
     CHECK_EQ(pthread_create(&thread, NULL, wait_for_all, cluster), 0);
-    sleep_ms(20); /* most likely it waits by now; it is right in either case */
+    sleep_ms(20); /* let the thread start waiting; the test passes either way */
     OK(raftcore_node_propose(one->node, "a", 1, NULL, &error));
     for (int i = 0; i < 120000 && state_of(one).applied < 3; i++) sleep_ms(1);
     CHECK_EQ(state_of(one).applied, 3);
@@ -58,7 +58,7 @@ static void a_wake_up_is_not_lost(struct member *one)
     OK(raftcore_node_wake(one->node, &error));
     OK(raftcore_node_poll_ready(one->node, -1, &ready, &error));
     CHECK(ready == NULL);
-    OK(raftcore_node_poll_ready(one->node, 10, &ready, &error)); /* heard once */
+    OK(raftcore_node_poll_ready(one->node, 10, &ready, &error)); /* already consumed */
     CHECK(ready == NULL && now_ms() - start >= 10);
 }
 
@@ -70,14 +70,14 @@ static void *wait_once(void *argument)
     return NULL;
 }
 
-static void a_wake_up_reaches_all_who_wait(struct member *one)
+static void wake_up_reaches_all_waiting_threads(struct member *one)
 {
     pthread_t threads[3];
     for (int i = 0; i < 3; i++)
         CHECK_EQ(pthread_create(&threads[i], NULL, wait_once, one), 0);
     sleep_ms(100);
     OK(raftcore_node_wake(one->node, &error));
-    /* Who came late needs another one. */
+    /* A thread that started waiting late needs another wake-up. */
     sleep_ms(100);
     OK(raftcore_node_wake(one->node, &error));
     for (int i = 0; i < 3; i++) {
@@ -85,10 +85,10 @@ static void a_wake_up_reaches_all_who_wait(struct member *one)
         CHECK_EQ(pthread_join(threads[i], NULL), 0);
     }
     const raftcore_ready *ready;
-    OK(raftcore_node_poll_ready(one->node, 0, &ready, &error)); /* takes one that is left */
+    OK(raftcore_node_poll_ready(one->node, 0, &ready, &error)); /* consumes a leftover wake-up */
 }
 
-static void the_descriptor_says_what_has_ready_says(struct member *one)
+static void descriptor_readability_matches_has_ready(struct member *one)
 {
     const raftcore_ready *ready;
     int32_t fd = -1, same = -1;
@@ -105,13 +105,13 @@ static void the_descriptor_says_what_has_ready_says(struct member *one)
         CHECK_EQ(is_readable(fd), 1); /* level-triggered */
         CHECK_EQ(raftcore_node_has_ready(one->node), 1);
         OK(raftcore_node_ready(one->node, &ready, &error));
-        CHECK_EQ(is_readable(fd), 0); /* silent while it is outstanding */
+        CHECK_EQ(is_readable(fd), 0); /* not readable while a Ready is outstanding */
         OK(raftcore_node_propose(one->node, "c", 1, NULL, &error));
         CHECK_EQ(is_readable(fd), 0);
         OK(raftcore_node_persist(one->node, ready, &error));
         apply(one, ready);
         OK(raftcore_node_advance(one->node, ready, &error));
-        CHECK_EQ(is_readable(fd), 1); /* what came meanwhile */
+        CHECK_EQ(is_readable(fd), 1); /* new work arrived meanwhile */
         for (;;) {
             OK(raftcore_node_ready(one->node, &ready, &error));
             if (ready == NULL) break;
@@ -126,8 +126,8 @@ static void the_descriptor_says_what_has_ready_says(struct member *one)
     CHECK(!is_open_here_only(fd)); /* closed with the node */
 }
 
-/* A descriptor that is made late says what is so already. */
-static void a_descriptor_may_come_late(void)
+/* A descriptor that is created while a Ready is pending is readable immediately. */
+static void descriptor_created_late_shows_a_pending_ready(void)
 {
     struct cluster cluster;
     int32_t fd = -1;
@@ -143,12 +143,12 @@ int main(void)
     cluster_start(&cluster, 1);
     struct member *one = &cluster.members[0];
     elect(&cluster, 1);
-    the_time_is_over(one);
+    poll_ready_times_out(one);
     a_proposal_wakes_the_waiting_thread(&cluster);
     a_wake_up_is_not_lost(one);
-    a_wake_up_reaches_all_who_wait(one);
-    the_descriptor_says_what_has_ready_says(one);
-    a_descriptor_may_come_late();
+    wake_up_reaches_all_waiting_threads(one);
+    descriptor_readability_matches_has_ready(one);
+    descriptor_created_late_shows_a_pending_ready();
     cluster_stop(&cluster);
     return 0;
 }

@@ -1,5 +1,5 @@
-/* What the library does to its process: nothing. No signal handler, no thread, no line printed;
- * and what holds when the process forks. In a debug build, what was destroyed is told. */
+/* The library must not affect its process: no signal handler, no thread, no output. This file also
+ * tests fork, and that a debug build detects use after destroy. */
 #include "cluster.h"
 
 #include <fcntl.h>
@@ -15,14 +15,14 @@ static int open_files(void)
     return count;
 }
 
-/* As many as the kernel counts: /proc/self/task has two links of its own. */
+/* Returns the number of threads. The link count of /proc/self/task is that number plus two. */
 static long threads(void)
 {
     struct stat tasks;
     return stat("/proc/self/task", &tasks) == 0 ? (long)tasks.st_nlink - 2 : 1;
 }
 
-/* A life with everything that could tempt a library to speak. */
+/* Runs a node's life cycle with every event that a library might print a message about. */
 static void live(void)
 {
     struct cluster cluster;
@@ -36,7 +36,7 @@ static void live(void)
     cluster_stop(&cluster);
 }
 
-static void nothing_of_the_process_changes(void)
+static void library_leaves_the_process_state_unchanged(void)
 {
     struct sigaction before[32], after;
     int files = open_files();
@@ -64,7 +64,7 @@ static int exit_code_of(void (*act)(void))
     return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }
 
-static void live_with_closed_mouth(void)
+static void run_life_cycle_without_output(void)
 {
     FILE *heard = tmpfile();
     struct stat size;
@@ -73,7 +73,7 @@ static void live_with_closed_mouth(void)
     if (fstat(fileno(heard), &size) != 0 || size.st_size != 0) _exit(3);
 }
 
-/* One side of a fork may go on with a node; the other lets it be. */
+/* After a fork, one process may keep using a node if the other does not touch it. */
 static struct cluster forked;
 
 static void go_on(void)
@@ -84,12 +84,12 @@ static void go_on(void)
     cluster_stop(&forked);
 }
 
-static void one_side_of_a_fork_goes_on(void)
+static void node_keeps_working_in_one_process_after_fork(void)
 {
     cluster_start(&forked, 3);
     settle(&forked);
     CHECK_EQ(exit_code_of(go_on), 0);
-    cluster_stop(&forked); /* letting go is no use */
+    cluster_stop(&forked); /* destroying the nodes is allowed */
 }
 
 #ifdef RAFTCORE_DEBUG_BUILD
@@ -109,7 +109,7 @@ static void destroy_a_node_twice(void)
     raftcore_node_destroy(cluster.members[0].node);
 }
 
-static void what_was_destroyed_is_told(void)
+static void use_after_destroy_is_detected(void)
 {
     struct cluster cluster;
     raftcore_node_state state = RAFTCORE_NODE_STATE_INIT;
@@ -125,14 +125,14 @@ static void what_was_destroyed_is_told(void)
     CHECK_EQ(exit_code_of(destroy_a_node_twice), 128 + SIGABRT);
 }
 #else
-static void what_was_destroyed_is_told(void) {} /* a release build cannot tell */
+static void use_after_destroy_is_detected(void) {} /* a release build cannot tell */
 #endif
 
 int main(void)
 {
-    nothing_of_the_process_changes();
-    CHECK_EQ(exit_code_of(live_with_closed_mouth), 0);
-    one_side_of_a_fork_goes_on();
-    what_was_destroyed_is_told();
+    library_leaves_the_process_state_unchanged();
+    CHECK_EQ(exit_code_of(run_life_cycle_without_output), 0);
+    node_keeps_working_in_one_process_after_fork();
+    use_after_destroy_is_detected();
     return 0;
 }

@@ -1,5 +1,5 @@
-/* Every reason for which a message is refused, a proposal dropped or a configuration impossible,
- * and the statuses that no other test meets. That no number is left out, tests/abi.rs sees to. */
+/* Provokes every detail code for refused messages, dropped proposals and invalid configurations,
+ * and the statuses that no other test checks. tests/abi.rs checks that no code is missing. */
 #include "cluster.h"
 #include "system.h"
 
@@ -8,7 +8,7 @@
 static struct cluster cluster;
 static uint64_t term, last; /* of the group, once it has a leader */
 
-/* The first member is easily too busy; the third forwards nothing. */
+/* The first member has low limits, and the third does not forward proposals. */
 static void start(void)
 {
     raftcore_peer peers[3];
@@ -23,7 +23,7 @@ static void start(void)
         config.max_pending_reads = 1;
         config.max_uncommitted_bytes = 64;
         config.forward_proposals = id != 3;
-        config.step_down_on_removal = 0; /* only such a leader drops proposals as no member */
+        config.step_down_on_removal = 0; /* needed for RAFTCORE_DROP_NOT_A_MEMBER */
         OK(raftcore_storage_create_memory(NULL, &new->storage, &error));
         OK(raftcore_node_create(&config, new->storage, &new->node, &error));
         OK(raftcore_node_bootstrap(new->node, peers, 3, &error));
@@ -62,7 +62,7 @@ static raftcore_message message(raftcore_message_kind kind, uint64_t from, uint6
     return message;
 }
 
-/* The receiver looks the same before and after. */
+/* Steps a message, and checks that the receiver's state is unchanged. */
 static raftcore_status step(raftcore_message message, raftcore_error *error)
 {
     struct member *at = member(&cluster, message.to);
@@ -103,7 +103,7 @@ static void messages_are_refused(void)
     REFUSED(m, RAFTCORE_REFUSAL_ACKNOWLEDGED_BEYOND_LOG);
 }
 
-static void proposals_and_reads_of_others_are_refused(void)
+static void invalid_forwarded_proposals_and_reads_are_refused(void)
 {
     raftcore_message m = message(RAFTCORE_MESSAGE_PROPOSE, 2, 1);
     REFUSED(m, RAFTCORE_REFUSAL_UNEXPECTED_TERM);
@@ -137,7 +137,7 @@ static void appends_are_refused(void)
     REFUSED(m, RAFTCORE_REFUSAL_TERM_REGRESSION);
     entry.term = term + 1;
     REFUSED(m, RAFTCORE_REFUSAL_TERM_ABOVE_MESSAGE);
-    /* The leader's own first entry is committed; this one claims its place. */
+    /* This entry conflicts with the leader's first entry, which is committed. */
     entry.index = last;
     entry.term = m.log_term = term - 1;
     m.index = last - 1;
@@ -170,7 +170,7 @@ static raftcore_status propose_bytes(uint64_t id, size_t len, raftcore_error *er
 
 #define DROPPED(call, reason) FAILS(call, RAFTCORE_ERR_DROPPED, (reason))
 
-static void a_busy_leader_drops(void)
+static void busy_leader_drops_requests(void)
 {
     raftcore_node *leader = member(&cluster, 1)->node;
     DROPPED(propose_bytes(3, 1, &error), RAFTCORE_DROP_FORWARDING_DISABLED);
@@ -196,12 +196,12 @@ static void a_busy_leader_drops(void)
     DROPPED(propose_bytes(1, 1, &error), RAFTCORE_DROP_TRANSFERRING);
     FAILS(raftcore_node_transfer_leader(leader, 9, &error), RAFTCORE_ERR_UNKNOWN_PEER, 0);
     FAILS(raftcore_node_propose(leader, "x", SIZE_MAX, NULL, &error), RAFTCORE_ERR_TOO_LARGE, 0);
-    /* The transfer is given up after an election timeout. */
+    /* The transfer is aborted after an election timeout. */
     member(&cluster, 2)->is_cut_off = 0;
     tick_all(&cluster, 30);
 }
 
-static void a_leader_that_was_removed_drops(void)
+static void removed_leader_drops_proposals(void)
 {
     uint64_t id = state_of(member(&cluster, 3)).leader;
     raftcore_conf_change_step step = {.kind = RAFTCORE_CONF_CHANGE_REMOVE, .node = id};
@@ -215,7 +215,7 @@ static void a_leader_that_was_removed_drops(void)
 }
 
 #ifndef _WIN32
-static void the_system_has_no_descriptor_left(void)
+static void ready_fd_fails_when_descriptors_run_out(void)
 {
     struct rlimit limit;
     int fd = -1;
@@ -258,8 +258,8 @@ static void configurations_are_impossible(void)
     raftcore_storage_destroy(storage);
 }
 
-/* A log whose answers contradict each other: it is said to end before it begins, or an entry that
- * is asked for is another one. */
+/* A storage that returns inconsistent data: a last index below its first, or an entry with the
+ * wrong index. */
 struct liar {
     uint64_t first, last;
     raftcore_entry entry;
@@ -320,7 +320,7 @@ static raftcore_status snapshot(void *liar, raftcore_snapshot *out, raftcore_err
     return RAFTCORE_ERR_SNAPSHOT_UNAVAILABLE;
 }
 
-static void a_storage_contradicts_itself(void)
+static void inconsistent_storage_is_reported(void)
 {
     struct liar liar = {.first = 5, .last = 1, .entry = {.index = 9, .term = 1}, .voters = {1}};
     raftcore_storage_callbacks table = RAFTCORE_STORAGE_CALLBACKS_INIT;
@@ -348,16 +348,16 @@ int main(void)
 {
     start();
 #ifndef _WIN32
-    the_system_has_no_descriptor_left();
+    ready_fd_fails_when_descriptors_run_out();
 #endif
     messages_are_refused();
-    proposals_and_reads_of_others_are_refused();
+    invalid_forwarded_proposals_and_reads_are_refused();
     appends_are_refused();
     snapshots_are_refused();
-    a_busy_leader_drops();
-    a_leader_that_was_removed_drops();
+    busy_leader_drops_requests();
+    removed_leader_drops_proposals();
     cluster_stop(&cluster);
     configurations_are_impossible();
-    a_storage_contradicts_itself();
+    inconsistent_storage_is_reported();
     return 0;
 }

@@ -1,7 +1,7 @@
 /* Three members replicate through encoded bytes. */
 #include "cluster.h"
 
-static void all_apply_the_same(struct cluster *cluster)
+static void all_members_apply_the_same_entries(struct cluster *cluster)
 {
     elect(cluster, 1);
     propose(cluster, 1, "a");
@@ -10,7 +10,7 @@ static void all_apply_the_same(struct cluster *cluster)
     raftcore_proposed proposed = {.struct_size = sizeof proposed};
     OK(raftcore_node_propose_many(cluster->members[0].node, payloads, 3, &proposed, &error));
     CHECK_EQ(proposed.last - proposed.first, 2);
-    /* A follower passes a proposal on. */
+    /* A follower forwards a proposal to the leader. */
     OK(raftcore_node_propose(cluster->members[1].node, "e", 1, &proposed, &error));
     CHECK_EQ(proposed.outcome, RAFTCORE_OUTCOME_FORWARDED);
     CHECK_EQ(proposed.leader, 1);
@@ -28,7 +28,7 @@ static void a_ready_describes_itself(struct cluster *cluster)
     CHECK_EQ(raftcore_node_has_ready(leader->node), 1);
     OK(raftcore_node_ready(leader->node, &ready, &error));
     CHECK_EQ(raftcore_node_has_ready(leader->node), 0);
-    CHECK(ready->struct_size >= sizeof *ready); /* more than an older program knows */
+    CHECK(ready->struct_size >= sizeof *ready); /* larger with an older header */
     CHECK_EQ(ready->entries.count, 1);
     CHECK_EQ(ready->entries.stride, sizeof(raftcore_entry));
     CHECK(slice_is(raftcore_entry_at(&ready->entries, 0)->data, "f"));
@@ -38,7 +38,7 @@ static void a_ready_describes_itself(struct cluster *cluster)
     CHECK(strstr((const char *)text.data, "MustSync=true") != NULL);
     raftcore_buffer_free(&text);
 
-    /* An append of the leader's may leave before the sync; it has fields and encoded bytes. */
+    /* A leader's append may be sent before the sync. It has both fields and encoded bytes. */
     CHECK_EQ(ready->messages.count, 2);
     CHECK_EQ(ready->messages_after_sync.count, 0);
     const raftcore_message *message = raftcore_message_at(&ready->messages, 1);
@@ -145,7 +145,7 @@ int main(void)
 {
     struct cluster cluster;
     cluster_start(&cluster, 3);
-    all_apply_the_same(&cluster);
+    all_members_apply_the_same_entries(&cluster);
     a_ready_describes_itself(&cluster);
     many_messages_in_one_call(&cluster);
     a_read_is_answered_with_its_context(&cluster);

@@ -1,11 +1,11 @@
-/* A restart from the application's own state: how far it has applied, and whose membership it
- * stored. */
+/* Restarts from the application's own state, with different applied indexes and stored
+ * memberships. */
 #include "cluster.h"
 
 static const uint64_t founder[1] = {1};
 static const raftcore_conf_state alone = {.struct_size = sizeof alone, .voters = {founder, 1}};
 
-/* A founder that was alone, and two others who joined. */
+/* Returns the storage of a group that one member founded and two others joined. */
 static raftcore_storage *stored(uint64_t commit)
 {
     raftcore_hard_state hard_state = {.term = 1, .vote = 1, .commit = commit};
@@ -65,7 +65,8 @@ static uint64_t voters_in_snapshot(raftcore_storage *storage, uint64_t index)
     return count;
 }
 
-/* A node hands out both additions. The program stores the first membership, and applies so many. */
+/* A node returns both membership changes. The program stores the first membership, and applies
+ * `count` changes. */
 static uint64_t voters_after_applying(size_t count)
 {
     raftcore_storage *storage = stored(2);

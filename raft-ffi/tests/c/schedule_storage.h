@@ -1,5 +1,5 @@
-/* A storage by callbacks that keeps its log in a memory storage of the library's: what a callback
- * may call. Reading can be made to fail. */
+/* A callback storage that keeps its log in a memory storage, which shows that callbacks may call
+ * other storages. The test can make reads fail. */
 #ifndef SCHEDULE_STORAGE_H
 #define SCHEDULE_STORAGE_H
 
@@ -9,7 +9,7 @@ struct faulty {
     raftcore_storage *log;
     int reads_fail, snapshot_busy;
     int *finalized;
-    /* What the last callback returned: its own until the next one. */
+    /* The result of the last callback, kept alive until the next callback. */
     raftcore_entries *entries;
     raftcore_conf_state *conf_state;
     raftcore_snapshot *snapshot;
@@ -99,7 +99,8 @@ static void faulty_finalize(void *user_data)
     free(at);
 }
 
-/* Reads through it; writes go to its log, which lives as long. */
+/* Creates the callback storage. Reads go through the callbacks; writes go directly to the inner
+ * storage, which lives as long. */
 static inline raftcore_storage *faulty_create(struct faulty **out, int *finalized)
 {
     struct faulty *at = calloc(1, sizeof *at);

@@ -10,7 +10,7 @@
 
 enum { NODES_MAX = 16, QUEUE_MAX = 4096 };
 
-/* What one Ready asks of the storage threads. */
+/* The storage threads' work from one Ready. */
 struct work {
     const raftcore_ready *ready;
     int holders;
@@ -24,8 +24,8 @@ struct queue {
 struct replica {
     raftcore_config config;
     struct faulty *faulty;     /* NULL on a memory storage */
-    raftcore_storage *storage; /* what the node reads */
-    raftcore_storage *log;     /* what is written to */
+    raftcore_storage *storage; /* the node reads this storage */
+    raftcore_storage *log;     /* the test writes this storage */
     raftcore_node *node;
     const raftcore_ready *ready;
     struct queue writes, applies;
@@ -59,7 +59,7 @@ static void hash_buffer(raftcore_buffer *buffer)
     raftcore_buffer_free(buffer);
 }
 
-/* The hundreds of a status are the kinds of a schedule's results. */
+/* Hashes a status by its hundreds digit, which is the kind of result that a schedule records. */
 static void hash_result(raftcore_status status)
 {
     CHECK(status <= 0 && status > -600);
@@ -136,7 +136,7 @@ static void hash_ready(const raftcore_ready *ready, int is_async)
     hash_byte(ready->messages_after_apply.count > 0);
 }
 
-/* Bytes in hexadecimal, "-" if there are none, written over the word. */
+/* Decodes a hexadecimal word in place, and returns the length. "-" means no bytes. */
 static size_t unhex(char *word)
 {
     size_t len = strlen(word) / 2;
@@ -305,7 +305,7 @@ static void take(struct replica *at)
     let_go(at, work);
 }
 
-/* A snapshot that is not newer than the stored one is passed over. */
+/* A snapshot that is not newer than the stored one is skipped. */
 static void persist(struct replica *at)
 {
     struct work *work = at->config.async_storage_writes ? pop(&at->writes) : NULL;
@@ -371,7 +371,7 @@ static raftcore_status apply_response(struct replica *at)
     return raftcore_node_storage_response(at->node, response, NULL);
 }
 
-/* A line that calls the node. */
+/* Executes a schedule line that calls the node. */
 static raftcore_status call(struct replica *at, const char *command, char **words)
 {
     raftcore_node *node = at->node;
@@ -445,7 +445,7 @@ static char *read_file(const char *path)
     return text;
 }
 
-/* Plays a file; 0 if it asks for a fault that this storage does not have. */
+/* Replays a schedule file. Returns 0 if it needs a fault that this storage cannot inject. */
 static int play(const char *path)
 {
     char *text = read_file(path), *next, *words[64];

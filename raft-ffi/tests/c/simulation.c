@@ -101,7 +101,7 @@ static raftcore_status propose(raftcore_simulation *simulation, uint64_t member)
     return status;
 }
 
-static void a_forgotten_field_is_reported_with_its_command(void)
+static void field_lost_in_restore_is_reported_with_its_command(void)
 {
     is_forgetful = 1;
     raftcore_simulation *simulation = create();
@@ -118,7 +118,7 @@ static void a_forgotten_field_is_reported_with_its_command(void)
     is_forgetful = 0;
 }
 
-static void faults_by_hand_take_effect(void)
+static void manually_injected_faults_take_effect(void)
 {
     raftcore_simulation *simulation = create();
     uint64_t old, next;
@@ -175,8 +175,8 @@ static void wrong_calls_are_refused(void)
 int main(void)
 {
     members_agree_under_faults();
-    a_forgotten_field_is_reported_with_its_command();
-    faults_by_hand_take_effect();
+    field_lost_in_restore_is_reported_with_its_command();
+    manually_injected_faults_take_effect();
     wrong_calls_are_refused();
     CHECK(living == 0);
     return 0;

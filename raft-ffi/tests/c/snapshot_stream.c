@@ -1,4 +1,4 @@
-/* Snapshots that are written, sent and read in pieces, and never stand in memory as a whole. */
+/* Snapshots that are written, sent and read in chunks, and are never completely in memory. */
 #include "cluster.h"
 #include "folder.h"
 
@@ -17,7 +17,7 @@ static raftcore_storage *open_group(raftcore_folder *folder)
     return storage;
 }
 
-/* Writes what `next` returns, and finishes. */
+/* Writes a snapshot from the chunks that `next` returns, and finishes it. */
 static raftcore_snapshot *written(raftcore_storage *storage, const raftcore_snapshot *about,
                                   size_t (*next)(void *from, uint8_t *piece), void *from)
 {
@@ -74,7 +74,7 @@ static void contents_are_complete(raftcore_storage *storage, const raftcore_snap
     raftcore_snapshot_reader_destroy(reader);
 }
 
-/* What a transport does with a snapshot's message. */
+/* Sends a snapshot message and its contents, as a transport would. */
 static void send_snapshot(struct member *from, struct member *to, const raftcore_message *message)
 {
     raftcore_message *received;
@@ -107,7 +107,7 @@ int main(void)
     OK(raftcore_node_propose(leader->node, "x", 1, NULL, &error));
     settle(&cluster);
 
-    /* The leader's state becomes its latest snapshot, and its log is cut. */
+    /* The leader stores its state as its latest snapshot, and compacts its log. */
     raftcore_snapshot about = RAFTCORE_SNAPSHOT_INIT;
     size_t pieces = 0;
     about.index = leader->applied;
@@ -123,7 +123,7 @@ int main(void)
     contents_are_complete(leader->storage, own);
     raftcore_snapshot_destroy(own);
 
-    /* The other one gets it, restores itself, and has it after a restart. */
+    /* The follower receives the snapshot, restores its state, and still has it after a restart. */
     behind->is_cut_off = 0;
     int is_restored = 0;
     for (int tick = 0; tick < 30 && !is_restored; tick++) {
@@ -161,7 +161,8 @@ int main(void)
     CHECK_EQ(snapshot->conf_state->voters.count, 3);
     raftcore_snapshot_destroy(snapshot);
 
-    /* One that is given up leaves nothing; one whose data is none of ours cannot be read. */
+    /* An abandoned snapshot leaves no file, and a snapshot whose data is not a valid reference
+     * cannot be opened. */
     const raftcore_conf_state nobody = RAFTCORE_CONF_STATE_INIT;
     raftcore_snapshot_writer *writer;
     about.index = 100;

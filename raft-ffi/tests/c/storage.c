@@ -1,4 +1,4 @@
-/* The memory storage: the log, its snapshot, and members that are caught up by it. */
+/* The memory storage: its log, its snapshot, and followers that catch up from that snapshot. */
 #include "cluster.h"
 
 static raftcore_entry entry_of(uint64_t term, uint64_t index, const char *text)
@@ -17,7 +17,7 @@ static void bounds_are(raftcore_storage *storage, uint64_t first, uint64_t last)
     CHECK_EQ(index, last);
 }
 
-static void a_log_is_filled_replaced_and_cut(void)
+static void log_is_appended_overwritten_and_compacted(void)
 {
     raftcore_storage *storage;
     raftcore_entry list[3] = {entry_of(1, 1, "a"), entry_of(1, 2, "b"), entry_of(2, 3, "c")};
@@ -102,7 +102,7 @@ static void hard_state_and_snapshot_are_kept(void)
     raftcore_storage_destroy(storage);
 }
 
-/* Makes a snapshot of what a member has applied, and throws the log away. */
+/* Snapshots a member's applied state, and compacts its log. */
 static void compact(struct member *at)
 {
     OK(raftcore_storage_create_snapshot(at->storage, at->applied, at->conf_state, at->text,
@@ -129,7 +129,7 @@ static void a_member_that_is_behind_the_log_gets_the_snapshot(void)
     CHECK_EQ(behind->snapshots, 1);
     bounds_are(behind->storage, leader->applied, leader->applied); /* only "d" is in its log */
 
-    /* It restarts from the snapshot. */
+    /* The member restarts from the snapshot. */
     raftcore_config config = config_of(3);
     raftcore_snapshot *snapshot;
     raftcore_node_destroy(behind->node);
@@ -148,7 +148,7 @@ static void a_member_that_is_behind_the_log_gets_the_snapshot(void)
 
 int main(void)
 {
-    a_log_is_filled_replaced_and_cut();
+    log_is_appended_overwritten_and_compacted();
     hard_state_and_snapshot_are_kept();
     a_member_that_is_behind_the_log_gets_the_snapshot();
     return 0;

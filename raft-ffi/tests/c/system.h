@@ -1,4 +1,4 @@
-/* What the tests need of Unix and of Windows. Threads are POSIX threads, which MinGW has. */
+/* Portability helpers for Unix and Windows. The tests use POSIX threads, which MinGW has. */
 #ifndef SYSTEM_H
 #define SYSTEM_H
 
@@ -65,7 +65,7 @@ static inline const char *test_folder(void)
     return test_folder_path;
 }
 
-/* The descriptor of raftcore_node_ready_fd, as an event loop sees it. */
+/* Whether an event loop would see the descriptor from raftcore_node_ready_fd as readable. */
 static inline int is_readable(int32_t fd)
 {
 #ifdef _WIN32
@@ -80,7 +80,7 @@ static inline int is_readable(int32_t fd)
     return count;
 }
 
-/* Whether it is open, and would not be open in a program that this one starts. */
+/* Whether the descriptor is open and would not be inherited by a child process. */
 static inline int is_open_here_only(int32_t fd)
 {
 #ifdef _WIN32

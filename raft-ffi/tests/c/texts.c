@@ -1,4 +1,5 @@
-/* Encoding and decoding of all that is sent or stored, texts of all of it, and initialisers. */
+/* Encoding, decoding and describing all values that are sent or stored, and the initialiser
+ * macros. */
 #include "cluster.h"
 
 static void text_is(raftcore_buffer *text, const char *expected)
@@ -12,7 +13,7 @@ static void text_is(raftcore_buffer *text, const char *expected)
     raftcore_buffer_free(text); /* it is empty now */
 }
 
-static void entries_and_hard_states(void)
+static void entries_and_hard_states_round_trip(void)
 {
     raftcore_entry list[2] = {{1, 4, {(const uint8_t *)"x", 1}, RAFTCORE_ENTRY_NORMAL, 0},
                               {1, 5, {NULL, 0}, RAFTCORE_ENTRY_CONF_CHANGE_V2, 0}};
@@ -82,7 +83,7 @@ static void messages(void)
     CHECK_EQ(kind, RAFTCORE_MESSAGE_APPEND);
     raftcore_buffer_free(&encoded);
 
-    /* A read keeps its context through both. */
+    /* A read request keeps its context through encoding and decoding. */
     raftcore_message read = RAFTCORE_MESSAGE_INIT;
     read.kind = RAFTCORE_MESSAGE_READ_INDEX;
     read.from = read.to = 1;
@@ -155,7 +156,7 @@ static void nodes(void)
     cluster_stop(&cluster);
 }
 
-static void a_long_error_is_marked_and_the_last_error_has_all_of_it(void)
+static void long_error_is_truncated_but_last_error_is_complete(void)
 {
     raftcore_error error = RAFTCORE_ERROR_INIT;
     raftcore_storage *storage;
@@ -173,8 +174,8 @@ static void a_long_error_is_marked_and_the_last_error_has_all_of_it(void)
 
 int main(void)
 {
-    a_long_error_is_marked_and_the_last_error_has_all_of_it();
-    entries_and_hard_states();
+    long_error_is_truncated_but_last_error_is_complete();
+    entries_and_hard_states_round_trip();
     messages();
     memberships_and_snapshots();
     nodes();

@@ -30,7 +30,7 @@ static void *propose_many_times(void *argument)
     struct member *one = argument;
     for (int i = 0; i < PROPOSALS; i++) {
         OK(raftcore_node_propose(one->node, "payload", 7, NULL, &error));
-        /* Each thread has errors of its own. */
+        /* Each thread has its own last error. */
         CHECK_EQ(raftcore_node_transfer_leader(one->node, 0, NULL), RAFTCORE_ERR_ID);
         CHECK(strstr(raftcore_last_error(), "id 0") != NULL);
     }

@@ -1,10 +1,10 @@
-/* Members of one process: their Readies go into memory by themselves, and from node to node. */
+/* Members in one process: auto_persist, and direct delivery of messages between nodes. */
 #include "cluster.h"
 #include "schedule_storage.h"
 
 #include <stdint.h>
 
-static raftcore_node *nodes[4]; /* one place is empty */
+static raftcore_node *nodes[4]; /* one element is NULL */
 
 static void start(struct cluster *cluster)
 {
@@ -23,10 +23,10 @@ static void start(struct cluster *cluster)
     }
 }
 
-/* Whether messages go where they belong when their Ready is taken, or by a call of their own. */
+/* Whether messages are delivered by raftcore_node_next_among, or by raftcore_node_deliver. */
 static int among;
 
-/* Each call gives back the Ready of the time before. */
+/* Each call gives back the previous Ready. */
 static void settle_together(struct cluster *cluster)
 {
     const raftcore_ready *ready[3] = {NULL, NULL, NULL};
@@ -61,7 +61,7 @@ static uint64_t last_index(raftcore_storage *storage)
     return last;
 }
 
-static void a_group_lives_in_one_process(void)
+static void group_replicates_within_one_process(void)
 {
     struct cluster cluster;
     raftcore_proposed proposed = {.struct_size = sizeof proposed};
@@ -72,7 +72,7 @@ static void a_group_lives_in_one_process(void)
     for (int i = 0; i < 5; i++) {
         OK(raftcore_node_propose(cluster.members[0].node, "ab", 2, &proposed, &error));
         OK(raftcore_node_propose(cluster.members[0].node, "", 0, NULL, &error));
-        if (i == 3) /* what is shown once may be compacted before it is shown again */
+        if (i == 3) /* an entry may be compacted between two Readies that show it */
             OK(raftcore_storage_compact(cluster.members[0].storage,
                                         cluster.members[0].applied, &error));
         settle_together(&cluster);
@@ -84,7 +84,7 @@ static void a_group_lives_in_one_process(void)
     cluster_stop(&cluster);
 }
 
-/* The second member hears the call, and asks back: it may, whoever is delivering. */
+/* The second member's log function calls back into a node, which is allowed during any delivery. */
 static int lines;
 static void log_line(void *user_data, raftcore_log_level level, const char *text, size_t len)
 {
@@ -94,7 +94,7 @@ static void log_line(void *user_data, raftcore_log_level level, const char *text
     lines++;
 }
 
-static void whoever_may_call_the_program_is_served_when_no_lock_is_held(void)
+static void node_with_a_log_function_gets_messages_outside_the_lock(void)
 {
     struct cluster cluster;
     start(&cluster);
@@ -110,7 +110,7 @@ static void whoever_may_call_the_program_is_served_when_no_lock_is_held(void)
     cluster_stop(&cluster);
 }
 
-static void what_cannot_be_delivered_is_said(void)
+static void failed_delivery_returns_an_error(void)
 {
     struct cluster cluster;
     const raftcore_ready *ready;
@@ -128,14 +128,15 @@ static void what_cannot_be_delivered_is_said(void)
     CHECK_STATUS(raftcore_node_deliver(nodes[2], ready, votes, nodes, 4, &error),
                  RAFTCORE_ERR_STALE_READY);
     OK(raftcore_node_deliver(first, ready, &nothing, nodes, 4, &error));
-    OK(raftcore_node_deliver(first, ready, votes, NULL, 0, &error)); /* they are elsewhere */
+    OK(raftcore_node_deliver(first, ready, votes, NULL, 0, &error)); /* no local receivers */
     OK(raftcore_node_deliver(first, ready, votes, nodes, 4, &error));
     OK(raftcore_node_advance(first, ready, &error));
     CHECK_STATUS(raftcore_node_deliver(first, ready, &nothing, nodes, 4, &error),
                  RAFTCORE_ERR_STALE_READY);
     settle_together(&cluster);
 
-    /* One that is not taken: the others are all the same. Who is asked here knows no leader. */
+    /* One message is dropped because its receiver knows no leader; the others are still
+     * delivered. */
     raftcore_config config = config_of(1);
     raftcore_node *stranger, *strange[] = {NULL, nodes[2], NULL};
     OK(raftcore_node_create(&config, NULL, &stranger, &error));
@@ -152,8 +153,9 @@ static void what_cannot_be_delivered_is_said(void)
     cluster_stop(&cluster);
 }
 
-/* The program's own storage calls the program, so it is served when no other lock is held. */
-static void a_member_with_callbacks_is_served_too(void)
+/* A custom storage runs callbacks, so its node gets messages only when no other node's lock is
+ * held. */
+static void node_with_a_callback_storage_gets_messages(void)
 {
     struct cluster cluster;
     start(&cluster);
@@ -180,8 +182,8 @@ static void a_member_with_callbacks_is_served_too(void)
     CHECK_EQ(finalized, 1);
 }
 
-/* What is for others is shown, in its order, and only that. */
-static void who_is_elsewhere_is_not_served(void)
+/* Exactly the messages for members outside the process stay in the Ready, in their order. */
+static void messages_for_remote_members_stay_in_the_ready(void)
 {
     struct cluster cluster;
     int shown = 0;
@@ -211,7 +213,7 @@ static void who_is_elsewhere_is_not_served(void)
     CHECK(shown > 4);
     for (int i = 0; i < 3; i++) CHECK(strcmp(cluster.members[i].text, "x") == 0);
 
-    /* Not the outstanding one: nothing happens. */
+    /* A Ready that is not outstanding is refused, and nothing is delivered. */
     OK(raftcore_node_propose(nodes[1], "y", 1, NULL, &error));
     OK(raftcore_node_ready(nodes[1], &ready[1], &error));
     CHECK_STATUS(raftcore_node_next_among(nodes[1], ready[1] + 1, nodes, 4, &ready[0], &error),
@@ -221,8 +223,9 @@ static void who_is_elsewhere_is_not_served(void)
     cluster_stop(&cluster);
 }
 
-/* What claims that something is durable waits until the program says so. */
-static void without_auto_persist_only_messages_are_handed_over(void)
+/* Without auto_persist, messages_after_sync stay in the Ready until the program has persisted
+ * it. */
+static void without_auto_persist_messages_after_sync_are_not_delivered(void)
 {
     struct cluster cluster;
     const raftcore_ready *ready;
@@ -250,8 +253,8 @@ static void without_auto_persist_only_messages_are_handed_over(void)
     cluster_stop(&cluster);
 }
 
-/* A message that is not taken is no failure of who sent it. */
-static void what_is_not_taken_is_lost(void)
+/* A message that its receiver refuses does not fail the sender's call. */
+static void refused_message_does_not_fail_the_sender(void)
 {
     struct cluster cluster;
     const raftcore_ready *ready;
@@ -280,8 +283,8 @@ static void run_out(raftcore_node *node)
     while (ready != NULL);
 }
 
-/* A program that writes into the storage itself can stand in the way. */
-static void what_could_not_be_put_into_memory_is_said_later(void)
+/* The program's own writes to the storage can make auto_persist fail. */
+static void auto_persist_failure_is_reported_by_a_later_call(void)
 {
     raftcore_config config = config_of(1);
     raftcore_storage *storage;
@@ -316,7 +319,7 @@ static void what_could_not_be_put_into_memory_is_said_later(void)
     CHECK_EQ(last_index(storage), proposed.last);
     raftcore_entries_destroy(stored);
 
-    /* What a Ready shows stays, whatever the program does with the log. */
+    /* A Ready's entries stay valid whatever the program does to the log. */
     if (ready != NULL) OK(raftcore_node_advance(node, ready, &error));
     run_out(node);
     raftcore_buffer text;
@@ -335,7 +338,7 @@ static void what_could_not_be_put_into_memory_is_said_later(void)
     raftcore_storage_destroy(storage);
 }
 
-static void a_switch_is_one_or_zero(void)
+static void flag_must_be_one_or_zero(void)
 {
     raftcore_config config = config_of(1);
     raftcore_node *node = NULL;
@@ -350,16 +353,16 @@ static void a_switch_is_one_or_zero(void)
 int main(void)
 {
     for (among = 0; among <= 1; among++) {
-        a_group_lives_in_one_process();
-        whoever_may_call_the_program_is_served_when_no_lock_is_held();
+        group_replicates_within_one_process();
+        node_with_a_log_function_gets_messages_outside_the_lock();
     }
     among = 0;
-    what_cannot_be_delivered_is_said();
-    a_member_with_callbacks_is_served_too();
-    who_is_elsewhere_is_not_served();
-    without_auto_persist_only_messages_are_handed_over();
-    what_is_not_taken_is_lost();
-    what_could_not_be_put_into_memory_is_said_later();
-    a_switch_is_one_or_zero();
+    failed_delivery_returns_an_error();
+    node_with_a_callback_storage_gets_messages();
+    messages_for_remote_members_stay_in_the_ready();
+    without_auto_persist_messages_after_sync_are_not_delivered();
+    refused_message_does_not_fail_the_sender();
+    auto_persist_failure_is_reported_by_a_later_call();
+    flag_must_be_one_or_zero();
     return 0;
 }

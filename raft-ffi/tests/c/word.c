@@ -1,7 +1,7 @@
-/* The word that says whether there is a Ready, read without a call. */
+/* raftcore_node_ready_word: a flag that shows without a call whether there is a Ready. */
 #include "cluster.h"
 
-/* The word is what the call says. */
+/* Checks that the flag and raftcore_node_has_ready agree. */
 static void says(const int32_t *word, raftcore_node *node, int expected)
 {
     CHECK_EQ(*word, expected);
@@ -30,18 +30,18 @@ int main(void)
     OK(raftcore_node_ready_word(node, &word, &error));
     OK(raftcore_node_ready_word(node, &same, &error));
     CHECK(word == same);
-    says(word, node, 1); /* asked for late, it says what is so already */
+    says(word, node, 1); /* the flag is correct even if requested late */
     elect(&cluster, 1);
     for (int round = 0; round < 3; round++) {
         says(word, node, 0);
         OK(raftcore_node_propose(node, "a", 1, NULL, &error));
         says(word, node, 1);
         const raftcore_ready *ready = take(node);
-        says(word, node, 0); /* silent while it is outstanding */
+        says(word, node, 0); /* zero while a Ready is outstanding */
         OK(raftcore_node_propose(node, "b", 1, NULL, &error));
         says(word, node, 0);
         give_back(node, ready);
-        says(word, node, 1); /* what came meanwhile */
+        says(word, node, 1); /* new work arrived meanwhile */
         while ((ready = take(node)) != NULL) give_back(node, ready);
     }
     cluster_stop(&cluster);

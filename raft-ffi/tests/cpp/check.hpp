@@ -1,4 +1,4 @@
-// What the C++ tests share. A check that fails says where and ends the program.
+// Shared helpers of the C++ tests. A failed check prints its location and exits.
 #pragma once
 
 #include <raftcore.hpp>
@@ -14,7 +14,7 @@
         } \
     } while (0)
 
-/// The call succeeded.
+/// Checks that the call succeeds.
 #define OK(call) \
     do { \
         if (auto done_ = (call); !done_) { \
@@ -24,7 +24,7 @@
         } \
     } while (0)
 
-/// The call failed with this status.
+/// Checks that the call fails with this status.
 #define FAILS(call, wanted) \
     do { \
         auto done_ = (call); \
@@ -36,7 +36,7 @@
         } \
     } while (0)
 
-/// Handles everything that a node has to do, with nobody to send to. How many entries were applied.
+/// Handles all Readies of a node that has no peers. Returns the number of applied entries.
 inline size_t settle(raftcore::node &node)
 {
     size_t applied = 0;
@@ -51,7 +51,7 @@ inline size_t settle(raftcore::node &node)
     return applied;
 }
 
-/// The only member of its group, which it leads.
+/// Returns the leader of a single-member group.
 inline raftcore::node leader_of_one()
 {
     raftcore::node node = raftcore::node::create(raftcore::config(1).seed(7)).value();

@@ -1,4 +1,4 @@
-// Folders: what is stored there comes back, and their handles free themselves.
+// Folders: stored data survives a restart, and handles free themselves.
 #include "temporary.hpp"
 
 using raftcore::folder;
@@ -12,7 +12,7 @@ static raftcore::folder_options small_files()
     return options;
 }
 
-static void a_node_goes_on_after_a_restart(const temporary &root)
+static void node_continues_after_a_restart(const temporary &root)
 {
     const std::string path = root / "one";
     for (uint64_t life = 1; life <= 3; ++life) {
@@ -23,7 +23,8 @@ static void a_node_goes_on_after_a_restart(const temporary &root)
         // ANCHOR_END: open
         settle(node);
         OK(node.campaign());
-        // Every life adds the entry of its leader and one more, and applies all again.
+        // Each restart adds the new leader's empty entry and one proposal, and applies the whole
+        // log again.
         settle(node);
         OK(node.propose("x"));
         settle(node);
@@ -64,7 +65,7 @@ static void a_folder_has_many_groups(const temporary &root)
     CHECK(said.empty());
 }
 
-static void a_snapshot_is_written_and_read_in_pieces(const temporary &root)
+static void snapshot_is_written_and_read_in_chunks(const temporary &root)
 {
     storage log = storage::open(root / "snapshots", membership({1}), small_files()).value();
     const std::vector<raftcore::entry> entries = {
@@ -88,7 +89,7 @@ static void a_snapshot_is_written_and_read_in_pieces(const temporary &root)
 int main()
 {
     const temporary root;
-    a_node_goes_on_after_a_restart(root);
+    node_continues_after_a_restart(root);
     a_folder_has_many_groups(root);
-    a_snapshot_is_written_and_read_in_pieces(root);
+    snapshot_is_written_and_read_in_chunks(root);
 }

@@ -16,12 +16,12 @@ using raftcore::host;
 /// Long enough for any answer, under the sanitizers too.
 static constexpr auto PATIENCE = 60s;
 
-/// Keeps every command, a line each.
+/// A state machine that stores each command as a line.
 struct list : raftcore::state_machine {
     std::string text;
     int commands = 0;
-    std::atomic<int> restores = 0, pictures = 0;
-    bool takes_pictures = false;
+    std::atomic<int> restores = 0, frozen_copies = 0;
+    bool uses_freeze = false;
 
     applied apply(std::string_view command, raftcore::position at) override
     {
@@ -45,8 +45,8 @@ struct list : raftcore::state_machine {
     }
     std::function<void(std::ostream &)> freeze() const override
     {
-        if (!takes_pictures) return {};
-        return [copy = text, count = const_cast<std::atomic<int> *>(&pictures)](std::ostream &out) {
+        if (!uses_freeze) return {};
+        return [copy = text, count = const_cast<std::atomic<int> *>(&frozen_copies)](std::ostream &out) {
             ++*count;
             out << copy;
         };
@@ -102,7 +102,7 @@ static void a_session_applies_a_command_once(const temporary &root)
     CHECK(jobs.read().value() == "a\nb\n");
 }
 
-static void a_snapshot_brings_the_state_back(const temporary &root)
+static void snapshot_restores_the_state(const temporary &root)
 {
     raftcore::host_options options = alone();
     options.snapshot_entries = 10;
@@ -111,19 +111,19 @@ static void a_snapshot_brings_the_state_back(const temporary &root)
         if (event.kind == RAFTCORE_EVENT_SNAPSHOT) is_stored = true;
     };
     const std::string long_command(10'000, 'x');
-    for (const bool takes_pictures : {false, true}) {
-        const std::string path = root / (takes_pictures ? "frozen" : "saved");
+    for (const bool uses_freeze : {false, true}) {
+        const std::string path = root / (uses_freeze ? "frozen" : "saved");
         auto first = std::make_shared<list>(), second = std::make_shared<list>();
-        first->takes_pictures = takes_pictures;
+        first->uses_freeze = uses_freeze;
         is_stored = false;
         {
             host all = host::open(path, options).value();
             group jobs = all.open_group(1, first).value();
             for (int i = 0; i < 30; ++i) OK(jobs.propose(long_command));
-            // Closing does not wait for a picture that is being written.
+            // Closing does not wait for a frozen copy that is being written.
             wait_until([&] { return is_stored.load(); });
         }
-        CHECK(first.use_count() == 1 && (first->pictures > 0) == takes_pictures);
+        CHECK(first.use_count() == 1 && (first->frozen_copies > 0) == uses_freeze);
         host all = host::open(path, options).value();
         group jobs = all.open_group(1, second).value();
         CHECK(jobs.propose("y").value() == "30");
@@ -131,7 +131,7 @@ static void a_snapshot_brings_the_state_back(const temporary &root)
     }
 }
 
-static void a_failure_stops_a_group_and_is_told(const temporary &root)
+static void failure_stops_a_group_and_is_reported(const temporary &root)
 {
     raftcore::host_options options = alone();
     std::promise<std::string> stopped;
@@ -151,7 +151,7 @@ static void a_failure_stops_a_group_and_is_told(const temporary &root)
     FAILS(jobs.propose("a"), RAFTCORE_ERR_CANNOT_CONTINUE);
 }
 
-/// Gives no results for a batch.
+/// A state machine that returns no results for a batch.
 struct forgetful : list {
     void apply_many(const std::vector<raftcore::committed_command> &,
                     std::vector<applied> &) override
@@ -168,7 +168,7 @@ static void a_batch_without_results_stops_the_group(const temporary &root)
     FAILS(jobs.propose("b"), RAFTCORE_ERR_CANNOT_CONTINUE);
 }
 
-/// Waits in "hold", gives two results for "twice" and none for "skip".
+/// A state machine that blocks in "hold", and returns two results for "twice" and none for "skip".
 struct miscounting : list {
     std::promise<void> holds, may_return;
 
@@ -202,7 +202,7 @@ static void no_caller_gets_the_result_of_another_command(const temporary &root)
     }
 }
 
-/// Remembers its mark, as a database would.
+/// A state machine that stores its mark, as a database would.
 struct durable : list {
     std::string mark;
     bool is_durable() const override { return true; }
@@ -253,7 +253,7 @@ static void members_and_sessions_have_futures(const temporary &root)
     FAILS(jobs.open_session_async().get(), RAFTCORE_ERR_CANNOT_CONTINUE);
 }
 
-static void an_empty_receiver_drops_the_answer(const temporary &root)
+static void empty_callback_drops_the_result(const temporary &root)
 {
     host all = host::open(root / "empty", alone()).value();
     group jobs = all.open_group(1, std::make_shared<list>()).value();
@@ -312,7 +312,7 @@ static void a_backup_becomes_a_new_cluster_unless_a_stream_fails(const temporary
     std::stringstream tied;
     tied.tie(&log);
     CHECK(!jobs.backup(tied).ok() || !tied.str().empty());
-    // Such a stream throws at its end, which is no failure.
+    // With this exception mask the stream throws at end of file, which must not count as a failure.
     second->exceptions(std::ios::failbit | std::ios::badbit);
 #endif
     CHECK(raftcore::restore_backup(*second, folder, 1, alone().members).value().index == 2);
@@ -321,7 +321,8 @@ static void a_backup_becomes_a_new_cluster_unless_a_stream_fails(const temporary
     CHECK(all.open_group(1, std::make_shared<list>()).value().read().value() == "a\nb\n");
 }
 
-/// Waits in "hold". An exception leaves its batch: from "throw", and after the result of "late".
+/// A state machine that blocks in "hold". Its batch throws in the command "throw", and after the
+/// result of "late".
 struct batching : list {
     std::promise<void> holds, may_return;
     bool has_own_batches = false;
@@ -340,7 +341,8 @@ struct batching : list {
     }
 };
 
-/// Stops a group with the third command of a batch, and returns the command that is named.
+/// Stops a group with the third command of a batch, and returns the index that is reported as
+/// failed.
 static uint64_t named_after(host &all, uint64_t id, const char *third, bool has_own_batches)
 {
     auto machine = std::make_shared<batching>();
@@ -381,12 +383,12 @@ struct throwing : list {
     std::function<void(std::ostream &)> freeze() const override
     {
         pass("freeze");
-        if (where != "picture") return {};
-        return [this](std::ostream &) { pass("picture"); };
+        if (where != "frozen_copy") return {};
+        return [this](std::ostream &) { pass("frozen_copy"); };
     }
 };
 
-static void an_exception_in_a_read_or_a_receiver_ends_only_that(const temporary &root)
+static void exception_in_a_read_or_callback_does_not_stop_the_group(const temporary &root)
 {
     host all = host::open(root / "read", alone()).value();
     group jobs = all.open_group(1, std::make_shared<throwing>("read")).value();
@@ -398,7 +400,7 @@ static void an_exception_in_a_read_or_a_receiver_ends_only_that(const temporary 
     CHECK(jobs.propose("b").value() == "1");
 }
 
-/// Proposes commands until events have told all these texts.
+/// Proposes commands until the events have contained all these strings.
 static void fill_until(const std::string &path, const char *where,
                        std::initializer_list<const char *> texts)
 {
@@ -422,10 +424,10 @@ static void fill_until(const std::string &path, const char *where,
         });
 }
 
-static void the_text_of_an_exception_around_snapshots_arrives(const temporary &root)
+static void snapshot_exception_messages_are_reported(const temporary &root)
 {
     fill_until(root / "save", "save", {"save is out of order"});
-    fill_until(root / "picture", "picture", {"picture is out of order"});
+    fill_until(root / "frozen_copy", "frozen_copy", {"frozen_copy is out of order"});
     fill_until(root / "freeze", "freeze", {"freeze is out of order", "made, "});
     host all = host::open(root / "freeze", alone()).value();
     const auto opened = all.open_group(1, std::make_shared<throwing>("restore"));
@@ -460,7 +462,7 @@ static void a_simulation_reports_a_field_that_restore_changes()
     CHECK(simulation.report().value().text().find("restores=1") != std::string_view::npos);
 }
 
-static void a_long_reason_arrives_whole(const temporary &root)
+static void long_failure_reason_is_not_truncated(const temporary &root)
 {
     struct talkative : list {
         applied apply(std::string_view command, raftcore::position) override
@@ -509,7 +511,7 @@ struct mistaken : list {
 };
 #pragma GCC diagnostic pop
 
-static void a_state_machine_with_a_mistake_gets_a_warning(const temporary &root)
+static void misdeclared_state_machine_gets_a_warning(const temporary &root)
 {
     raftcore::host_options options = alone();
     options.on_event = [](const raftcore_event &) {};
@@ -532,7 +534,7 @@ static void a_state_machine_with_a_mistake_gets_a_warning(const temporary &root)
 static_assert(std::is_same_v<raftcore::event, raftcore_event>);
 static_assert(std::is_member_function_pointer_v<decltype(&host::open_group)>);
 
-static void the_longest_wait_for_a_stop_signal_lasts_until_the_signal()
+static void stop_signal_wait_with_max_timeout_does_not_overflow()
 {
     raftcore::stop_signal stop;
     auto waiter = std::async(std::launch::async,
@@ -567,23 +569,23 @@ int main()
     const temporary root;
     answers_come_in_three_ways(root);
     a_session_applies_a_command_once(root);
-    a_snapshot_brings_the_state_back(root);
-    a_failure_stops_a_group_and_is_told(root);
+    snapshot_restores_the_state(root);
+    failure_stops_a_group_and_is_reported(root);
     a_batch_without_results_stops_the_group(root);
     no_caller_gets_the_result_of_another_command(root);
     a_durable_state_is_not_applied_again(root);
     mistakes_are_refused(root);
     members_and_sessions_have_futures(root);
     a_host_that_is_destroyed_in_a_callback_closes(root);
-    an_empty_receiver_drops_the_answer(root);
+    empty_callback_drops_the_result(root);
     a_refused_close_keeps_the_host(root);
     a_backup_becomes_a_new_cluster_unless_a_stream_fails(root);
     the_failed_command_of_a_batch_is_named(root);
-    a_long_reason_arrives_whole(root);
-    a_state_machine_with_a_mistake_gets_a_warning(root);
-    the_longest_wait_for_a_stop_signal_lasts_until_the_signal();
+    long_failure_reason_is_not_truncated(root);
+    misdeclared_state_machine_gets_a_warning(root);
+    stop_signal_wait_with_max_timeout_does_not_overflow();
 #ifndef RAFTCORE_NO_EXCEPTIONS
-    an_exception_in_a_read_or_a_receiver_ends_only_that(root);
-    the_text_of_an_exception_around_snapshots_arrives(root);
+    exception_in_a_read_or_callback_does_not_stop_the_group(root);
+    snapshot_exception_messages_are_reported(root);
 #endif
 }

@@ -8,7 +8,7 @@
 using namespace std::chrono_literals;
 using raftcore::result;
 
-/// An application that writes down what it is asked to do, and fails on demand.
+/// An application that records its calls, and fails on demand.
 struct recorder : raftcore::application {
     std::string steps;
     std::string fails_at;
@@ -51,7 +51,7 @@ struct recorder : raftcore::application {
     void answer(std::string_view context) override { answers.emplace_back(context); }
 };
 
-static void a_leader_of_one_goes_through_all_steps()
+static void single_member_loop_runs_all_steps_in_order()
 {
     recorder app;
     raftcore::node node = raftcore::node::create(raftcore::config(1)).value();
@@ -127,7 +127,7 @@ static void a_new_member_is_restored_from_a_snapshot()
     all.settle();
     for (const char *word : {"a", "b", "c"}) OK(leader.node.propose(word));
     all.settle();
-    // A member is sent a snapshot that names it, so the change comes first.
+    // A snapshot must list its receiver as a member, so add the member before taking the snapshot.
     OK(leader.node.propose(raftcore::conf_change().add_voter(2)));
     all.settle();
     const uint64_t applied = leader.node.state().value().applied;
@@ -145,7 +145,7 @@ static void a_new_member_is_restored_from_a_snapshot()
     CHECK(late.app.answers == std::vector<std::string>{"at the new one"});
 }
 
-static void it_runs_until_it_is_stopped()
+static void loop_runs_until_it_is_stopped()
 {
     recorder app;
     raftcore::node node = raftcore::node::create(raftcore::config(1)).value();
@@ -180,9 +180,9 @@ static void the_default_application_only_sends_restores_and_applies()
 
 int main()
 {
-    a_leader_of_one_goes_through_all_steps();
+    single_member_loop_runs_all_steps_in_order();
     an_error_of_the_application_ends_the_loop();
     a_new_member_is_restored_from_a_snapshot();
-    it_runs_until_it_is_stopped();
+    loop_runs_until_it_is_stopped();
     the_default_application_only_sends_restores_and_applies();
 }

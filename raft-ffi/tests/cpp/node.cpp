@@ -1,4 +1,4 @@
-// Every call of a node, what it says when it is misused, and what a Ready shows.
+// Every call of a node, its errors on misuse, and the accessors of a Ready.
 #include "check.hpp"
 
 #ifdef _WIN32
@@ -14,7 +14,7 @@ using namespace std::chrono_literals;
 using raftcore::membership;
 using raftcore::node;
 
-static void a_leader_of_one_takes_everything()
+static void single_member_leader_accepts_every_kind_of_request()
 {
     node leader = leader_of_one();
     const raftcore::proposed one = leader.propose("one").value();
@@ -23,7 +23,7 @@ static void a_leader_of_one_takes_everything()
     CHECK(leader.propose_many(payloads).value().last == one.last + 2);
     CHECK(leader.propose_packed("fourfive", {4, 4}).value().last == one.last + 4);
     FAILS(leader.propose_packed("fourfive", {4}), RAFTCORE_ERR_MISUSE);
-    FAILS(leader.propose_kept({4}), RAFTCORE_ERR_MISUSE); /* it encodes */
+    FAILS(leader.propose_kept({4}), RAFTCORE_ERR_MISUSE); /* the node encodes messages */
     CHECK(leader.has_ready());
 
     raftcore::ready ready = leader.next_ready().value();
@@ -53,7 +53,7 @@ static void the_membership_changes()
     node leader = leader_of_one();
     const auto change = raftcore::conf_change().add_learner(2).context("host:2");
     OK(leader.propose(change));
-    // A second change has to wait, and is told so.
+    // A second change is replaced, because the first is still pending.
     const raftcore::proposed second = leader.propose(raftcore::conf_change().remove(2)).value();
     CHECK(second.outcome == RAFTCORE_OUTCOME_REPLACED);
     CHECK(second.replace_reason == RAFTCORE_REPLACE_PENDING);
@@ -84,7 +84,7 @@ static void the_membership_changes()
     FAILS(leader.propose(raftcore::conf_change().add_voter(UINT64_MAX)), RAFTCORE_ERR_CONF_CHANGE);
 }
 
-static void it_can_be_looked_at()
+static void node_reports_its_state_and_metrics()
 {
     node leader = leader_of_one();
     CHECK(leader.state().value().leader == 1 && leader.state().value().id == 1);
@@ -96,7 +96,7 @@ static void it_can_be_looked_at()
     CHECK(leader.counters().value().leaderships == 1);
 }
 
-static void two_nodes_speak_in_every_form()
+static void two_nodes_exchange_messages_in_every_form()
 {
     node first = node::create(raftcore::config(1)).value();
     node second = node::create(raftcore::config(2)).value();
@@ -154,7 +154,7 @@ static void two_nodes_speak_in_every_form()
     OK(first.tick_quiesced());
 }
 
-static void two_nodes_of_one_process_take_turns()
+static void two_nodes_in_one_process_deliver_directly()
 {
     std::vector<node> nodes;
     std::vector<raftcore_node *> members;
@@ -183,7 +183,7 @@ static void two_nodes_of_one_process_take_turns()
     CHECK(nodes[1].state().value().leader == 1);
 }
 
-static void misuse_is_answered_with_what_was_wrong()
+static void misuse_returns_a_specific_error()
 {
     FAILS(node::create(raftcore::config(0)), RAFTCORE_ERR_CONFIG);
     node fresh = node::create(raftcore::config(1)).value();
@@ -199,7 +199,7 @@ static void misuse_is_answered_with_what_was_wrong()
     FAILS(fresh.storage_response(1), RAFTCORE_ERR_STORAGE_RESPONSE);
 }
 
-static void storage_threads_answer_by_number()
+static void storage_responses_are_reported_by_number()
 {
     node fast = node::create(raftcore::config(1).async_storage_writes(true)).value();
     OK(fast.bootstrap({1}));
@@ -223,7 +223,7 @@ static void storage_threads_answer_by_number()
     CHECK(applied);
 }
 
-static void waiting_ends_when_there_is_something()
+static void poll_ready_returns_on_a_ready_or_a_wake_up()
 {
     node leader = leader_of_one();
     CHECK(!leader.poll_ready(0ms).value() && !leader.poll_ready(1ms).value());
@@ -240,7 +240,7 @@ static void waiting_ends_when_there_is_something()
     settle(leader);
     OK(leader.wake());
     CHECK(!leader.poll_ready(std::chrono::hours(24 * 365)).value());
-    // A time that C has no number for: negative all the same.
+    // A negative timeout below the range of int32_t must still mean no limit.
     other = std::thread([&] {
         std::this_thread::sleep_for(20ms);
         OK(leader.propose("in a while"));
@@ -249,7 +249,7 @@ static void waiting_ends_when_there_is_something()
     other.join();
 }
 
-static void a_log_is_any_function()
+static void any_callable_can_receive_log_lines()
 {
     auto lines = std::make_shared<std::vector<std::string>>();
     node quiet = node::create(raftcore::config(1)).value();
@@ -281,7 +281,7 @@ static void a_node_can_be_moved()
     OK(first.tick());
 }
 
-static void a_member_goes_on_alone()
+static void member_recovers_a_lost_quorum_alone()
 {
     node lost = node::create(raftcore::config(1)).value();
     FAILS(lost.recover_lost_quorum(), RAFTCORE_ERR_NO_GROUP);
@@ -299,15 +299,15 @@ static void a_member_goes_on_alone()
 
 int main()
 {
-    a_leader_of_one_takes_everything();
+    single_member_leader_accepts_every_kind_of_request();
     the_membership_changes();
-    it_can_be_looked_at();
-    two_nodes_speak_in_every_form();
-    two_nodes_of_one_process_take_turns();
-    misuse_is_answered_with_what_was_wrong();
-    storage_threads_answer_by_number();
-    waiting_ends_when_there_is_something();
-    a_log_is_any_function();
+    node_reports_its_state_and_metrics();
+    two_nodes_exchange_messages_in_every_form();
+    two_nodes_in_one_process_deliver_directly();
+    misuse_returns_a_specific_error();
+    storage_responses_are_reported_by_number();
+    poll_ready_returns_on_a_ready_or_a_wake_up();
+    any_callable_can_receive_log_lines();
     a_node_can_be_moved();
-    a_member_goes_on_alone();
+    member_recovers_a_lost_quorum_alone();
 }

@@ -14,7 +14,7 @@
 
 using raftcore::bytes_view;
 
-static void an_error_says_whose_fault_it_was()
+static void error_predicates_match_the_status_group()
 {
     const raftcore::error storage(RAFTCORE_ERR_COMPACTED, "gone");
     CHECK(storage.status() == RAFTCORE_ERR_COMPACTED && storage.is_storage());
@@ -25,12 +25,12 @@ static void an_error_says_whose_fault_it_was()
     CHECK(raftcore::error(RAFTCORE_ERR_NULL).is_misuse());
     CHECK(raftcore::error(RAFTCORE_ERR_FAULTED).is_fatal());
     CHECK(raftcore::error(RAFTCORE_ERR_OS).is_os());
-    // Without a text of its own it has that of the number.
+    // An error without a message uses the description of its status.
     CHECK(raftcore::error(RAFTCORE_ERR_NULL).message() ==
           std::string(raftcore_status_text(RAFTCORE_ERR_NULL)));
 }
 
-static void a_long_text_stays_whole_and_is_cut_between_characters_for_c()
+static void long_message_is_kept_and_truncated_only_for_c()
 {
     const std::string beginning(RAFTCORE_ERROR_MESSAGE_SIZE - 7, 'x');
     const std::string text = beginning + "\xc3\xa9 and the cure"; // one of the two bytes would fit
@@ -40,7 +40,7 @@ static void a_long_text_stays_whole_and_is_cut_between_characters_for_c()
     CHECK(raw.message == beginning + "[...]");
 }
 
-/// A log that cannot start, and says why at length.
+/// A log whose initial_state fails with a long message.
 struct talkative_log : raftcore::stored_log {
     const raftcore::error why{RAFTCORE_ERR_STORAGE, std::string(900, 'x') + " and the cure"};
 
@@ -56,7 +56,7 @@ struct talkative_log : raftcore::stored_log {
     raftcore::result<raftcore::stored_snapshot> latest_snapshot() override { return why; }
 };
 
-static void a_long_text_passes_through_c_in_both_directions()
+static void long_message_passes_through_c_in_both_directions()
 {
     const auto log = raftcore::storage::own(std::make_shared<talkative_log>()).value();
     const auto failed = log.first_index();
@@ -84,7 +84,7 @@ static void a_result_holds_a_value_or_an_error()
 }
 
 #ifdef RAFTCORE_NO_EXCEPTIONS
-static void the_value_of_a_failure_ends_the_process()
+static void value_of_a_failed_result_aborts()
 {
     const pid_t child = fork();
     if (child == 0) {
@@ -96,7 +96,7 @@ static void the_value_of_a_failure_ends_the_process()
     CHECK(WTERMSIG(status) == SIGABRT);
 }
 #else
-static void the_value_of_a_failure_throws()
+static void value_of_a_failed_result_throws()
 {
     const raftcore::error why(RAFTCORE_ERR_STORAGE, "why");
     int caught = 0;
@@ -116,7 +116,7 @@ static void the_value_of_a_failure_throws()
 }
 #endif
 
-static void bytes_come_from_whatever_holds_bytes()
+static void bytes_view_accepts_every_byte_container()
 {
     const std::string text = "abc";
     CHECK(bytes_view("abc") == bytes_view(text) && bytes_view(text).copy() == text);
@@ -136,7 +136,7 @@ static void bytes_come_from_whatever_holds_bytes()
     static_assert(!std::is_constructible_v<bytes_view, std::vector<int>>, "not of bytes");
 }
 
-/// An entry of a later library's: it has a field that this header does not know.
+/// An entry from a later library, with a field that this header does not declare.
 struct grown_entry {
     raftcore::entry known;
     uint64_t later;
@@ -168,7 +168,7 @@ static void a_view_steps_by_the_stride()
 #endif
 }
 
-static void a_view_of_nothing_is_empty()
+static void view_of_an_empty_array_is_empty()
 {
     const raftcore::view<raftcore::entry> nothing;
     CHECK(nothing.empty() && nothing.begin() == nothing.end());
@@ -179,16 +179,16 @@ static void a_view_of_nothing_is_empty()
 
 int main()
 {
-    an_error_says_whose_fault_it_was();
-    a_long_text_stays_whole_and_is_cut_between_characters_for_c();
-    a_long_text_passes_through_c_in_both_directions();
+    error_predicates_match_the_status_group();
+    long_message_is_kept_and_truncated_only_for_c();
+    long_message_passes_through_c_in_both_directions();
     a_result_holds_a_value_or_an_error();
 #ifdef RAFTCORE_NO_EXCEPTIONS
-    the_value_of_a_failure_ends_the_process();
+    value_of_a_failed_result_aborts();
 #else
-    the_value_of_a_failure_throws();
+    value_of_a_failed_result_throws();
 #endif
-    bytes_come_from_whatever_holds_bytes();
+    bytes_view_accepts_every_byte_container();
     a_view_steps_by_the_stride();
-    a_view_of_nothing_is_empty();
+    view_of_an_empty_array_is_empty();
 }

@@ -15,7 +15,7 @@ static std::vector<raftcore::entry> three_entries()
     return list;
 }
 
-static void a_memory_storage_does_everything()
+static void memory_storage_supports_every_operation()
 {
     storage log = storage::memory(membership({1, 2})).value();
     OK(log.append(three_entries()));
@@ -43,7 +43,7 @@ static void a_memory_storage_does_everything()
     CHECK(other.last_index().value() == 2);
 }
 
-static void a_memory_storage_says_what_is_wrong()
+static void memory_storage_reports_invalid_calls()
 {
     storage log = storage::memory().value();
     OK(log.append(three_entries()));
@@ -60,7 +60,7 @@ static void a_memory_storage_says_what_is_wrong()
     FAILS(log.append(far), RAFTCORE_ERR_GAP);
     const raftcore::owned_snapshot third = log.create_snapshot(3, "x").value();
     FAILS(log.apply_snapshot(*third), RAFTCORE_ERR_SNAPSHOT_OUT_OF_DATE);
-    // A membership that cannot be is found when a node is made on it.
+    // An invalid membership is detected when a node is created on the storage.
     membership twice({1});
     twice.learners = {1};
     storage odd = storage::memory(twice).value();
@@ -72,7 +72,7 @@ struct vector_log : raftcore::stored_log {
     std::vector<raftcore::stored_entry> log;
     raftcore::stored_state state;
     raftcore::stored_snapshot snapshot;
-    /// What each function does first.
+    /// A hook that each function calls first, to inject failures.
     std::function<result<>(const char *)> trouble = [](const char *) { return result<>(); };
     int *ended;
 
@@ -124,7 +124,7 @@ struct vector_log : raftcore::stored_log {
     }
 };
 
-static void a_log_of_ones_own_serves_a_node()
+static void node_runs_on_a_custom_log()
 {
     int ended = 0;
     {
@@ -153,7 +153,7 @@ static void a_log_of_ones_own_serves_a_node()
         CHECK(snapshot->index == 2 && membership(*snapshot->conf_state) == membership({1, 2}));
         CHECK(raftcore::text(snapshot->data) == "state");
         CHECK(handle->initial_state().value().members == membership({1}));
-        // Whoever comes last lets go of it.
+        // The last owner, storage or node, releases the log.
         handle.reset();
         log.reset();
         CHECK(ended == 0);
@@ -183,7 +183,7 @@ static void check_each(const std::function<result<>(const char *)> &trouble,
     is_said(raftcore::node::create(raftcore::config(1), handle).error());
 }
 
-static void an_error_of_the_log_comes_out_of_the_call()
+static void custom_log_error_is_returned_by_the_node_call()
 {
     const raftcore::error torn(RAFTCORE_ERR_STORAGE, "the disk is torn");
     check_each([&](const char *) { return result<>(torn); }, RAFTCORE_ERR_STORAGE,
@@ -191,7 +191,7 @@ static void an_error_of_the_log_comes_out_of_the_call()
 }
 
 #ifndef RAFTCORE_NO_EXCEPTIONS
-static void an_exception_of_the_log_becomes_its_error()
+static void custom_log_exception_becomes_a_storage_error()
 {
     check_each([](const char *where) -> result<> { throw std::runtime_error(where); },
                RAFTCORE_ERR_STORAGE, "");
@@ -208,7 +208,7 @@ static void an_exception_of_the_log_becomes_its_error()
 }
 #endif
 
-static void no_log_at_all_is_refused() { FAILS(storage::own(nullptr), RAFTCORE_ERR_NULL); }
+static void null_custom_log_is_refused() { FAILS(storage::own(nullptr), RAFTCORE_ERR_NULL); }
 
 static void a_storage_serves_one_node_at_a_time()
 {
@@ -223,7 +223,7 @@ static void a_storage_serves_one_node_at_a_time()
     OK(log.set_shared(false));
 }
 
-static void a_restart_says_which_entry_the_membership_counts()
+static void restart_uses_the_membership_index()
 {
     raftcore_entry_kind kind;
     const raftcore::buffer change =
@@ -242,14 +242,14 @@ static void a_restart_says_which_entry_the_membership_counts()
 
 int main()
 {
-    a_memory_storage_does_everything();
-    a_memory_storage_says_what_is_wrong();
-    a_log_of_ones_own_serves_a_node();
-    an_error_of_the_log_comes_out_of_the_call();
+    memory_storage_supports_every_operation();
+    memory_storage_reports_invalid_calls();
+    node_runs_on_a_custom_log();
+    custom_log_error_is_returned_by_the_node_call();
 #ifndef RAFTCORE_NO_EXCEPTIONS
-    an_exception_of_the_log_becomes_its_error();
+    custom_log_exception_becomes_a_storage_error();
 #endif
-    no_log_at_all_is_refused();
+    null_custom_log_is_refused();
     a_storage_serves_one_node_at_a_time();
-    a_restart_says_which_entry_the_membership_counts();
+    restart_uses_the_membership_index();
 }

@@ -44,7 +44,7 @@ static void a_change_survives_its_encoding()
     FAILS(many.encode(), RAFTCORE_ERR_ENUM);
 }
 
-static void a_configuration_takes_every_field()
+static void config_has_a_setter_for_every_field()
 {
     raftcore::config config(3);
     OK(config.drawn());
@@ -66,7 +66,7 @@ static void a_configuration_takes_every_field()
     CHECK(raw.pre_vote == 0 && raw.forward_proposals == 0 && raw.validate_conf_changes == 0);
     CHECK(raw.step_down_on_removal == 1 && raw.votes_wait_for_sync == 0);
     CHECK(raw.async_storage_writes == 1 && raw.coalesce_appends == 0 && raw.auto_persist == 1);
-    // What cannot be is said when the node is made.
+    // An invalid configuration is reported when the node is created.
     FAILS(raftcore::node::create(config), RAFTCORE_ERR_CONFIG);
 }
 
@@ -90,7 +90,7 @@ static void a_snapshot_survives_its_encoding()
     FAILS(raftcore::encode(snapshot), RAFTCORE_ERR_NULL);
 }
 
-static void a_message_can_be_looked_at()
+static void message_can_be_decoded_and_described()
 {
     raftcore::node node = raftcore::node::create(raftcore::config(1)).value();
     OK(node.bootstrap({1, 2}));
@@ -148,7 +148,7 @@ static void a_buffer_can_be_moved()
     CHECK(first.size() == size && first.data() != nullptr);
 }
 
-static void the_library_is_the_one_of_this_header()
+static void library_version_matches_the_header()
 {
     const std::string here = std::to_string(RAFTCORE_VERSION_MAJOR) + "." +
                              std::to_string(RAFTCORE_VERSION_MINOR) + "." +
@@ -163,10 +163,10 @@ int main()
 {
     a_membership_survives_its_encoding();
     a_change_survives_its_encoding();
-    a_configuration_takes_every_field();
+    config_has_a_setter_for_every_field();
     a_snapshot_survives_its_encoding();
-    a_message_can_be_looked_at();
+    message_can_be_decoded_and_described();
     a_stored_log_survives_its_encoding();
     a_buffer_can_be_moved();
-    the_library_is_the_one_of_this_header();
+    library_version_matches_the_header();
 }

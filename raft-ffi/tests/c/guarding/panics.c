@@ -1,10 +1,10 @@
-/* What becomes of a mistake of the library's own: a panic is planted in every export, and in the
- * calls of a node. Nothing ends the program, every call says what the header promises. */
+/* Injects a panic into every export, and into the calls of a node. The process must survive, and
+ * each call must return the status that the header promises. */
 #include "../check.h"
 
 #include <raftcore_host.h>
 
-/* In this build of the library alone. */
+/* Only the test build of the library exports this function. */
 int32_t raftcore_planted_panic(int32_t place);
 enum { IN_THE_GUARD = 1, IN_THE_NODE = 2 };
 
@@ -59,7 +59,7 @@ static raftcore_node *member(raftcore_storage *storage)
     return node;
 }
 
-/* A call of a node that a panic is planted in, at its nth try. */
+/* Makes one of the node calls into which the test injects a panic. */
 static raftcore_status call(raftcore_node *node, int which, raftcore_error *error)
 {
     const raftcore_ready *ready;
@@ -98,7 +98,8 @@ static void a_panic_in_a_node_faults_that_node_and_no_other(void)
         CHECK_EQ(call(node, which, &error), RAFTCORE_ERR_PANIC);
         CHECK(strstr(error.message, "report it: planted"));
         CHECK_EQ(logged, 1);
-        /* From now on it says so, whatever it is asked to do; it can still be looked at. */
+        /* From now on every call that acts fails with RAFTCORE_ERR_FAULTED, but the node's status
+         * can still be read. */
         CHECK_STATUS(raftcore_node_tick(node, &error), RAFTCORE_ERR_FAULTED);
         CHECK_STATUS(raftcore_node_propose(node, "x", 1, NULL, &error), RAFTCORE_ERR_FAULTED);
         const raftcore_ready *ready;
@@ -110,7 +111,7 @@ static void a_panic_in_a_node_faults_that_node_and_no_other(void)
         raftcore_buffer_free(&text);
         CHECK_EQ(logged, 1);
         OK(raftcore_node_tick(other, &error));
-        /* What is stored is intact: the next turn makes a node from it. */
+        /* The storage is intact, and the next iteration creates a node from it. */
         raftcore_node_destroy(node);
     }
     raftcore_node_destroy(other);

@@ -1,4 +1,4 @@
-"""Prints a line of C for every export, a call with zeros: what panics.c plants a panic in."""
+"""Prints a C call with zero arguments for every export. panics.c injects a panic into each."""
 
 import re
 from pathlib import Path

@@ -1,5 +1,5 @@
-/* Only with the guarding allocator: memory that comes back through the wrong function ends
- * the process, and nothing stays allocated that was freed. */
+/* Needs the guarding allocator. Freeing memory with the wrong function must abort the process, and
+ * correct use must leak nothing. */
 #include "../cluster.h"
 
 #include <sys/wait.h>
@@ -29,9 +29,9 @@ static raftcore_buffer text(void)
     return buffer;
 }
 
-static void the_library_s_memory_to_c(void) { free((void *)text().data); }
+static void free_library_memory_with_c_free(void) { free((void *)text().data); }
 
-static void c_s_memory_to_the_library(void)
+static void free_c_memory_with_the_library(void)
 {
     raftcore_buffer buffer = text();
     buffer.owner = calloc(1, 64);
@@ -45,7 +45,7 @@ static void twice(void)
     raftcore_buffer_free(&copy);
 }
 
-static void with_the_free_of_another_type(void)
+static void free_with_the_function_of_another_type(void)
 {
     raftcore_conf_state state = RAFTCORE_CONF_STATE_INIT, *copy;
     raftcore_buffer buffer;
@@ -54,7 +54,7 @@ static void with_the_free_of_another_type(void)
     raftcore_entries_destroy((raftcore_entries *)copy);
 }
 
-/* The rest of what a first use leaves behind is the runtime's own. */
+/* One full life cycle. Allocations that remain after the first cycle belong to the Rust runtime. */
 static void a_life(void)
 {
     struct cluster cluster;
@@ -69,10 +69,10 @@ static void a_life(void)
 
 int main(void)
 {
-    must_die(the_library_s_memory_to_c);
-    must_die(c_s_memory_to_the_library);
+    must_die(free_library_memory_with_c_free);
+    must_die(free_c_memory_with_the_library);
     must_die(twice);
-    must_die(with_the_free_of_another_type);
+    must_die(free_with_the_function_of_another_type);
     a_life();
     size_t before = raftcore_guarding_live();
     for (int i = 0; i < 3; i++) a_life();
