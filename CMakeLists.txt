@@ -1,13 +1,13 @@
-# The C library for CMake, built by cargo. In a project of yours, after add_subdirectory or
+# The C library for CMake, built by cargo. In your project, after add_subdirectory or
 # FetchContent_MakeAvailable:
 #
 #   target_link_libraries(main PRIVATE raftcore::raftcore)      # or raftcore::raftcore-static
 #
-# By itself: cmake -B build && cmake --build build && cmake --install build
+# Standalone: cmake -B build && cmake --build build && cmake --install build
 #
 #   CARGO_TARGET_DIR       in the environment: where cargo compiles, instead of the build folder
-#   RAFTCORE_RUST_TARGET   another machine to build for, as `rustc --print target-list` calls it
-#   RAFTCORE_INSTALL       whether `cmake --install` installs raftcore: not from a project of yours
+#   RAFTCORE_RUST_TARGET   the target for cross-compiling, from `rustc --print target-list`
+#   RAFTCORE_INSTALL       whether `cmake --install` installs raftcore; off in a subproject
 cmake_minimum_required(VERSION 3.16)
 foreach(_name version repository)
     file(STRINGS Cargo.toml _${_name} REGEX "^${_name} = " LIMIT_COUNT 1)
@@ -20,7 +20,7 @@ if(CMAKE_SOURCE_DIR STREQUAL PROJECT_SOURCE_DIR)
     set(_is_alone ON)
 endif()
 option(RAFTCORE_INSTALL "Install raftcore" ${_is_alone})
-set(RAFTCORE_RUST_TARGET "" CACHE STRING "The machine to build for, as rustc calls it")
+set(RAFTCORE_RUST_TARGET "" CACHE STRING "The Rust target triple to build for")
 find_program(RAFTCORE_CARGO cargo DOC "Rust's build tool"
     HINTS ENV CARGO_HOME "$ENV{HOME}/.cargo" "$ENV{USERPROFILE}/.cargo" PATH_SUFFIXES bin)
 if(NOT RAFTCORE_CARGO)
@@ -28,7 +28,7 @@ if(NOT RAFTCORE_CARGO)
         "https://rustup.rs; or install raftcore itself, and use find_package(raftcore).")
 endif()
 
-# ---- cargo's part
+# ---- The cargo command
 
 set(_target "${RAFTCORE_RUST_TARGET}")
 set(_host "${_target}")
@@ -37,7 +37,7 @@ if(NOT _target)
     string(REGEX REPLACE ".*host: ([^\r\n]+).*" "\\1" _host "${_host}")
 endif()
 if(WIN32 AND NOT _target)
-    # Rust for Windows comes in two kinds: the library must fit the C compiler.
+    # Rust has MSVC and GNU targets for Windows: choose the one that matches the C compiler.
     if(MSVC)
         string(REPLACE -gnu -msvc _target "${_host}")
     else()
@@ -46,7 +46,7 @@ if(WIN32 AND NOT _target)
 endif()
 set(_environment "")
 if(_host MATCHES musl)
-    # Cargo leaves the shared library out otherwise.
+    # With a static C runtime, cargo would not build the shared library.
     set(_environment "${CMAKE_COMMAND}" -E env
         "RUSTFLAGS=$ENV{RUSTFLAGS} -Ctarget-feature=-crt-static")
 endif()
@@ -68,7 +68,7 @@ set(_stage "${PROJECT_BINARY_DIR}/installed")
 set(_sources "")
 set(_files "")
 
-# What cargo built, its path below the prefix, and a command to run on it instead of copying.
+# Stages a file that cargo built at `path` below the prefix. An optional command replaces the copy.
 macro(raftcore_file source path)
     set(_command ${ARGN})
     set(_strip "")
@@ -117,13 +117,13 @@ else()
     set(NEEDS "-lpthread -ldl -lm")
 endif()
 
-# Cargo knows what is out of date, so each build asks it.
+# Run cargo on every build, because only cargo knows what is out of date.
 add_custom_target(raftcore-cargo COMMAND ${_cargo} BYPRODUCTS ${_sources}
     WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}" COMMENT "Building raftcore with cargo"
     USES_TERMINAL VERBATIM)
 add_custom_target(raftcore-files ALL DEPENDS ${_files})
 
-# ---- The targets, as find_package makes them of what is installed
+# ---- The same imported targets that find_package creates for an installation
 
 set(VERSION ${PROJECT_VERSION})
 set(MAJOR ${PROJECT_VERSION_MAJOR})

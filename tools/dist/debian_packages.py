@@ -17,10 +17,10 @@ DESCRIPTION = """\
 
 
 def write(release: Release) -> None:
-    """Distributes among the packages what tools/install installs, and writes them."""
+    """Splits the files that tools/install installs into packages, and writes the packages."""
     triplet = run("dpkg-architecture", "-qDEB_HOST_MULTIARCH").strip()
     lib = f"usr/lib/{triplet}"
-    # dpkg-shlibdeps wants to stand in an unpacked source package.
+    # dpkg-shlibdeps must run inside an unpacked source package.
     source = release.scratch / "debian-source"
     root = source / "debian/all"
     release.install(root, PREFIX="/usr", LIBDIR=f"/{lib}")
@@ -32,7 +32,7 @@ def write(release: Release) -> None:
     shared = root / lib / f"libraftcore.so.{VERSION}"
     shared.chmod(0o644)
     run("strip", "--strip-unneeded", shared, *(root / "usr/bin").iterdir())
-    # Debian's zsh looks there.
+    # Debian's zsh loads completions from vendor-completions.
     (root / "usr/share/zsh/site-functions").rename(root / "usr/share/zsh/vendor-completions")
     tool = take(root, "raftcore", "usr/bin/raftcore",
                 *(f"usr/share/{name}" for name in ("man/man1", "bash-completion", "fish", "zsh")))
@@ -56,7 +56,7 @@ def write(release: Release) -> None:
 
 
 def take(root: Path, name: str, *paths: str) -> Path:
-    """Moves files to the tree of the package that has them."""
+    """Moves files into the tree of the package `name`."""
     tree = root.parent / name
     (tree / "DEBIAN").mkdir(parents=True)  # by which dpkg-shlibdeps knows the folder of a package
     for path in paths:
@@ -70,7 +70,7 @@ def files_of(tree: Path) -> list[Path]:
 
 
 def dependencies(source: Path, tree: Path) -> str:
-    """The packages whose shared libraries are used."""
+    """Returns the packages whose shared libraries the tree's binaries need."""
     binaries = [path.relative_to(source) for path in files_of(tree)
                 if path.read_bytes().startswith(b"\x7fELF")]
     return run("dpkg-shlibdeps", "-O", *binaries,

@@ -1,4 +1,5 @@
-"""What the scripts of a release share: its version, its time, its folder, and archives."""
+"""Shared code of the release scripts: the version, the timestamp, the output folder, and
+archives."""
 
 import os
 import subprocess
@@ -14,30 +15,31 @@ VERSION = PACKAGE["version"]
 
 
 def run(*command: str | Path, folder: Path = ROOT, **variables: str) -> str:
-    """What a command printed that must succeed. What it says on the way is shown."""
+    """Runs a command that must succeed, and returns its standard output. Its standard error is
+    shown."""
     return subprocess.run([str(word) for word in command], cwd=folder, check=True, text=True,
                           env={**os.environ, **variables}, stdout=subprocess.PIPE).stdout
 
 
 @dataclass(frozen=True)
 class Release:
-    """Writes into a folder, always the same bytes for the same sources."""
+    """Writes reproducible release files into a folder."""
 
     folder: Path
     scratch: Path
-    """For what is not packed yet."""
+    """A temporary folder for files that are not packed yet."""
     licences: Path
-    """Of the crates in everything that is compiled: it must be told with each copy."""
+    """The licence notices of the linked crates, which every binary package must contain."""
     time: int
-    """Of the commit, in seconds."""
+    """The time of the commit, in seconds since 1970."""
     level: int
-    """Of compression: what only a test reads need not be small."""
+    """The compression level. Tests use a low level to save time."""
 
     def install(self, root: Path, *options: str, **variables: str) -> None:
         run("tools/install", *options, folder=ROOT, DESTDIR=str(root), **variables)
 
     def archive(self, tree: Path, level: int | None = None) -> None:
-        """Packs a folder, without its owner and its times."""
+        """Packs a folder, without file owners and modification times."""
         def plain(member: tarfile.TarInfo) -> tarfile.TarInfo:
             member.uid = member.gid = 0
             member.uname = member.gname = "root"
