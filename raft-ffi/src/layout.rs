@@ -42,6 +42,11 @@ use crate::values::snapshot::raftcore_snapshot;
 struct Layout {
     name: &'static str,
     size: usize,
+    #[cfg_attr(
+        not(target_pointer_width = "64"),
+        allow(dead_code, reason = "a 64-bit test reads it")
+    )]
+    align: usize,
     /// Name, offset, size.
     fields: Vec<(&'static str, usize, usize)>,
 }
@@ -58,6 +63,7 @@ macro_rules! layouts {
             Layout {
                 name: stringify!($name),
                 size: size_of::<$name>(),
+                align: align_of::<$name>(),
                 fields: [$($(#[$when])? (
                     stringify!($field),
                     std::mem::offset_of!($name, $field),
@@ -245,6 +251,30 @@ fn layout_matches_the_committed_abi_file() {
         names.push(layout.name);
     }
     assert!(layouts.is_empty() && !names.is_empty(), "structs that abi.txt does not have");
+}
+
+/// `make header` computes that file from the text of the headers, without a compiler.
+#[test]
+#[cfg(target_pointer_width = "64")]
+fn layout_matches_the_installed_list() {
+    let installed = include_str!("../../include/raftcore_layouts.txt");
+    let mut listed: Vec<&str> = installed.split("\nstruct ").skip(1).collect();
+    listed.sort_unstable();
+    let mut layouts = layouts();
+    layouts.sort_by_key(|layout| layout.name);
+    assert_eq!(listed.len(), layouts.len(), "raftcore_layouts.txt is stale: run `make header`");
+    for (text, Layout { name, size, align, fields }) in listed.into_iter().zip(layouts) {
+        let mut lines = text.lines();
+        assert_eq!(lines.next().unwrap(), format!("{name} size {size} align {align}"));
+        let without_type =
+            |line: &str| line.split_whitespace().take(3).collect::<Vec<_>>().join(" ");
+        let actual = fields.iter().map(|(field, offset, size)| format!("{field} {offset} {size}"));
+        assert_eq!(
+            lines.map(without_type).collect::<Vec<_>>(),
+            actual.collect::<Vec<_>>(),
+            "{name}"
+        );
+    }
 }
 
 #[test]

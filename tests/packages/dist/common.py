@@ -1,4 +1,4 @@
-"""What the tests of released packages share: they act as users do, in folders of their own."""
+"""Helpers for the tests of released packages. The tests act as users do, in their own folders."""
 
 import os
 import re
@@ -15,24 +15,24 @@ sys.path.append(str(Path(__file__).resolve().parents[2] / "support/python"))
 from processes import Cluster, Process, free_addresses, request, with_free_ports
 
 ROOT = Path(__file__).resolve().parents[3]
-# A user's project takes the crates of others as this repository has compiled them. Ours come from
-# another folder each time, so cargo compiles them again.
+# Test projects reuse this repository's builds of third-party crates. Our crates come from a
+# different folder each time, so cargo rebuilds them.
 CARGO = {"CARGO_TARGET_DIR": str(ROOT / "target/dist-crates"),
          "CARGO_BUILD_BUILD_DIR": str(ROOT / "target"), "CARGO_PROFILE_DEV_DEBUG": "none"}
-# The same for pip, without the optimiser. cargo would take a copy of this workspace for the
-# original, but it keeps apart what it compiles through a wrapper.
+# The same settings for pip, without optimisation. A rustc wrapper makes cargo keep these builds
+# separate; otherwise it would confuse a copy of this workspace with the original.
 PIP = {**CARGO, "MATURIN_PEP517_ARGS": "--profile=dev", "RUSTC_WORKSPACE_WRAPPER": "env",
        "CARGO_TARGET_DIR": str(ROOT / "target/sdist")}
 
 
 class Failed(Exception):
-    """What a command said that should have succeeded, or the other way round."""
+    """A check failed, or a command had an unexpected exit status."""
 
 
 def run(*command: str | Path, folder: Path, fails: bool = False,
         variables: Mapping[str, str] | None = None, **more: str) -> str:
-    """Runs a command, which is to succeed, or to fail. Returns what it printed. `variables` and
-    `more` are variables of its environment."""
+    """Runs a command that must succeed, or must fail if `fails` is set, and returns its output.
+    `variables` and `more` are added to its environment."""
     words = [str(word) for word in command]
     done = subprocess.run(words, cwd=folder, env={**os.environ, **(variables or {}), **more},
                           text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=900,
@@ -48,20 +48,20 @@ def expect(wanted: str, got: str) -> None:
 
 
 def try_tool(tool: Path, folder: Path) -> None:
-    """The tool makes certificates, and fails for a folder without a host."""
+    """Checks that the tool creates certificates, and fails for a folder without a host."""
     expect("host-1.pem", run(tool, "certs", "init", "authority", "1=db1", folder=folder))
     expect("no host has used", run(tool, "status", "authority", folder=folder, fails=True))
 
 
 def code_of_page(page: str, language: str, number: int = 0) -> str:
-    """A code block of the guide, as a reader copies it."""
+    """Returns a code block of a guide page, as a reader would copy it."""
     blocks: list[str] = re.findall(rf"^```{language}\n(.*?)^```$", (ROOT / page).read_text(),
                                    re.DOTALL | re.MULTILINE)
     return blocks[number]
 
 
 def repository(folder: Path) -> Path:
-    """This tree as a Git repository with one commit.
+    """Copies this tree into a new Git repository with one commit.
 
     ROOT may be a shallow clone. pip fetches objects when they are needed, and from a shallow clone
     git 2.39 then starts processes without end.
@@ -82,7 +82,7 @@ def try_greeting(program: Path) -> None:
 
 
 def try_service(*command: str | Path, folder: Path) -> None:
-    """A key-value service starts in the folder of its sources, and serves its page."""
+    """Checks that a key-value service starts in its source folder and serves its page."""
     clients, peer = free_addresses([1, 2]).values()
     with Process(*command, "--id", 1, "--cluster", f"1=http://{peer}", "--listen",
                  f"http://{clients}", "--data", "data", folder=folder):
@@ -90,7 +90,8 @@ def try_service(*command: str | Path, folder: Path) -> None:
 
 
 def try_job_queue(program: Path) -> None:
-    """The job queue of examples/host in three processes: what one takes, another one has."""
+    """Runs the job queue of examples/host in three processes, and checks that a job added on one is
+    visible on another."""
     with Cluster() as cluster:
         first, second, _ = (cluster.start(id, program, id) for id in (1, 2, 3))
         number = first.ask("push coffee")
@@ -114,7 +115,7 @@ def try_first_python_program(python: Path) -> None:
 
 
 def move_ports(source: Path) -> None:
-    """Gives the members of a job queue other ports: its own may be in use on this machine."""
+    """Rewrites the ports in a job queue's source, because the default ports may be in use."""
     source.write_text(with_free_ports(source.read_text()))
 
 
@@ -139,7 +140,7 @@ def main(suite: Callable[[Path], object]) -> int:
 
 
 def commands_only(folder: Path, *names: str) -> Path:
-    """A folder for PATH with these commands and no others."""
+    """Creates a folder for PATH that contains only these commands."""
     folder.mkdir()
     for name in names:
         if found := shutil.which(name):

@@ -1,9 +1,10 @@
-//! Writes the headers in `include` from the sources of raft-ffi.
+//! Generates the headers in `include` from the sources of raft-ffi.
 //!
-//! cbindgen sorts constants, types and functions into three heaps. A header that reads as a manual
-//! wants them in the order in which they are told, so each item goes through cbindgen by itself:
-//! a source file becomes a chapter, its `//!` the chapter's opening, its items follow in their
-//! order, with blank lines where the source has them.
+//! cbindgen sorts constants, types and functions into three sections. The headers must read as a
+//! manual, so each item goes through cbindgen by itself. A source file becomes a chapter, and its
+//! `//!` comment the chapter's introduction. Its items keep their order and their blank lines.
+
+mod layouts;
 
 use std::fmt::Write as _;
 use std::path::Path;
@@ -11,18 +12,19 @@ use std::path::Path;
 /// A header of the library.
 #[derive(Clone, Copy, Debug)]
 pub struct Header {
-    /// Its file in `include`.
+    /// The header's file name in `include`.
     pub file: &'static str,
-    /// Its chapters: source files of raft-ffi, a type before its first use. The last file of a
-    /// chapter opens it; the others have types that internal code needs too.
+    /// The source files of raft-ffi for each chapter, ordered so that a type precedes its first
+    /// use. The last file of a chapter supplies its introduction; the others contain types that
+    /// internal code also needs.
     pub chapters: &'static [&'static [&'static str]],
-    /// What stands before the chapters.
+    /// The file with the text before the generated chapters.
     overview: &'static str,
-    /// What stands behind them.
+    /// The file with the macros and inline functions after the generated chapters.
     inline: &'static str,
 }
 
-/// The core.
+/// The header of the core.
 pub const CORE: Header = Header {
     file: "raftcore.h",
     chapters: &CHAPTERS,
@@ -30,7 +32,7 @@ pub const CORE: Header = Header {
     inline: "header/inline.h",
 };
 
-/// The host.
+/// The header of the host.
 pub const HOST: Header = Header {
     file: "raftcore_host.h",
     chapters: &[
@@ -89,10 +91,10 @@ const CHAPTERS: [&[&str]; 26] = [
     &["node/describe"],
 ];
 
-/// A header, made from the sources below `root`, the workspace's folder.
+/// Generates a header from the sources below `root`, the workspace's folder.
 ///
 /// # Errors
-/// A text that says which file could not be read, or what cbindgen did not understand.
+/// Returns a message if a file cannot be read or cbindgen cannot parse an item.
 pub fn generate(root: &Path, which: Header) -> Result<String, String> {
     let crate_dir = root.join("raft-ffi");
     let scratch = std::env::temp_dir().join(format!(
@@ -116,7 +118,7 @@ pub fn generate(root: &Path, which: Header) -> Result<String, String> {
             header.push('\n');
         }
     }
-    // A file of ours that stays behind in the temporary folder harms nobody.
+    // Ignore an error: a leftover temporary file is harmless.
     let _ = std::fs::remove_file(&scratch);
     header.push('\n');
     header.push_str(&read(&crate_dir.join(which.inline))?);
@@ -124,13 +126,13 @@ pub fn generate(root: &Path, which: Header) -> Result<String, String> {
     Ok(header.replace(" * @CHAPTERS@\n", &contents))
 }
 
-/// Where the list of exported functions is, below the workspace's folder.
+/// The path of the list of exported functions, relative to the workspace.
 pub const EXPORTS: &str = "raft-ffi/exports.txt";
 
 /// The text of [`EXPORTS`]: the functions of both headers, sorted, one on each line.
 ///
 /// # Errors
-/// A text that says which file could not be read.
+/// Returns a message if a file cannot be read.
 pub fn exports(root: &Path) -> Result<String, String> {
     let mut lines = Vec::new();
     for file in [CORE, HOST].iter().flat_map(|header| header.chapters.concat()) {
@@ -140,6 +142,18 @@ pub fn exports(root: &Path) -> Result<String, String> {
     }
     lines.sort();
     Ok(lines.concat())
+}
+
+/// The path of the list of struct layouts, relative to the workspace.
+pub const LAYOUTS: &str = "include/raftcore_layouts.txt";
+
+/// The text of [`LAYOUTS`], computed from the headers in `include`.
+///
+/// # Errors
+/// Returns a message if a header cannot be read, or a field has an unknown type.
+pub fn layouts(root: &Path) -> Result<String, String> {
+    let [core, host] = [CORE, HOST].map(|header| read(&root.join("include").join(header.file)));
+    layouts::layouts(&(core? + &host?))
 }
 
 /// The names of the header's chapters in their order, as a paragraph of its overview.
@@ -170,7 +184,7 @@ fn write(path: &Path, text: &str) -> Result<(), String> {
     std::fs::write(path, text).map_err(|error| format!("{}: {error}", path.display()))
 }
 
-/// The chapter's opening: the file's `//!` as a comment between rules.
+/// Returns a chapter's introduction: the file's `//!` comment between two ruler lines.
 fn banner(source: &str) -> String {
     let rule = "-".repeat(96);
     let mut out = format!("\n/* {rule}\n");
@@ -189,8 +203,8 @@ struct Item {
     after_blank: bool,
 }
 
-/// The items of a source file that C can see: what `rustfmt` leaves at the start of a line and
-/// begins with `pub`. An item ends where a line without indentation closes it.
+/// Returns the items of a source file that are visible in C: those that begin with an unindented
+/// `pub`. An item ends at the unindented line that closes it.
 fn items(source: &str) -> Vec<Item> {
     let mut items = Vec::new();
     let mut lines: Vec<&str> = Vec::new();
@@ -225,7 +239,7 @@ fn exported_name(line: &str) -> Option<&str> {
     name.get(..end).filter(|name| name.to_lowercase().starts_with("raftcore_"))
 }
 
-/// What cbindgen makes of one item.
+/// Returns cbindgen's C declaration for one item.
 fn declaration(path: &Path, item: &Item) -> Result<String, String> {
     let config = cbindgen::Config {
         language: cbindgen::Language::C,
@@ -247,7 +261,7 @@ fn declaration(path: &Path, item: &Item) -> Result<String, String> {
     let mut out = Vec::new();
     bindings.write(&mut out);
     let text = String::from_utf8(out).map_err(|error| error.to_string())?;
-    // After a last field that only some systems have, its semicolon comes too late.
+    // cbindgen puts the semicolon of a conditional last field after the `#endif`.
     let text = text.replace("\n#endif\n    ;\n", ";\n#endif\n");
     if text.contains(&item.name) {
         Ok(parenthesized(&text))
@@ -256,7 +270,7 @@ fn declaration(path: &Path, item: &Item) -> Result<String, String> {
     }
 }
 
-/// A negative constant in parentheses, so that it stays one operand wherever it is expanded.
+/// Puts a negative constant in parentheses, so that it stays one operand wherever it is expanded.
 fn parenthesized(text: &str) -> String {
     match text.rsplit_once(" -") {
         Some((define, number)) if define.contains("#define ") => {

@@ -1,9 +1,9 @@
-//! `make header`: writes the headers in `include`, and the list of their functions.
+//! `make header`: writes the headers in `include`, and the lists of their functions and structs.
 
 use std::path::Path;
 use std::process::ExitCode;
 
-use raftcore_header::{CORE, EXPORTS, HOST, exports, generate};
+use raftcore_header::{CORE, EXPORTS, HOST, LAYOUTS, exports, generate, layouts};
 
 fn write_all(root: &Path) -> Result<(), String> {
     let write = |path: &Path, text: String| {
@@ -12,6 +12,7 @@ fn write_all(root: &Path) -> Result<(), String> {
     for header in [CORE, HOST] {
         write(&root.join("include").join(header.file), generate(root, header)?)?;
     }
+    write(&root.join(LAYOUTS), layouts(root)?)?;
     write(&root.join(EXPORTS), exports(root)?)
 }
 

@@ -1,4 +1,4 @@
-//! The committed headers are what the sources give.
+//! Checks that the committed headers and struct layouts match the sources.
 
 use std::fs;
 use std::path::Path;
@@ -15,4 +15,12 @@ fn the_headers_are_current() {
             panic!("{} is stale (first at line {line}): run `make header`", header.file);
         }
     }
+}
+
+#[test]
+fn the_struct_layouts_are_current() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let committed = fs::read_to_string(root.join(raftcore_header::LAYOUTS)).unwrap();
+    let is_current = raftcore_header::layouts(&root).unwrap() == committed;
+    assert!(is_current, "{} is stale: run `make header`", raftcore_header::LAYOUTS);
 }

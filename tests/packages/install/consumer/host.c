@@ -1,4 +1,4 @@
-/* A program of somebody else's with a host: a group of one, in a new folder. */
+/* A user's program with a host: a single-member group in a new folder. */
 #include <raftcore_host.h>
 #include <stdio.h>
 #include <stdlib.h>

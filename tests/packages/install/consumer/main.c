@@ -1,4 +1,4 @@
-/* A program of somebody else's: a group of one that agrees with itself. */
+/* A user's program: a single-member group commits one entry. */
 #include <raftcore.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,6 @@
-//! The other library in Rust: enough of the standard library to bring its symbols along.
+//! A second Rust library, which uses enough of the standard library to link its symbols.
 
-/// How many digits a number has; a panic and its catching are part of it.
+/// Returns the number of digits. It also catches a panic, to link the unwinder.
 #[unsafe(no_mangle)]
 pub extern "C" fn other_length_of(number: u32) -> u32 {
     let caught = std::panic::catch_unwind(|| std::panic::resume_unwind(Box::new(number)));

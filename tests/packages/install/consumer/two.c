@@ -1,4 +1,4 @@
-/* A program with two libraries in it that are written in Rust. */
+/* A program that links two static libraries written in Rust. */
 #include <raftcore.h>
 #include <stdio.h>
 

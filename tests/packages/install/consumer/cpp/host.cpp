@@ -1,4 +1,4 @@
-// A program of somebody else's with a host, in C++: a group of one, in a new folder.
+// A user's C++ program with a host: a single-member group in a new folder.
 #include <raftcore_host.hpp>
 
 #include <cstdlib>

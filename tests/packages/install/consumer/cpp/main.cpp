@@ -1,11 +1,11 @@
-// A program of somebody else's, in C++: a group of one that agrees with itself.
+// A user's C++ program: a single-member group commits one entry.
 #include <raftcore.hpp>
 
 #include <iostream>
 
 namespace {
 
-/// Takes the next Ready, if there is one, and says whether "hello" was applied.
+/// Takes the next Ready, if there is one, and returns whether "hello" was applied.
 bool turn(raftcore::node &node)
 {
     bool applied = false;
