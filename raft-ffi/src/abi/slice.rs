@@ -32,8 +32,8 @@ pub struct raftcore_ids {
 }
 
 /// Bytes that the library allocated. The caller owns them and frees them with raftcore_buffer_free.
-/// They are followed by a NUL that len does not count, so text can be read as a C string. Never
-/// grows.
+/// They are followed by a NUL that len does not count, so text can be read as a C string.
+/// Never grows.
 #[repr(C)]
 pub struct raftcore_buffer {
     /// The first byte. Not NULL in a buffer that a call filled.
