@@ -198,7 +198,7 @@ static void custom_log_exception_becomes_a_storage_error()
     check_each([](const char *) -> result<> { throw std::runtime_error("the cable is out"); },
                RAFTCORE_ERR_STORAGE, "the cable is out");
     check_each([](const char *) -> result<> { throw 5; }, RAFTCORE_ERR_STORAGE,
-               "no std::exception");
+               "not a std::exception");
     check_each(
         [](const char *) -> result<> {
             result<>(raftcore::error(RAFTCORE_ERR_COMPACTED, "too old")).value();
