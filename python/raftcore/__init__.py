@@ -10,7 +10,7 @@ whole clusters.
 
 from collections.abc import Sequence
 
-from ._codec import Codec
+from ._core.snapshots import SnapshotWriter
 from ._enums import (
     ConfChangeKind,
     ConfChangeRefusal,
@@ -51,8 +51,8 @@ from ._errors import (
     Unavailable,
     UsageError,
 )
-from ._host import Host
-from ._host_native import (
+from ._host.blocking import Host
+from ._host.native import (
     At,
     Group,
     GroupStatus,
@@ -68,6 +68,9 @@ from ._host_native import (
     recover_lost_quorum,
     recover_survivor,
 )
+from ._host.replicated import ReplicatedObject, replicated
+from ._host.state_machine import StateMachine
+from ._host.typed.codec import Codec
 from ._raftcore import (
     AppliedConfChange,
     ConfChange,
@@ -97,15 +100,12 @@ from ._raftcore import (
     StorageResponse,
     __version__,
 )
-from ._replicated import ReplicatedObject, replicated
-from ._snapshots import SnapshotWriter
-from ._state_machine import StateMachine
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from ._backups import restore_backup
-    from ._lead import LeaderWork
-    from ._protocols import Storage
+    from ._core.storage import Storage
+    from ._host.backups import restore_backup
+    from ._host.lead import LeaderWork
 
 __all__ = [
     "AppliedConfChange",
@@ -212,15 +212,15 @@ _settle()
 def __getattr__(name: str) -> object:
     # typing takes longer to import than everything else here, and most programs do without.
     if name == "Storage":
-        from ._protocols import Storage  # noqa: PLC0415
+        from ._core.storage import Storage  # noqa: PLC0415
 
         return Storage
     if name == "LeaderWork":
-        from ._lead import LeaderWork  # noqa: PLC0415
+        from ._host.lead import LeaderWork  # noqa: PLC0415
 
         return LeaderWork
     if name == "restore_backup":
-        from ._backups import restore_backup  # noqa: PLC0415
+        from ._host.backups import restore_backup  # noqa: PLC0415
 
         return restore_backup
     raise AttributeError(f"module 'raftcore' has no attribute {name!r}")

@@ -9,6 +9,8 @@ from typing import Any, ClassVar, Final, Literal, Self, final, overload
 
 from typing_extensions import Buffer
 
+from ._core.snapshots import SnapshotWriter
+from ._core.storage import Storage
 from ._enums import (
     ConfChangeKind,
     ConfChangeTransition,
@@ -20,7 +22,7 @@ from ._enums import (
     SnapshotStatus,
 )
 from ._errors import RaftError
-from ._host_native import (
+from ._host.native import (
     At,
     Group,
     GroupStatus,
@@ -47,8 +49,6 @@ from ._host_native import (
     recover_lost_quorum,
     recover_survivor,
 )
-from ._protocols import Storage
-from ._snapshots import SnapshotWriter
 
 __all__ = [
     "AppliedConfChange",

@@ -53,10 +53,10 @@ from . import (
     TransferFailed,
     UsageError,
 )
-from ._aio_host import Group, Host, Session, replicated, restore_backup
-from ._node_log import NodeLog
-from ._reads import Reads
-from ._state_machine import check_not_generator
+from ._core.node_log import NodeLog
+from ._core.reads import Reads
+from ._host.aio import Group, Host, Session, replicated, restore_backup
+from ._host.state_machine import check_not_generator
 
 if TYPE_CHECKING:
     from types import TracebackType

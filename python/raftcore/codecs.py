@@ -9,13 +9,13 @@ from collections import Counter, OrderedDict, defaultdict, deque
 from contextlib import suppress
 from typing import Any
 
-from ._codec import IS_COMMAND, Codec, WholeState
-from ._parts import path_to_cycle
-from ._same import check_equal, check_identical, is_identical
-from ._typed import annotated, exact
-from ._typed.classes import Classes
-from ._typed.records import Record
-from ._typed.unvalidated import accepted
+from ._host.typed import annotated, exact
+from ._host.typed.classes import Classes
+from ._host.typed.codec import IS_COMMAND, Codec, WholeState
+from ._host.typed.compare import check_equal, check_identical, is_identical
+from ._host.typed.parts import path_to_cycle
+from ._host.typed.records import Record
+from ._host.typed.unvalidated import accepted
 
 __all__ = ["MsgspecCodec"]
 

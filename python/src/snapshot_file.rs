@@ -1,4 +1,4 @@
-//! Snapshots as streams. `raftcore/_snapshots.py` makes Python file objects of them.
+//! Snapshots as streams. `raftcore/_core/snapshots.py` makes Python file objects of them.
 
 use std::io::{Read, Write};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -16,7 +16,7 @@ fn wrap<'py>(
     function: &str,
     native: impl IntoPyObject<'py>,
 ) -> PyResult<Bound<'py, PyAny>> {
-    py.import("raftcore._snapshots")?.getattr(function)?.call1((native,))
+    py.import("raftcore._core.snapshots")?.getattr(function)?.call1((native,))
 }
 
 pub(crate) fn writer<'py>(

@@ -29,8 +29,8 @@ import pytest
 from conftest import Jobs
 
 import raftcore as raft
-from raftcore._digest import digest_of
-from raftcore._host_native import _decode, _encode_state
+from raftcore._host.digest import digest_of
+from raftcore._host.native import _decode, _encode_state
 from raftcore.codecs import MsgspecCodec
 
 

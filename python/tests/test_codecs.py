@@ -16,7 +16,7 @@ import pytest
 from conftest import Jobs
 
 import raftcore as raft
-from raftcore._host_native import _decode, _encode_state
+from raftcore._host.native import _decode, _encode_state
 from raftcore.codecs import MsgspecCodec
 
 NOON = datetime(2030, 1, 2, 12, 0, 0, 5, timezone(timedelta(hours=2)))

@@ -15,7 +15,7 @@ from conftest import Jobs, free_addresses
 
 import raftcore as raft
 from raftcore import aio
-from raftcore._digest import digest_of
+from raftcore._host.digest import digest_of
 from raftcore.codecs import MsgspecCodec
 from raftcore.testing import Simulation
 

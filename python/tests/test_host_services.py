@@ -17,8 +17,9 @@ import pytest
 from conftest import Jobs, free_addresses
 
 import raftcore as raft
-from raftcore import _aio_host, aio
-from raftcore._lead import LeaderWork
+from raftcore import aio
+from raftcore._host.aio import _Options
+from raftcore._host.lead import LeaderWork
 
 ALONE = {"id": 1, "members": {1: "127.0.0.1:0"}, "timeout": 30}
 
@@ -31,7 +32,7 @@ def host(tmp_path):
 
 def test_both_hosts_declare_the_same_options():
     blocking = inspect.signature(raft.Host).parameters
-    assert {"path", *typing.get_type_hints(_aio_host._Options)} == set(blocking)
+    assert {"path", *typing.get_type_hints(_Options)} == set(blocking)
 
 
 def test_both_groups_have_the_same_calls_with_the_same_parameters():

@@ -9,7 +9,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 import raftcore as raft
-from raftcore._host_native import _decode, _encode, _encode_state
+from raftcore._host.native import _decode, _encode, _encode_state
 
 MARK = b"\xc1py1"
 

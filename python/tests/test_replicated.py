@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 
 import raftcore as raft
 from raftcore import aio
-from raftcore._host_native import _decode, _encode
+from raftcore._host.native import _decode, _encode
 
 
 class Ledger(raft.ReplicatedObject):

@@ -20,8 +20,8 @@ from contextvars import Context
 from typing import Any
 
 from .._errors import Rejected
-from .._host_native import At, _decode
-from .._state_machine import StateMachine
+from .._host.native import At, _decode
+from .._host.state_machine import StateMachine
 from ._states import describe, describe_state
 
 History = list[tuple[int, float, bytes | None, int]]

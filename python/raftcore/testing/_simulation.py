@@ -9,14 +9,14 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar
 
 from .._errors import NotAccepted, OutcomeUnknown, Rejected, StoppedError
-from .._host_native import _Simulation
-from .._replicated import ReplicatedObject
-from .._state_machine import StateMachine, check
+from .._host.native import _Simulation
+from .._host.replicated import ReplicatedObject
+from .._host.state_machine import StateMachine, check
 from ._replay import NotReplayed, first_difference
 from ._states import describe, describe_state, reorder_sets
 
 if TYPE_CHECKING:
-    from .._host_native import Group
+    from .._host.native import Group
 
 _Machine = TypeVar("_Machine", bound=StateMachine)
 

@@ -8,9 +8,9 @@ from collections import deque
 from collections.abc import Callable
 from typing import Any, BinaryIO
 
-from .._parts import _attributes, parts
-from .._saving import check_written, saved_state, write_and_flush
-from .._state_machine import StateMachine
+from .._host.saving import check_written, saved_state, write_and_flush
+from .._host.state_machine import StateMachine
+from .._host.typed.parts import _attributes, parts
 
 _SIMPLE = frozenset({type(None), bool, int, float, str, bytes})
 _COLLECTIONS: tuple[type[Any], ...] = (list, tuple, deque)

@@ -1,5 +1,5 @@
 //! Backups as streams. The host's blocking call runs in a thread of its own, and the caller's
-//! thread does its reading and writing: see `raftcore/_backups.py`.
+//! thread does its reading and writing: see `raftcore/_host/backups.py`.
 
 use std::io::{self, BufReader, BufWriter, Read, Write};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};

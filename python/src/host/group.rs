@@ -169,7 +169,11 @@ impl Group {
     fn lead(this: &Bound<'_, Self>, work: &Bound<'_, PyAny>) -> Returned {
         this.get().caller.check_process()?;
         let work = arguments::callable("work", work)?;
-        Ok(this.py().import("raftcore._lead")?.call_method1("LeaderWork", (this, work))?.unbind())
+        Ok(this
+            .py()
+            .import("raftcore._host.lead")?
+            .call_method1("LeaderWork", (this, work))?
+            .unbind())
     }
 
     /// Opens a session: commands that are applied once, however often they are sent.
@@ -284,7 +288,7 @@ impl Group {
         timeout: Timeout<'_, '_>,
     ) -> Returned {
         let _parking = ParkAtExit::new();
-        let module = this.py().import("raftcore._backups")?;
+        let module = this.py().import("raftcore._host.backups")?;
         Ok(module.call_method1("backup", (this, file, timeout))?.unbind())
     }
 

@@ -247,7 +247,8 @@ impl StateMachine for Machine {
     fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
         self.deadline = _SnapshotInput::lend(from, |file| {
             self.call(|py, object| {
-                py.import("raftcore._saving")?.call_method1("read_snapshot", (object, file))?;
+                py.import("raftcore._host.saving")?
+                    .call_method1("read_snapshot", (object, file))?;
                 self.ask_deadline(py)
             })
         })?;
@@ -297,7 +298,7 @@ impl StateMachine for Machine {
 
     fn state_digest(&self) -> io::Result<Option<Vec<u8>>> {
         attached(self.shared.format_version(), |py| {
-            let module = py.import("raftcore._digest");
+            let module = py.import("raftcore._host.digest");
             let digest = module.and_then(|it| it.call_method1("digest_of", (&*self.object,)));
             // The member goes on, so this is not the cause of a later stop.
             digest
@@ -321,20 +322,20 @@ fn write_from(
     _SnapshotOutput::lend(out, |file| {
         attached(format_version, |py| {
             let written = write(py).and_then(|write| {
-                py.import("raftcore._saving")?.call_method1("write_snapshot", (write, file))
+                py.import("raftcore._host.saving")?.call_method1("write_snapshot", (write, file))
             });
             written.map(drop).map_err(|error| io::Error::other(report(py, group, &error)))
         })
     })
 }
 
-/// Calls a function of `raftcore/_state_machine.py`.
+/// Calls a function of `raftcore/_host/state_machine.py`.
 fn in_python<'py>(
     py: Python<'py>,
     function: &str,
     argument: impl IntoPyObject<'py>,
 ) -> PyResult<Bound<'py, PyAny>> {
-    py.import("raftcore._state_machine")?.getattr(function)?.call1((argument,))
+    py.import("raftcore._host.state_machine")?.getattr(function)?.call1((argument,))
 }
 
 /// Logs an exception of the state machine, and returns its text.
@@ -342,7 +343,7 @@ fn report(py: Python<'_>, group: Option<u64>, error: &PyErr) -> String {
     let text = wrong_thread::describe(py, error);
     let prefix = group.map(|group| format!("group {group}: ")).unwrap_or_default();
     let arguments = (error.clone_ref(py).into_value(py), prefix + "the state machine failed");
-    let module = py.import("raftcore._state_machine");
+    let module = py.import("raftcore._host.state_machine");
     if let Err(error) = module.and_then(|module| module.call_method1("log_failure", arguments)) {
         error.write_unraisable(py, None);
     }

@@ -1,4 +1,4 @@
-//! The host: a replicated service from a state machine in Python. `raftcore/_host.py` has the
+//! The host: a replicated service from a state machine in Python. `raftcore/_host/blocking.py` has the
 //! class that programs use.
 
 mod arguments;

@@ -15,8 +15,8 @@ from uuid import UUID
 
 import msgspec
 
-from .._parts import is_model
 from .annotated import decode_model
+from .parts import is_model
 
 _STANDARD = (date, datetime, time, timedelta, Decimal, UUID)
 # pydantic converts the classes of these modules by itself.

@@ -5,12 +5,12 @@ from __future__ import annotations
 import contextlib
 import time
 
-from ._errors import RaftError
-from ._exit import open_hosts
-from ._host_native import _Host
-from ._openings import Openings, check_arguments
-from ._replicated import ReplicatedObject
-from ._state_machine import StateMachine, check_not_async, log_failure, log_warning
+from .._errors import RaftError
+from .exit import open_hosts
+from .native import _Host
+from .openings import Openings, check_arguments
+from .replicated import ReplicatedObject
+from .state_machine import StateMachine, check_not_async, log_failure, log_warning
 
 # typing takes longer to import than everything else here.
 TYPE_CHECKING = False
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from types import TracebackType
     from typing import Literal, Self, TypeVar
 
-    from ._host_native import Group, HostEvent, MetricValues, Tls
+    from .native import Group, HostEvent, MetricValues, Tls
 
     _Machine = TypeVar("_Machine", bound=StateMachine)
 
@@ -139,7 +139,7 @@ class Host:
         for name in ("self", "path", "id", "members", "on_event"):
             given.pop(name, None)
         # A child that is forked while a thread of the host imports a module could never import it.
-        for module in ("logging", "raftcore._bytecode"):
+        for module in ("logging", "raftcore._host.bytecode"):
             __import__(module)
         self.id: int = id
         self._path = path

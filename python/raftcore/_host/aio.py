@@ -23,23 +23,23 @@ from typing import (
 )
 from uuid import UUID
 
-from . import _backups, _host
-from ._errors import NotAccepted, OutcomeUnknown, RaftError, UsageError
-from ._host_native import HostEvent, Tls, _Mailbox
-from ._lead import FAILED, PAUSE_SECONDS, WATCH_SECONDS
-from ._openings import check_arguments
-from ._replicated import ReplicatedObject
-from ._replicated import replicated as _replicated
-from ._state_machine import StateMachine, log_failure
+from .._errors import NotAccepted, OutcomeUnknown, RaftError, UsageError
+from . import backups, blocking
+from .lead import FAILED, PAUSE_SECONDS, WATCH_SECONDS
+from .native import HostEvent, Tls, _Mailbox
+from .openings import check_arguments
+from .replicated import ReplicatedObject
+from .replicated import replicated as _replicated
+from .state_machine import StateMachine, log_failure
 
 if TYPE_CHECKING:
     from types import TracebackType
 
     from typing_extensions import TypeVar
 
-    from . import GroupStatus, MetricValues, Restored, Verification
-    from ._host_native import Group as _Group
-    from ._host_native import _Applies, _Readable, _Writable
+    from .. import GroupStatus, MetricValues, Restored, Verification
+    from .native import Group as _Group
+    from .native import _Applies, _Readable, _Writable
 
     _Machine_co = TypeVar("_Machine_co", covariant=True, default=Any)
 else:
@@ -122,7 +122,7 @@ async def restore_backup(
     members: Mapping[int, str],
 ) -> Restored:
     """Do the same as `raftcore.restore_backup`. A file object is read as in `Group.backup`."""
-    return await _until_cancelled(partial(_backups.restore, file, folder, id, members))
+    return await _until_cancelled(partial(backups.restore, file, folder, id, members))
 
 
 def replicated(
@@ -327,7 +327,7 @@ class Group(Generic[_Machine_co]):
         A file object is an ordinary, blocking one: another thread uses it. A cancelled call ends
         when that thread has let go of it.
         """
-        return await _until_cancelled(partial(_backups.backup, self._waiting, file, timeout))
+        return await _until_cancelled(partial(backups.backup, self._waiting, file, timeout))
 
     async def upgrade(self, *, timeout: float | None = None) -> int:
         """Raise the group's version to `machine_version`, and return the version in force."""
@@ -375,8 +375,8 @@ class Host:
     """
 
     def __init__(self, path: str | PathLike[str], **options: Unpack[_Options]) -> None:
-        self._open = partial(_host.Host, path, **options)
-        self._host: _host.Host | None = None
+        self._open = partial(blocking.Host, path, **options)
+        self._host: blocking.Host | None = None
         self._loop: asyncio.AbstractEventLoop | None = None
         self._process = os.getpid()
         self._mailbox: _Mailbox
@@ -475,7 +475,7 @@ class Host:
         assert self._loop
         self._mailbox.wake_by(self._loop.call_soon_threadsafe)
 
-    def _get(self) -> _host.Host:
+    def _get(self) -> blocking.Host:
         if self._host is None:
             raise UsageError("use the host in an `async with` statement")
         return self._host

@@ -11,8 +11,8 @@ from uuid import UUID
 
 from typing_extensions import Buffer, TypeVar
 
-from ._codec import Codec
-from ._lead import LeaderWork
+from .lead import LeaderWork
+from .typed.codec import Codec
 
 __all__ = [
     "At",

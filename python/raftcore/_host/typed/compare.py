@@ -14,7 +14,7 @@ from functools import cached_property
 from types import FunctionType
 from typing import Any
 
-from ._parts import (
+from .parts import (
     _CONTAINERS,
     _IMMUTABLE,
     _SIMPLE,

@@ -39,7 +39,7 @@ class Codec:
         try:
             plain = self.encode(value)
             if not self._checks_itself():
-                from ._same import check_same_behaviour  # noqa: PLC0415
+                from .compare import check_same_behaviour  # noqa: PLC0415
 
                 check_same_behaviour(value, self.decode(plain))
         except Exception as error:

@@ -21,11 +21,11 @@ from uuid import UUID, SafeUUID
 
 import msgspec
 
-from .._parts import _SIMPLE, path_to
-from .._same import Constant, check_identical, is_identical
 from .annotated import rewritten_fields, to_plain
 from .classes import Classes
+from .compare import Constant, check_identical, is_identical
 from .defaults import PURE_CLASSES, is_constant
+from .parts import _SIMPLE, path_to
 from .records import Record, adapter, record_of
 from .unvalidated import accepted
 

@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
     from typing_extensions import Buffer
 
-    from ._raftcore import Snapshot, _SnapshotReader, _SnapshotWriter
+    from .._raftcore import Snapshot, _SnapshotReader, _SnapshotWriter
 
 
 class SnapshotWriter(io.BufferedIOBase):

@@ -9,9 +9,9 @@ from concurrent.futures import Future
 from queue import SimpleQueue
 from typing import Any, Self
 
-from ._errors import NotAccepted, OutcomeUnknown, RaftError
-from ._host_native import Group, _Mailbox
-from ._state_machine import check_not_async, log_failure
+from .._errors import NotAccepted, OutcomeUnknown, RaftError
+from .native import Group, _Mailbox
+from .state_machine import check_not_async, log_failure
 
 # How long one call of `watch_leadership` lasts, and the pause before it is repeated.
 WATCH_SECONDS = 60

@@ -1,6 +1,6 @@
 """The native part of the host."""
 
-from ._raftcore import (
+from .._raftcore import (
     At,
     Group,
     GroupStatus,

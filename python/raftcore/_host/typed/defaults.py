@@ -18,7 +18,7 @@ from uuid import UUID
 
 import msgspec
 
-from .._parts import _SIMPLE, parts, per_type
+from .parts import _SIMPLE, parts, per_type
 
 PURE_CLASSES: tuple[type[Any], ...] = (
     *(bool, int, float, str, bytes, list, tuple, dict, set, frozenset),

@@ -5,9 +5,9 @@ from __future__ import annotations
 from _thread import get_ident
 from functools import update_wrapper
 
-from ._errors import UsageError
-from ._host_native import _encode_state
-from ._state_machine import StateMachine, log_warning
+from .._errors import UsageError
+from .native import _encode_state
+from .state_machine import StateMachine, log_warning
 
 # typing takes longer to import than everything else here.
 TYPE_CHECKING = False
@@ -16,8 +16,8 @@ if TYPE_CHECKING:
     from inspect import Signature
     from typing import Any, ParamSpec, Self, TypeVar
 
-    from ._aio_host import Group as AioGroup
-    from ._host_native import At, Group
+    from .aio import Group as AioGroup
+    from .native import At, Group
 
     _Parameters = ParamSpec("_Parameters")
     _Result = TypeVar("_Result")

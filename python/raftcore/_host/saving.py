@@ -20,8 +20,8 @@ if TYPE_CHECKING:
 
     from typing_extensions import Buffer
 
-    from ._host_native import _SnapshotInput, _SnapshotOutput
-    from ._state_machine import StateMachine
+    from .native import _SnapshotInput, _SnapshotOutput
+    from .state_machine import StateMachine
 
 _BUFFER_BYTES = 1 << 18
 
@@ -34,7 +34,7 @@ def saved_state(machine: StateMachine) -> Any:
     state = machine.save()
     if state is not None:
         return state
-    from ._bytecode import has_return, names, uses_argument  # noqa: PLC0415
+    from .bytecode import has_return, names, uses_argument  # noqa: PLC0415
 
     name = type(machine).__qualname__
     if uses_argument(machine.restore) is False:
@@ -60,7 +60,7 @@ def saved_state(machine: StateMachine) -> Any:
 
 def _is_stub_without_state(machine: StateMachine) -> bool:
     """Whether `save` does nothing, and all that `restore` assigns is None or empty."""
-    from ._bytecode import assigned_by, does_nothing  # noqa: PLC0415
+    from .bytecode import assigned_by, does_nothing  # noqa: PLC0415
 
     values = (getattr(machine, name, None) for name in assigned_by(machine.restore))
     is_empty = all(it is None or (hasattr(it, "__len__") and not len(it)) for it in values)
@@ -98,7 +98,7 @@ def check_written(write: object, result: object, *, is_empty: bool) -> None:
     check_has_run(name, result)
     if not is_empty:
         return
-    from ._bytecode import does_nothing, uses_argument  # noqa: PLC0415
+    from .bytecode import does_nothing, uses_argument  # noqa: PLC0415
 
     is_state = isinstance(result, bytes | bytearray | str | list | tuple | dict | set)
     if (is_state and result) or (uses_argument(write) is False and not does_nothing(write)):

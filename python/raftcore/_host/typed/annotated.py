@@ -15,7 +15,7 @@ from typing import Any, get_args, get_origin
 
 import msgspec
 
-from .._parts import _CONTAINERS, _SIMPLE, is_model, path_to, walk
+from .parts import _CONTAINERS, _SIMPLE, is_model, path_to, walk
 from .records import Record, record_of, varying_default
 
 #: None, or two dicts: the fields of this part that have their defaults, and the `Defaults` of its

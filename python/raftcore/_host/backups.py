@@ -10,7 +10,7 @@ import errno
 import io
 import os
 
-from ._host_native import _restore_backup
+from .native import _restore_backup
 
 # typing takes longer to import than everything else here.
 TYPE_CHECKING = False
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from threading import Event
     from typing import Any
 
-    from ._host_native import Group, Restored, _Readable, _Writable
+    from .native import Group, Restored, _Readable, _Writable
 
     _Path = str | os.PathLike[str]
 

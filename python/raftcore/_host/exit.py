@@ -7,8 +7,8 @@ import contextlib
 import io
 import sys
 
-from ._errors import RaftError
-from ._host_native import _before_exit, _Host
+from .._errors import RaftError
+from .native import _before_exit, _Host
 
 open_hosts: set[_Host] = set()
 

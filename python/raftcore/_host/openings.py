@@ -5,16 +5,16 @@ from __future__ import annotations
 import weakref
 from itertools import compress
 
-from ._errors import RaftError, UsageError
-from ._replicated import ReplicatedObject
-from ._state_machine import StateMachine, check, log_warning
+from .._errors import RaftError, UsageError
+from .replicated import ReplicatedObject
+from .state_machine import StateMachine, check, log_warning
 
 # typing takes longer to import than everything else here.
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-    from ._host_native import _Host, _Opening
+    from .native import _Host, _Opening
 
     _Machines = Mapping[int, StateMachine]
 

@@ -12,10 +12,10 @@ from enum import Enum
 from pathlib import PurePath
 from typing import Any
 
-from ._codec import Codec
-from ._parts import _CONTAINERS, _IMMUTABLE, _attributes, is_mutable
-from ._saving import saved_state
-from ._state_machine import StateMachine
+from .saving import saved_state
+from .state_machine import StateMachine
+from .typed.codec import Codec
+from .typed.parts import _CONTAINERS, _IMMUTABLE, _attributes, is_mutable
 
 _LONGEST_TEXT = 100
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from types import CodeType
 
-from ._codec import Codec, WholeState
-from ._host_native import _decode, _encode_state
-from ._saving import check_has_run, saved_state
+from .native import _decode, _encode_state
+from .saving import check_has_run, saved_state
+from .typed.codec import Codec, WholeState
 
 # typing takes longer to import than everything else here.
 TYPE_CHECKING = False
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from typing import Any, BinaryIO, ClassVar
 
-    from ._host_native import At
+    from .native import At
 
 
 class StateMachine:
@@ -204,7 +204,7 @@ def _encode_typed_state(machine: StateMachine, state: object, codec: Codec) -> b
     """Encode a state. Say so if the codec has to store a shared object twice."""
     from contextlib import suppress  # noqa: PLC0415
 
-    from ._parts import copied_part  # noqa: PLC0415
+    from .typed.parts import copied_part  # noqa: PLC0415
 
     if (copied := copied_part(state, is_kept_within=codec._checks_itself())) is not None:
         if codec._checks_itself():

@@ -11,7 +11,7 @@ from collections.abc import Callable, Collection, Iterator
 from types import CodeType, FunctionType, TracebackType
 from typing import Any
 
-from .._parts import other_attributes
+from .parts import other_attributes
 
 _SETTERS = ("setattr", "__setattr__", "force_setattr")
 

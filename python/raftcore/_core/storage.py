@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 from typing import Protocol, runtime_checkable
 
-from ._raftcore import ConfState, Entry, HardState, Snapshot
+from .._raftcore import ConfState, Entry, HardState, Snapshot
 
 
 @runtime_checkable

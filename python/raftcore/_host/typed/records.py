@@ -10,10 +10,10 @@ from typing import Any
 
 import msgspec
 
-from .._parts import _SIMPLE, is_model, other_attributes, per_type
-from .._same import is_identical
+from .compare import is_identical
 from .defaults import computed_defaults, is_constant, is_varying
 from .hooks import assigned_by, run_again
+from .parts import _SIMPLE, is_model, other_attributes, per_type
 
 NO_DEFAULT: Any = object()
 

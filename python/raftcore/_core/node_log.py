@@ -8,7 +8,7 @@ import logging
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import TYPE_CHECKING, Any
 
-from . import (
+from .. import (
     Config,
     ConfState,
     DurableStorage,
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
     from typing_extensions import Buffer
 
-    from .aio import Storage
+    from ..aio import Storage
 
 _log = logging.getLogger("raftcore")
 

@@ -1,0 +1,1 @@
+"""The Python code of the host. It does not import `_core`."""
