@@ -6,30 +6,10 @@
 #![deny(unsafe_code)]
 #![deny(clippy::unwrap_used, clippy::expect_used, clippy::indexing_slicing)]
 
-mod buffer;
-mod enums;
-mod errors;
 #[macro_use]
-mod values;
-mod conf_change;
-mod config;
-mod durable;
-mod entry;
-mod folder;
-mod fork;
+mod common;
+mod core;
 mod host;
-mod lazy;
-mod log;
-mod memberships;
-mod message;
-mod node;
-mod parking;
-mod ready;
-mod referee;
-mod snapshot;
-mod snapshot_file;
-mod status;
-mod storage;
 
 use pyo3::prelude::*;
 use pyo3::types::PyDict;
@@ -61,15 +41,33 @@ mod _raftcore {
     #[pymodule_export]
     use crate::_run_tool;
     #[pymodule_export]
-    use crate::conf_change::{AppliedConfChange, ConfChange, ConfChangeSingle, ConfChangeV2};
+    use crate::core::conf_change::{AppliedConfChange, ConfChange, ConfChangeSingle, ConfChangeV2};
     #[pymodule_export]
-    use crate::config::{_config_defaults, Config};
+    use crate::core::config::{_config_defaults, Config};
     #[pymodule_export]
-    use crate::durable::DurableStorage;
+    use crate::core::durable::DurableStorage;
     #[pymodule_export]
-    use crate::entry::{Entries, Entry};
+    use crate::core::entry::{Entries, Entry};
     #[pymodule_export]
-    use crate::folder::{_inspect_folder, StorageFolder};
+    use crate::core::folder::{_inspect_folder, StorageFolder};
+    #[pymodule_export]
+    use crate::core::message::Message;
+    #[pymodule_export]
+    use crate::core::node::RawNode;
+    #[pymodule_export]
+    use crate::core::ready::{Ready, StorageAppend, StorageApply, StorageResponse};
+    #[pymodule_export]
+    use crate::core::referee::_Referee;
+    #[pymodule_export]
+    use crate::core::snapshot::Snapshot;
+    #[pymodule_export]
+    use crate::core::snapshot_file::{_SnapshotReader, _SnapshotWriter};
+    #[pymodule_export]
+    use crate::core::status::{PeerStatus, Status};
+    #[pymodule_export]
+    use crate::core::storage::MemoryStorage;
+    #[pymodule_export]
+    use crate::core::values::{ConfState, HardState, Peer, Position, ReadState, SoftState, Span};
     #[pymodule_export]
     use crate::host::{
         _Host, _Mailbox, _Opening, _Simulation, _SnapshotInput, _SnapshotOutput, _before_exit,
@@ -77,24 +75,6 @@ mod _raftcore {
         MemberStatus, MetricValues, Recovered, Restored, Session, Tls, Verification,
         inspect_survivor, recover_lost_quorum, recover_survivor,
     };
-    #[pymodule_export]
-    use crate::message::Message;
-    #[pymodule_export]
-    use crate::node::RawNode;
-    #[pymodule_export]
-    use crate::ready::{Ready, StorageAppend, StorageApply, StorageResponse};
-    #[pymodule_export]
-    use crate::referee::_Referee;
-    #[pymodule_export]
-    use crate::snapshot::Snapshot;
-    #[pymodule_export]
-    use crate::snapshot_file::{_SnapshotReader, _SnapshotWriter};
-    #[pymodule_export]
-    use crate::status::{PeerStatus, Status};
-    #[pymodule_export]
-    use crate::storage::MemoryStorage;
-    #[pymodule_export]
-    use crate::values::{ConfState, HardState, Peer, Position, ReadState, SoftState, Span};
 
     /// The version of the package.
     #[pymodule_export]
@@ -104,7 +84,7 @@ mod _raftcore {
     #[pymodule_init]
     #[allow(clippy::unnecessary_wraps, reason = "PyO3 wants this type")]
     fn init(_module: &pyo3::Bound<'_, pyo3::types::PyModule>) -> pyo3::PyResult<()> {
-        crate::fork::register_handlers();
+        crate::common::fork::register_handlers();
         Ok(())
     }
 }

@@ -13,9 +13,9 @@ use raftcore_host::Error;
 use super::calls::{SIGNAL_INTERVAL, check_may_wait, raise};
 use super::shared::Shared;
 use super::{arguments, check_process, options};
-use crate::errors::plain as plain_error;
-use crate::fork::this_process;
-use crate::parking::ParkAtExit;
+use crate::common::errors::plain as plain_error;
+use crate::common::fork::this_process;
+use crate::common::parking::ParkAtExit;
 
 const CHUNK_BYTES: usize = 1 << 18;
 

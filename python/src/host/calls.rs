@@ -12,9 +12,9 @@ use super::check_process;
 use super::mailbox::_Mailbox;
 use super::plain::Values;
 use super::shared::Shared;
-use crate::errors::{exception, plain as plain_error};
-use crate::fork::{ForkSafe, this_process};
-use crate::parking::ParkAtExit;
+use crate::common::errors::{exception, plain as plain_error};
+use crate::common::fork::{ForkSafe, this_process};
+use crate::common::parking::ParkAtExit;
 
 /// How often a call that waits looks for Ctrl-C.
 pub(super) const SIGNAL_INTERVAL: Duration = Duration::from_millis(50);

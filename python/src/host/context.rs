@@ -11,7 +11,7 @@ use pyo3::prelude::*;
 use pyo3::types::PyCFunction;
 
 use super::thread::attach;
-use crate::lazy::Lazy;
+use crate::common::lazy::Lazy;
 
 type Call<'a> = *mut (dyn FnMut() + 'a);
 

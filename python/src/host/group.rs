@@ -13,8 +13,8 @@ use super::calls::{Caller, Returned};
 use super::mailbox::_Mailbox;
 use super::status::{GroupStatus, Verification};
 use super::{arguments, backups};
-use crate::fork::ForkSafe;
-use crate::parking::ParkAtExit;
+use crate::common::fork::ForkSafe;
+use crate::common::parking::ParkAtExit;
 
 /// The `timeout` of a call, as the program gave it.
 type Timeout<'a, 'py> = Option<&'a Bound<'py, PyAny>>;

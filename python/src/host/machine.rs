@@ -16,7 +16,7 @@ use super::context::{call_back, in_new_context};
 use super::shared::Shared;
 use super::streams::{_SnapshotInput, _SnapshotOutput};
 use super::{plain, thread, wrong_thread};
-use crate::fork::ForkSafe;
+use crate::common::fork::ForkSafe;
 
 /// The place of a command in the history of its group, equal on all members.
 #[pyclass(frozen, get_all, module = "raftcore")]

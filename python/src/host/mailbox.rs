@@ -12,8 +12,8 @@ use pyo3::prelude::*;
 
 use super::calls::{Outcome, lock};
 use super::context::call_back;
-use crate::fork::{ForkSafe, this_process};
-use crate::parking::ParkAtExit;
+use crate::common::fork::{ForkSafe, this_process};
+use crate::common::parking::ParkAtExit;
 
 /// The answers for one event loop.
 ///

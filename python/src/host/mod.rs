@@ -46,8 +46,8 @@ pub(crate) use self::simulation::_Simulation;
 pub(crate) use self::status::{GroupStatus, HostEvent, MemberStatus, MetricValues, Verification};
 pub(crate) use self::streams::{_SnapshotInput, _SnapshotOutput};
 pub(crate) use self::thread::_before_exit;
-use crate::errors::plain as plain_error;
-use crate::fork::{self, ForkSafe, this_process};
+use crate::common::errors::plain as plain_error;
+use crate::common::fork::{self, ForkSafe, this_process};
 
 /// Fails in a process that was forked after the host was opened.
 fn check_process(process: u32) -> PyResult<()> {

@@ -14,7 +14,7 @@ use super::machine::Machine;
 use super::mailbox::_Mailbox;
 use super::shared::Shared;
 use super::{arguments, check_process, options};
-use crate::fork::this_process;
+use crate::common::fork::this_process;
 
 type Opened = Vec<raftcore_host::Group>;
 

@@ -15,8 +15,8 @@ use super::context::call_back;
 use super::holders::Holder;
 use super::plain::{self, Values};
 use super::wrong_thread;
-use crate::errors::plain as plain_error;
-use crate::fork::ForkSafe;
+use crate::common::errors::plain as plain_error;
+use crate::common::fork::ForkSafe;
 
 #[derive(Default)]
 pub(super) struct Shared {

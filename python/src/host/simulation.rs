@@ -14,8 +14,8 @@ use super::group::Group;
 use super::machine::Machine;
 use super::shared::Shared;
 use super::{arguments, check_process, thread};
-use crate::errors::plain as plain_error;
-use crate::fork::{ForkSafe, this_process};
+use crate::common::errors::plain as plain_error;
+use crate::common::fork::{ForkSafe, this_process};
 
 type Native = Simulation<(raftcore_host::Group, Arc<Shared>)>;
 

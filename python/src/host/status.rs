@@ -8,7 +8,7 @@ use pyo3::prelude::*;
 use pyo3::types::{PyTuple, PyType};
 use raftcore_host::Event;
 
-use crate::values::Many;
+use crate::common::value::Many;
 
 value! {
     /// The state of a member of a group.

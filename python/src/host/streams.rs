@@ -13,8 +13,8 @@ use pyo3::types::PyBytes;
 
 use super::calls::lock;
 use super::check_process;
-use crate::buffer::payload;
-use crate::fork::this_process;
+use crate::common::buffer::payload;
+use crate::common::fork::this_process;
 
 const CHUNK_BYTES: usize = 1 << 18;
 

@@ -15,9 +15,9 @@ use raftcore_host::binding;
 
 use super::calls::enter;
 use super::holders::let_python_clear_globals;
-use crate::enums::interpreter;
-use crate::fork::{this_process, wait_for_sections, without_fork};
-use crate::parking::ParkAtExit;
+use crate::common::enums::interpreter;
+use crate::common::fork::{this_process, wait_for_sections, without_fork};
+use crate::common::parking::ParkAtExit;
 
 /// Only glibc promises to run Rust's thread-local destructors before it clears the pthread key by
 /// which the interpreter finds the thread state. On Windows they hold the loader's lock.

@@ -21,7 +21,7 @@ use pyo3::types::{PyBytes, PyString};
 
 use self::read::{Forms, Reader, Value};
 use self::write::{Sharing, Writer};
-use crate::parking::ParkAtExit;
+use crate::common::parking::ParkAtExit;
 
 /// What an encoded value begins with. MessagePack never uses its first byte.
 const MARK: &[u8] = b"\xc1py1";

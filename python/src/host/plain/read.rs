@@ -8,7 +8,7 @@ use rmp::Marker;
 use rmp::decode;
 
 use super::{BIG_INT, Codec, FROZEN_SET, MARK, MAX_DEPTH, REFERENCE, SET, TIMESTAMP, TUPLE, TYPED};
-use crate::errors::malformed;
+use crate::common::errors::malformed;
 
 pub(super) type Value<'py> = PyResult<Bound<'py, PyAny>>;
 

@@ -15,7 +15,7 @@ use raftcore::{
 };
 use raftcore_log::ErrorKind;
 
-use crate::enums;
+use super::enums;
 
 /// An exception of the package, by its name.
 pub(crate) fn exception<'py>(

@@ -10,14 +10,15 @@ use pyo3::types::{PyBytes, PyMapping};
 use raftcore::{ConfState, Entries, HardState, Index, Position, Storage, StorageError, Term};
 use raftcore_log::GroupStorage;
 
-use crate::buffer::Blob;
-use crate::folder::{OpenFolder, StorageFolder, first_members, options};
-use crate::log::warn_of_storage;
-use crate::memberships::Memberships;
-use crate::ready::{Ready, StorageAppend};
-use crate::snapshot::Snapshot;
-use crate::values::{self, Many};
-use crate::{entry, snapshot_file};
+use super::folder::{OpenFolder, StorageFolder, first_members, options};
+use super::log::warn_of_storage;
+use super::memberships::Memberships;
+use super::ready::{Ready, StorageAppend};
+use super::snapshot::Snapshot;
+use super::values;
+use super::{entry, snapshot_file};
+use crate::common::buffer::Blob;
+use crate::common::value::Many;
 
 /// The group of a program that has only one.
 const ONLY_GROUP: u64 = 1;

@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 use pyo3::prelude::*;
 pub(crate) use raftcore_log::this_process;
 
-use crate::errors::plain;
+use super::errors::plain;
 
 /// A section takes longer only if it runs a destructor in Python, or waits for the interpreter's
 /// lock under tracemalloc. It holds neither global lock then.

@@ -16,21 +16,22 @@ use raftcore::{
     StorageError,
 };
 
-use crate::buffer::{Blob, payload};
-use crate::conf_change::{self, change};
-use crate::config::Config;
-use crate::durable::GroupReader;
-use crate::entry::Entry;
-use crate::enums::SnapshotStatus;
-use crate::errors::{guarded, not_leader, panic_text, plain, raise, replaced};
-use crate::fork::this_process;
-use crate::log::Lines;
-use crate::message::message as decoded;
-use crate::ready::{Contents, Ready, StorageResponse};
-use crate::referee::Watch;
-use crate::status::{Status, metrics};
-use crate::storage::{Backend, Callbacks};
-use crate::values::{Many, Peer, Position, SoftState, Span, node_id};
+use super::conf_change::{self, change};
+use super::config::Config;
+use super::durable::GroupReader;
+use super::entry::Entry;
+use super::log::Lines;
+use super::message::message as decoded;
+use super::ready::{Contents, Ready, StorageResponse};
+use super::referee::Watch;
+use super::status::{Status, metrics};
+use super::storage::{Backend, Callbacks};
+use super::values::{Peer, Position, SoftState, Span, node_id};
+use crate::common::buffer::{Blob, payload};
+use crate::common::enums::SnapshotStatus;
+use crate::common::errors::{guarded, not_leader, panic_text, plain, raise, replaced};
+use crate::common::fork::this_process;
+use crate::common::value::Many;
 
 /// One member of a Raft group, without I/O: tell it what happens (tick, step, propose), and while
 /// there is a ready(), do what it says and advance. `storage` is a DurableStorage, a MemoryStorage,

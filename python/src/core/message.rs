@@ -11,11 +11,11 @@ use pyo3::types::{PyBytes, PyType};
 use raftcore::wire::schema;
 use raftcore::{Body, describe, wire};
 
-use crate::buffer::{Blob, payload};
-use crate::entry::Entries;
-use crate::enums::MessageKind;
-use crate::errors::{guarded, raise};
-use crate::snapshot::Snapshot;
+use super::entry::Entries;
+use super::snapshot::Snapshot;
+use crate::common::buffer::{Blob, payload};
+use crate::common::enums::MessageKind;
+use crate::common::errors::{guarded, raise};
 
 /// A message from one member to another. Send what encode() gives; the receiver steps those bytes.
 #[pyclass(frozen, eq, hash, module = "raftcore")]

@@ -6,15 +6,15 @@ use pyo3::prelude::*;
 use raft_sim::{Input, Violation};
 use raftcore::{Error, Index, Node, Storage};
 
-use crate::buffer::Blob;
-use crate::config::Config;
-use crate::entry::Entry;
-use crate::errors::{guarded, plain};
-use crate::message::Message;
-use crate::node::RawNode;
-use crate::snapshot::Snapshot;
-use crate::storage::MemoryStorage;
-use crate::values::{ConfState, node_id};
+use super::config::Config;
+use super::entry::Entry;
+use super::message::Message;
+use super::node::RawNode;
+use super::snapshot::Snapshot;
+use super::storage::MemoryStorage;
+use super::values::{ConfState, node_id};
+use crate::common::buffer::Blob;
+use crate::common::errors::{guarded, plain};
 
 type Checks = Arc<Mutex<raft_sim::Referee>>;
 

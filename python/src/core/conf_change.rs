@@ -5,10 +5,11 @@ use pyo3::prelude::*;
 use pyo3::types::{PyTuple, PyType};
 use raftcore::{AnyConfChange, EntryKind, Transition, wire};
 
-use crate::buffer::Blob;
-use crate::enums::{ConfChangeKind, ConfChangeTransition};
-use crate::errors::{guarded, malformed};
-use crate::values::{ConfState, Many};
+use super::values::ConfState;
+use crate::common::buffer::Blob;
+use crate::common::enums::{ConfChangeKind, ConfChangeTransition};
+use crate::common::errors::{guarded, malformed};
+use crate::common::value::Many;
 
 value! {
     /// A change of one member: the older form, which upstream's applications know.

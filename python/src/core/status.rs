@@ -6,8 +6,9 @@ use pyo3::types::{PyDict, PyTuple, PyType};
 use raftcore::progress::State;
 use raftcore::{MessageKind, Metrics, NodeId, RefusalKind};
 
-use crate::enums::{self, ProgressState, Role};
-use crate::values::{ConfState, Many};
+use super::values::ConfState;
+use crate::common::enums::{self, ProgressState, Role};
+use crate::common::value::Many;
 
 value! {
     /// What a leader knows of one member.

@@ -13,14 +13,15 @@ use raftcore::{
     ConfState, Entries, HardState, Index, Membership, Snapshot, Storage, StorageError, Term,
 };
 
-use crate::buffer::Blob;
-use crate::durable::{DurableStorage, GroupReader};
-use crate::entry;
-use crate::errors::{Raised, exception, guarded, raise_storage};
-use crate::log::warn_of_storage;
-use crate::parking::ParkAtExit;
-use crate::ready::{Ready, StorageAppend};
-use crate::{snapshot, values};
+use super::durable::{DurableStorage, GroupReader};
+use super::entry;
+use super::log::warn_of_storage;
+use super::ready::{Ready, StorageAppend};
+use super::{snapshot, values};
+use crate::common::buffer::Blob;
+use crate::common::errors::{Raised, exception, guarded, raise_storage};
+use crate::common::parking::ParkAtExit;
+use crate::common::value::Many;
 
 /// A log in memory: what most applications use, filled from their own log at start.
 ///
@@ -65,7 +66,7 @@ impl MemoryStorage {
         *, voters=None, conf_state=None, hard_state=None, snapshot=None, entries=None
     ))]
     fn new(
-        voters: Option<values::Many<u64>>,
+        voters: Option<Many<u64>>,
         conf_state: Option<&Bound<'_, values::ConfState>>,
         hard_state: Option<&Bound<'_, values::HardState>>,
         snapshot: Option<&Bound<'_, snapshot::Snapshot>>,

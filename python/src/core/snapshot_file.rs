@@ -7,9 +7,9 @@ use pyo3::prelude::*;
 use pyo3::types::PyBytes;
 use raftcore::StorageError;
 
-use crate::buffer::payload;
-use crate::folder::OpenFolder;
-use crate::snapshot::Snapshot;
+use super::folder::OpenFolder;
+use super::snapshot::Snapshot;
+use crate::common::buffer::payload;
 
 fn wrap<'py>(
     py: Python<'py>,

@@ -5,9 +5,9 @@ use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyTuple, PyType};
 use raftcore::{Index, MemoryStorage, Node};
 
-use crate::enums::ReadOnly;
-use crate::errors::{guarded, raise};
-use crate::values::represent;
+use crate::common::enums::ReadOnly;
+use crate::common::errors::{guarded, raise};
+use crate::common::value::represent;
 
 /// Makes the class from the list of its fields, whose names and types are the core's.
 macro_rules! config {

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use pyo3::prelude::*;
 use raftcore::{Event, Level, Observer, RepeatFilter};
 
-use crate::parking::ParkAtExit;
+use crate::common::parking::ParkAtExit;
 
 /// The lines of one node that are not logged yet.
 #[derive(Default)]

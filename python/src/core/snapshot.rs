@@ -8,10 +8,11 @@ use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyType};
 use raftcore::{Index, Term, wire};
 
-use crate::buffer::Blob;
-use crate::errors::{guarded, malformed};
-use crate::lazy::Lazy;
-use crate::values::{ConfState, Position, represent};
+use super::values::{ConfState, Position};
+use crate::common::buffer::Blob;
+use crate::common::errors::{guarded, malformed};
+use crate::common::lazy::Lazy;
+use crate::common::value::represent;
 
 /// The state of an application after a position of the log, in place of the log up to there.
 #[pyclass(frozen, eq, hash, module = "raftcore")]

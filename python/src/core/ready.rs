@@ -10,11 +10,11 @@ use pyo3::prelude::*;
 use pyo3::types::PyTuple;
 use raftcore::{Entries, HardState, LocalResponse, ReadState, Reply, SoftState};
 
-use crate::entry;
-use crate::lazy::Lazy;
-use crate::message::{Message, encode};
-use crate::snapshot::Snapshot;
-use crate::values;
+use super::entry;
+use super::message::{Message, encode};
+use super::snapshot::Snapshot;
+use super::values;
+use crate::common::lazy::Lazy;
 
 /// The contents of a core's Ready.
 pub(crate) struct Contents {

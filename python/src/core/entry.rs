@@ -7,12 +7,13 @@ use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyIterator, PyList, PySlice, PyTuple, PyType};
 use raftcore::{Index, Term, wire};
 
-use crate::buffer::Blob;
-use crate::conf_change::in_entry;
-use crate::enums::EntryKind;
-use crate::errors::{guarded, malformed};
-use crate::lazy::Lazy;
-use crate::values::{Position, represent};
+use super::conf_change::in_entry;
+use super::values::Position;
+use crate::common::buffer::Blob;
+use crate::common::enums::EntryKind;
+use crate::common::errors::{guarded, malformed};
+use crate::common::lazy::Lazy;
+use crate::common::value::represent;
 use pyo3::IntoPyObjectExt;
 
 /// One entry of the replicated log.

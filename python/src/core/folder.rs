@@ -9,11 +9,12 @@ use pyo3::types::PyDict;
 use raftcore::{ConfState, Level, StorageError};
 use raftcore_log::{ErrorKind, Folder, Options};
 
-use crate::durable::DurableStorage;
-use crate::errors::{exception, guarded, plain, storage_in};
-use crate::fork::{check_process, this_process};
-use crate::log::log_lines;
-use crate::values::{self, Many};
+use super::durable::DurableStorage;
+use super::log::log_lines;
+use super::values;
+use crate::common::errors::{exception, guarded, plain, storage_in};
+use crate::common::fork::{check_process, this_process};
+use crate::common::value::Many;
 
 /// An open folder. All Python objects that belong to it share this one.
 pub(crate) struct OpenFolder {

@@ -1,0 +1,18 @@
+//! The classes of the core: `RawNode`, its values and its storages. Nothing here imports the host.
+
+pub(crate) mod conf_change;
+pub(crate) mod config;
+pub(crate) mod durable;
+pub(crate) mod entry;
+pub(crate) mod folder;
+mod log;
+mod memberships;
+pub(crate) mod message;
+pub(crate) mod node;
+pub(crate) mod ready;
+pub(crate) mod referee;
+pub(crate) mod snapshot;
+pub(crate) mod snapshot_file;
+pub(crate) mod status;
+pub(crate) mod storage;
+pub(crate) mod values;
