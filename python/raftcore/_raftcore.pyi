@@ -89,9 +89,9 @@ __all__ = [
     "Tls",
     "Verification",
     "_Host",
+    "_InvariantChecks",
     "_Mailbox",
     "_Opening",
-    "_Referee",
     "_Simulation",
     "_SnapshotInput",
     "_SnapshotOutput",
@@ -826,7 +826,7 @@ class RawNode:
     def _panic(self) -> None: ...
 
 @final
-class _Referee:
+class _InvariantChecks:
     MEMBERS: int
     def __new__(cls, members: ConfState, state: Buffer) -> Self: ...
     def watch(

@@ -45,19 +45,19 @@ mod _raftcore {
     #[pymodule_export]
     use crate::core::config::{_config_defaults, Config};
     #[pymodule_export]
-    use crate::core::durable::DurableStorage;
+    use crate::core::durable::{DurableStorage, StorageFolder};
     #[pymodule_export]
     use crate::core::entry::{Entries, Entry};
     #[pymodule_export]
-    use crate::core::folder::{_inspect_folder, StorageFolder};
+    use crate::core::folder::_inspect_folder;
+    #[pymodule_export]
+    use crate::core::invariants::_InvariantChecks;
     #[pymodule_export]
     use crate::core::message::Message;
     #[pymodule_export]
     use crate::core::node::RawNode;
     #[pymodule_export]
     use crate::core::ready::{Ready, StorageAppend, StorageApply, StorageResponse};
-    #[pymodule_export]
-    use crate::core::referee::_Referee;
     #[pymodule_export]
     use crate::core::snapshot::Snapshot;
     #[pymodule_export]

@@ -27,7 +27,7 @@ from .. import (
     SnapshotStatus,
     Status,
 )
-from .._raftcore import _Referee
+from .._raftcore import _InvariantChecks
 from ._svg import timeline
 from ._violation import Violation
 
@@ -133,7 +133,7 @@ class SimCluster:
         voters = ConfState(range(1, size + 1))
         for member in voters.voters:
             self._add(member, voters)
-        self._referee = _Referee(voters, machine().snapshot())
+        self._checks = _InvariantChecks(voters, machine().snapshot())
         for member in self._members:
             self._start(member)
 
@@ -206,7 +206,7 @@ class SimCluster:
             if one.working is not None and not lose_unsynced:
                 self._write(member, one.working)
             one.node, one.working = None, None
-            self._referee.crashed(member)
+            self._checks.crashed(member)
             self._note("crash", node=member)
 
     def restart(self, member: int) -> None:
@@ -362,8 +362,8 @@ class SimCluster:
             raise
 
     def _add(self, member: int, members: ConfState) -> None:
-        if member > _Referee.MEMBERS:
-            raise ValueError(f"member {member}: ids end at {_Referee.MEMBERS} here")
+        if member > _InvariantChecks.MEMBERS:
+            raise ValueError(f"member {member}: ids end at {_InvariantChecks.MEMBERS} here")
         seed = self._random.getrandbits(64)
         config = Config(id=member, seed=seed, **self._config)
         one = _Member(config, self._make_machine())
@@ -379,7 +379,7 @@ class SimCluster:
             one.machine.restore(snapshot.data)
         one.node = RawNode(one.config, one.memory)
         one.seen = one.node.status()
-        self._referee.watch(one.node, one.config, one.memory, one.applied)
+        self._checks.watch(one.node, one.config, one.memory, one.applied)
 
     def _node(self, member: int | None) -> RawNode | None:
         return self._members[member].node if member in self._members else None
@@ -436,7 +436,7 @@ class SimCluster:
         if ready.snapshot is not None:
             one.machine.restore(ready.snapshot.data)
             one.applied, one.members = ready.snapshot.index, ready.snapshot.conf_state
-            self._referee.restored(member, ready.snapshot, one.machine.snapshot())
+            self._checks.restored(member, ready.snapshot, one.machine.snapshot())
             self._note("snapshot", node=member, index=one.applied)
         for entry in ready.committed:
             self._apply(member, one, entry)
@@ -452,7 +452,7 @@ class SimCluster:
         if change is None and entry.data:
             one.machine.apply(entry.data)
         one.applied = entry.index
-        self._referee.applied(member, entry, one.machine.snapshot())
+        self._checks.applied(member, entry, one.machine.snapshot())
         if change is None:
             return
         applied = one.node.apply_conf_change(entry)
@@ -461,12 +461,12 @@ class SimCluster:
             one.members = ConfState()
         else:
             one.members = applied.conf_state
-            self._referee.changed(member, entry.index, one.members)
+            self._checks.changed(member, entry.index, one.members)
 
     def _write(self, member: int, ready: Ready) -> None:
         one = self._members[member]
         self._persist(one.memory, ready)
-        self._referee.stored(member, one.memory)
+        self._checks.stored(member, one.memory)
 
     def _persist(self, memory: MemoryStorage, ready: Ready) -> None:
         memory.persist(ready)
@@ -487,7 +487,7 @@ class SimCluster:
         messages = ready.messages_after_sync if after_sync else ready.messages
         node = self._members[sender].node
         for message in messages:
-            self._referee.released(sender, message)
+            self._checks.released(sender, message)
             if message.snapshot is not None and node is not None:
                 node.report_snapshot(message.to, SnapshotStatus.FINISHED)
             lost = self._random.random() < self._loss

@@ -6,11 +6,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use pyo3::prelude::*;
-use pyo3::types::{PyBytes, PyMapping};
+use pyo3::types::{PyBytes, PyDict, PyMapping};
 use raftcore::{ConfState, Entries, HardState, Index, Position, Storage, StorageError, Term};
 use raftcore_log::GroupStorage;
 
-use super::folder::{OpenFolder, StorageFolder, first_members, options};
+use super::folder::{OpenFolder, first_members, options};
 use super::log::warn_of_storage;
 use super::memberships::Memberships;
 use super::ready::{Ready, StorageAppend};
@@ -18,6 +18,7 @@ use super::snapshot::Snapshot;
 use super::values;
 use super::{entry, snapshot_file};
 use crate::common::buffer::Blob;
+use crate::common::errors::exception;
 use crate::common::value::Many;
 
 /// The group of a program that has only one.
@@ -388,6 +389,116 @@ impl DurableStorage {
 
     fn __repr__(&self) -> String {
         format!("<DurableStorage {}, group {}>", self.folder.name(), self.id)
+    }
+}
+
+/// A folder on disk with the DurableStorage of any number of groups: one sync serves all of them.
+///
+/// It is created if it does not exist. Only one process can have it open. `segment_bytes` is the
+/// size of a log file, `reserve_bytes` the space that is kept for what was accepted before the disk
+/// was full, `memory_bytes` how much of the recent entries stays in memory. Raises FolderError.
+///
+/// Any thread may use it. Calls that wait for the disk do not hold the interpreter's lock.
+#[pyclass(frozen, module = "raftcore", weakref)]
+pub(crate) struct StorageFolder(pub(crate) Arc<OpenFolder>);
+
+#[pymethods]
+impl StorageFolder {
+    #[new]
+    #[pyo3(signature = (
+        path, *, segment_bytes=16 << 20, reserve_bytes=16 << 20, memory_bytes=64 << 20
+    ))]
+    fn new(
+        py: Python<'_>,
+        path: PathBuf,
+        segment_bytes: u64,
+        reserve_bytes: u64,
+        memory_bytes: u64,
+    ) -> PyResult<Self> {
+        let options = options(segment_bytes, reserve_bytes, memory_bytes);
+        OpenFolder::open(py, path, options).map(Self)
+    }
+
+    /// Creates a group with these members from the start; without members for a node that is to be
+    /// bootstrapped or joins a group. It is durable after the next sync. Raises FolderError.
+    #[pyo3(signature = (id, *, voters=None, conf_state=None))]
+    fn create_group(
+        &self,
+        py: Python<'_>,
+        id: u64,
+        voters: Option<Many<u64>>,
+        conf_state: Option<&Bound<'_, values::ConfState>>,
+    ) -> PyResult<DurableStorage> {
+        let members = first_members(voters, conf_state)?;
+        self.0.run(py, |folder| Ok(folder.create_group(id, members).map(drop)?))?;
+        Ok(DurableStorage::new(Arc::clone(&self.0), id))
+    }
+
+    /// The storage of a group. Raises FolderError when there is no such group.
+    fn group(&self, py: Python<'_>, id: u64) -> PyResult<DurableStorage> {
+        self.0.run(py, |folder| Ok(folder.group(id).map(drop)?))?;
+        Ok(DurableStorage::new(Arc::clone(&self.0), id))
+    }
+
+    /// The ids of all groups, sorted.
+    fn groups(&self, py: Python<'_>) -> PyResult<Vec<u64>> {
+        self.0.run(py, |folder| Ok(folder.groups()))
+    }
+
+    /// Deletes a group and everything about it, permanently after the next sync. Raises
+    /// FolderError, and UsageError while a node uses the group.
+    fn delete_group(&self, py: Python<'_>, id: u64) -> PyResult<()> {
+        if !self.0.take_group(id) {
+            let text = "a node uses this group: close the node first";
+            return Err(exception(py, "UsageError", (text,)));
+        }
+        let deleted = self.0.run(py, |folder| Ok(folder.delete_group(id)?));
+        self.0.release_group(id);
+        deleted
+    }
+
+    /// Makes everything durable that was written before, in one write for all groups. Threads that
+    /// call it at the same time share a write. Raises FolderError: after FULL nothing is lost, and
+    /// it can be called again; after STOPPED open the folder again.
+    fn sync(&self, py: Python<'_>) -> PyResult<()> {
+        self.0.run(py, |folder| Ok(folder.sync()?))
+    }
+
+    /// Whether the reserve is all that is left of the disk. Accept no new proposals then: store
+    /// snapshots and compact, or free space elsewhere. Every sync looks again.
+    #[getter]
+    fn is_space_short(&self, py: Python<'_>) -> PyResult<bool> {
+        self.0.run(py, |folder| Ok(folder.is_space_short()))
+    }
+
+    /// Counters since the folder was opened, and its present size.
+    fn metrics<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyDict>> {
+        self.0.metrics(py)
+    }
+
+    /// Syncs, and closes the folder and the storages of all its groups, so that it can be opened
+    /// again. Closing twice is harmless.
+    fn close(&self, py: Python<'_>) -> PyResult<()> {
+        self.0.close(py)
+    }
+
+    fn __enter__(this: Bound<'_, Self>) -> Bound<'_, Self> {
+        this
+    }
+
+    #[pyo3(signature = (_kind=None, _error=None, _traceback=None, /))]
+    fn __exit__(
+        &self,
+        py: Python<'_>,
+        _kind: Option<&Bound<'_, PyAny>>,
+        _error: Option<&Bound<'_, PyAny>>,
+        _traceback: Option<&Bound<'_, PyAny>>,
+    ) -> PyResult<()> {
+        self.close(py)
+    }
+
+    fn __repr__(&self) -> String {
+        format!("<StorageFolder {}>", self.0.name())
     }
 }
 

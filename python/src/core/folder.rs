@@ -9,10 +9,9 @@ use pyo3::types::PyDict;
 use raftcore::{ConfState, Level, StorageError};
 use raftcore_log::{ErrorKind, Folder, Options};
 
-use super::durable::DurableStorage;
 use super::log::log_lines;
 use super::values;
-use crate::common::errors::{exception, guarded, plain, storage_in};
+use crate::common::errors::{guarded, plain, storage_in};
 use crate::common::fork::{check_process, this_process};
 use crate::common::value::Many;
 
@@ -164,115 +163,5 @@ pub(crate) fn _inspect_folder(
     match report {
         Ok(report) => Ok(report.to_string()),
         Err(error) => Err(storage_in(py, error.into(), &path)),
-    }
-}
-
-/// A folder on disk with the DurableStorage of any number of groups: one sync serves all of them.
-///
-/// It is created if it does not exist. Only one process can have it open. `segment_bytes` is the
-/// size of a log file, `reserve_bytes` the space that is kept for what was accepted before the disk
-/// was full, `memory_bytes` how much of the recent entries stays in memory. Raises FolderError.
-///
-/// Any thread may use it. Calls that wait for the disk do not hold the interpreter's lock.
-#[pyclass(frozen, module = "raftcore", weakref)]
-pub(crate) struct StorageFolder(pub(crate) Arc<OpenFolder>);
-
-#[pymethods]
-impl StorageFolder {
-    #[new]
-    #[pyo3(signature = (
-        path, *, segment_bytes=16 << 20, reserve_bytes=16 << 20, memory_bytes=64 << 20
-    ))]
-    fn new(
-        py: Python<'_>,
-        path: PathBuf,
-        segment_bytes: u64,
-        reserve_bytes: u64,
-        memory_bytes: u64,
-    ) -> PyResult<Self> {
-        let options = options(segment_bytes, reserve_bytes, memory_bytes);
-        OpenFolder::open(py, path, options).map(Self)
-    }
-
-    /// Creates a group with these members from the start; without members for a node that is to be
-    /// bootstrapped or joins a group. It is durable after the next sync. Raises FolderError.
-    #[pyo3(signature = (id, *, voters=None, conf_state=None))]
-    fn create_group(
-        &self,
-        py: Python<'_>,
-        id: u64,
-        voters: Option<Many<u64>>,
-        conf_state: Option<&Bound<'_, values::ConfState>>,
-    ) -> PyResult<DurableStorage> {
-        let members = first_members(voters, conf_state)?;
-        self.0.run(py, |folder| Ok(folder.create_group(id, members).map(drop)?))?;
-        Ok(DurableStorage::new(Arc::clone(&self.0), id))
-    }
-
-    /// The storage of a group. Raises FolderError when there is no such group.
-    fn group(&self, py: Python<'_>, id: u64) -> PyResult<DurableStorage> {
-        self.0.run(py, |folder| Ok(folder.group(id).map(drop)?))?;
-        Ok(DurableStorage::new(Arc::clone(&self.0), id))
-    }
-
-    /// The ids of all groups, sorted.
-    fn groups(&self, py: Python<'_>) -> PyResult<Vec<u64>> {
-        self.0.run(py, |folder| Ok(folder.groups()))
-    }
-
-    /// Deletes a group and everything about it, permanently after the next sync. Raises
-    /// FolderError, and UsageError while a node uses the group.
-    fn delete_group(&self, py: Python<'_>, id: u64) -> PyResult<()> {
-        if !self.0.take_group(id) {
-            let text = "a node uses this group: close the node first";
-            return Err(exception(py, "UsageError", (text,)));
-        }
-        let deleted = self.0.run(py, |folder| Ok(folder.delete_group(id)?));
-        self.0.release_group(id);
-        deleted
-    }
-
-    /// Makes everything durable that was written before, in one write for all groups. Threads that
-    /// call it at the same time share a write. Raises FolderError: after FULL nothing is lost, and
-    /// it can be called again; after STOPPED open the folder again.
-    fn sync(&self, py: Python<'_>) -> PyResult<()> {
-        self.0.run(py, |folder| Ok(folder.sync()?))
-    }
-
-    /// Whether the reserve is all that is left of the disk. Accept no new proposals then: store
-    /// snapshots and compact, or free space elsewhere. Every sync looks again.
-    #[getter]
-    fn is_space_short(&self, py: Python<'_>) -> PyResult<bool> {
-        self.0.run(py, |folder| Ok(folder.is_space_short()))
-    }
-
-    /// Counters since the folder was opened, and its present size.
-    fn metrics<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyDict>> {
-        self.0.metrics(py)
-    }
-
-    /// Syncs, and closes the folder and the storages of all its groups, so that it can be opened
-    /// again. Closing twice is harmless.
-    fn close(&self, py: Python<'_>) -> PyResult<()> {
-        self.0.close(py)
-    }
-
-    fn __enter__(this: Bound<'_, Self>) -> Bound<'_, Self> {
-        this
-    }
-
-    #[pyo3(signature = (_kind=None, _error=None, _traceback=None, /))]
-    fn __exit__(
-        &self,
-        py: Python<'_>,
-        _kind: Option<&Bound<'_, PyAny>>,
-        _error: Option<&Bound<'_, PyAny>>,
-        _traceback: Option<&Bound<'_, PyAny>>,
-    ) -> PyResult<()> {
-        self.close(py)
-    }
-
-    fn __repr__(&self) -> String {
-        format!("<StorageFolder {}>", self.0.name())
     }
 }

@@ -10,9 +10,10 @@ use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyTuple, PyType};
 use raftcore_host::Error;
 
-use super::calls::{SIGNAL_INTERVAL, check_may_wait, raise};
+use super::calls::{SIGNAL_INTERVAL, raise};
+use super::guards::{check_may_wait, check_process};
 use super::shared::Shared;
-use super::{arguments, check_process, options};
+use super::{arguments, options};
 use crate::common::errors::plain as plain_error;
 use crate::common::fork::this_process;
 use crate::common::parking::ParkAtExit;

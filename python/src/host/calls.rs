@@ -1,47 +1,22 @@
 //! The one path of all calls on the host: a caller waits for its answer without the interpreter's
 //! lock, or gets a future.
 
-use std::cell::Cell;
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::Duration;
 
 use pyo3::prelude::*;
 use raftcore_host::{Callback, Error, ErrorDetail, ErrorKind, Group, binding};
 
-use super::check_process;
-use super::mailbox::_Mailbox;
+use super::guards::{check_may_wait, check_process, lock};
+use super::mailbox::{_Mailbox, Outcome, Returned};
 use super::plain::Values;
 use super::shared::Shared;
-use crate::common::errors::{exception, plain as plain_error};
+use crate::common::errors::exception;
 use crate::common::fork::{ForkSafe, this_process};
 use crate::common::parking::ParkAtExit;
 
 /// How often a call that waits looks for Ctrl-C.
 pub(super) const SIGNAL_INTERVAL: Duration = Duration::from_millis(50);
-
-thread_local! {
-    /// Whether this thread runs a state machine or an event's receiver.
-    static IS_INSIDE: Cell<bool> = const { Cell::new(false) };
-}
-
-/// Notes until it is dropped that this thread must not wait for the host.
-pub(super) struct Inside(bool);
-
-pub(super) fn enter() -> Inside {
-    Inside(IS_INSIDE.replace(true))
-}
-
-impl Drop for Inside {
-    fn drop(&mut self) {
-        IS_INSIDE.set(self.0);
-    }
-}
-
-/// Never take or release the interpreter's lock while the guard lives: a thread that has the
-/// interpreter may be waiting for this mutex.
-pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
 
 /// A value that another thread will give.
 struct Waiter<T>(Arc<(Mutex<Option<T>>, Condvar)>);
@@ -82,16 +57,6 @@ impl<T: Send> Waiter<T> {
             }
         }
     }
-}
-
-/// Fails where waiting for the host would last forever.
-pub(super) fn check_may_wait() -> PyResult<()> {
-    if IS_INSIDE.get() {
-        let text = "a state machine and a receiver of events cannot wait for the host that calls \
-                    them";
-        return Err(plain_error("ReentryError", text));
-    }
-    Ok(())
 }
 
 /// Runs something that may take long in a thread of its own, so that Ctrl-C works meanwhile.
@@ -135,12 +100,6 @@ pub(super) fn raise(py: Python<'_>, error: &Error, shared: Option<&Shared>) -> P
     raised.set_cause(py, shared.and_then(|shared| shared.cause(py)));
     raised
 }
-
-/// What a call returns or raises in Python.
-pub(super) type Returned = PyResult<Py<PyAny>>;
-
-/// An answer of the host, which becomes a result in the thread of its caller.
-pub(super) type Outcome = Box<dyn FnOnce(Python<'_>) -> Returned + Send>;
 
 /// Makes the calls of a group or a session.
 pub(super) struct Caller {

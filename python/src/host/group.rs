@@ -9,8 +9,8 @@ use pyo3::prelude::*;
 use pyo3::types::PyBytes;
 use raftcore_host::binding;
 
-use super::calls::{Caller, Returned};
-use super::mailbox::_Mailbox;
+use super::calls::Caller;
+use super::mailbox::{_Mailbox, Returned};
 use super::status::{GroupStatus, Verification};
 use super::{arguments, backups};
 use crate::common::fork::ForkSafe;

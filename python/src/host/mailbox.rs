@@ -10,10 +10,16 @@ use std::{
 use pyo3::exceptions::{PyRuntimeError, PyStopIteration};
 use pyo3::prelude::*;
 
-use super::calls::{Outcome, lock};
 use super::context::call_back;
+use super::guards::lock;
 use crate::common::fork::{ForkSafe, this_process};
 use crate::common::parking::ParkAtExit;
+
+/// What a call returns or raises in Python.
+pub(super) type Returned = PyResult<Py<PyAny>>;
+
+/// An answer of the host, which becomes a result in the thread of its caller.
+pub(super) type Outcome = Box<dyn FnOnce(Python<'_>) -> Returned + Send>;
 
 /// The answers for one event loop.
 ///

@@ -6,6 +6,7 @@ mod backups;
 mod calls;
 mod context;
 mod group;
+mod guards;
 mod holders;
 mod machine;
 mod mailbox;
@@ -28,9 +29,10 @@ use pyo3::types::PyDict;
 use raftcore_host::{Event, Host, Options, binding};
 
 pub(crate) use self::backups::{_restore_backup, Restored};
-use self::calls::{check_may_wait, raise, wait_for};
+use self::calls::{raise, wait_for};
 use self::context::call_back;
 pub(crate) use self::group::{Group, Session};
+use self::guards::{check_may_wait, check_process};
 use self::holders::Holder;
 pub(crate) use self::machine::At;
 pub(crate) use self::mailbox::_Mailbox;
@@ -47,12 +49,7 @@ pub(crate) use self::status::{GroupStatus, HostEvent, MemberStatus, MetricValues
 pub(crate) use self::streams::{_SnapshotInput, _SnapshotOutput};
 pub(crate) use self::thread::_before_exit;
 use crate::common::errors::plain as plain_error;
-use crate::common::fork::{self, ForkSafe, this_process};
-
-/// Fails in a process that was forked after the host was opened.
-fn check_process(process: u32) -> PyResult<()> {
-    fork::check_process(process, "host")
-}
+use crate::common::fork::{ForkSafe, this_process};
 
 /// Passes an event on to a function in Python, unless that has ended.
 fn tell(function: &Py<PyAny>, event: &Event) {

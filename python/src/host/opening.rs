@@ -8,12 +8,13 @@ use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 use raftcore_host::{Callback, Error, ErrorKind, Host, NewGroup};
 
-use super::calls::{Caller, Returned, lock};
+use super::calls::Caller;
 use super::group::Group;
+use super::guards::{check_process, lock};
 use super::machine::Machine;
-use super::mailbox::_Mailbox;
+use super::mailbox::{_Mailbox, Returned};
 use super::shared::Shared;
-use super::{arguments, check_process, options};
+use super::{arguments, options};
 use crate::common::fork::this_process;
 
 type Opened = Vec<raftcore_host::Group>;

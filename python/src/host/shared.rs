@@ -10,8 +10,8 @@ use std::sync::{Mutex, OnceLock};
 use pyo3::exceptions::PyBaseException;
 use pyo3::prelude::*;
 
-use super::calls::lock;
 use super::context::call_back;
+use super::guards::lock;
 use super::holders::Holder;
 use super::plain::{self, Values};
 use super::wrong_thread;

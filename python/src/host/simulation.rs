@@ -8,12 +8,13 @@ use pyo3::types::PyBytes;
 use raftcore_host::testing::{Failure, Setup, Simulation, Start, Subject};
 use raftcore_host::{At, Error, StateMachine};
 
-use super::calls::{Caller, lock, raise, wait_for};
+use super::calls::{Caller, raise, wait_for};
 use super::context::call_back;
 use super::group::Group;
+use super::guards::{check_process, lock};
 use super::machine::Machine;
 use super::shared::Shared;
-use super::{arguments, check_process, thread};
+use super::{arguments, thread};
 use crate::common::errors::plain as plain_error;
 use crate::common::fork::{ForkSafe, this_process};
 

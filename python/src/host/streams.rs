@@ -11,8 +11,7 @@ use pyo3::exceptions::{PyOSError, PyValueError};
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;
 
-use super::calls::lock;
-use super::check_process;
+use super::guards::{check_process, lock};
 use crate::common::buffer::payload;
 use crate::common::fork::this_process;
 

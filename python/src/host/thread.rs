@@ -13,7 +13,7 @@ use pyo3::ffi;
 use pyo3::prelude::*;
 use raftcore_host::binding;
 
-use super::calls::enter;
+use super::guards::enter;
 use super::holders::let_python_clear_globals;
 use crate::common::enums::interpreter;
 use crate::common::fork::{this_process, wait_for_sections, without_fork};

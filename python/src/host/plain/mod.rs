@@ -4,11 +4,12 @@
 //! `bytes` stay as they are, so that state machines in other languages read them. Every other value
 //! is [`MARK`] and then its MessagePack form, with extension types for what only Python has.
 //!
-//! The codec of a state machine turns other values into plain ones, which are written as [`TYPED`].
+//! The codec of a state machine turns other values into plain ones, which are written as `TYPED`.
 //!
-//! Hosts of format version 1 read everything that is written here, except [`REFERENCE`] and
-//! [`TYPED`].
+//! Hosts of format version 1 read everything that is written here, except `REFERENCE` and
+//! `TYPED`.
 
+mod format;
 mod read;
 mod write;
 
@@ -19,31 +20,10 @@ use pyo3::exceptions::PyTypeError;
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyString};
 
+use self::format::{Codec, MARK, UNPLAIN};
 use self::read::{Forms, Reader, Value};
 use self::write::{Sharing, Writer};
 use crate::common::parking::ParkAtExit;
-
-/// What an encoded value begins with. MessagePack never uses its first byte.
-const MARK: &[u8] = b"\xc1py1";
-/// What stands for a value that is not plain, followed by the reason.
-const UNPLAIN: &[u8] = b"\xc1py1\xc1";
-/// The limit for nesting, so that no value exhausts the stack.
-const MAX_DEPTH: u32 = 100;
-
-/// Extension types that contain their items, one after the other.
-const TUPLE: i8 = 1;
-const SET: i8 = 2;
-const FROZEN_SET: i8 = 3;
-/// An integer beyond 64 bits: two's complement, least significant byte first.
-const BIG_INT: i8 = 4;
-/// A list, dict or set that has begun earlier. It contains the number of that container as an
-/// integer: they are counted from zero in the order in which they begin. Only snapshots have it.
-const REFERENCE: i8 = 5;
-/// A value of the program's own type. It contains the plain value that the codec made of it, and
-/// counts as one container for [`REFERENCE`].
-const TYPED: i8 = 84;
-/// MessagePack's own type for a point in time. It is read and never written.
-const TIMESTAMP: i8 = -1;
 
 /// The first format version of the host in which every member reads all [`Forms`].
 const ALL_FORMS_SINCE: u32 = 2;
@@ -68,9 +48,6 @@ fn raw<'a>(value: &'a Bound<'_, PyAny>) -> Option<&'a [u8]> {
     let bytes = value.cast_exact::<PyBytes>().ok()?.as_bytes();
     (!bytes.starts_with(MARK)).then_some(bytes)
 }
-
-/// A `raftcore.Codec`, if the state machine has one.
-type Codec<'py> = Option<Bound<'py, PyAny>>;
 
 /// Encodes and decodes the commands and results of one state machine.
 #[derive(Default)]

@@ -7,7 +7,9 @@ use pyo3::types::{IntoPyDict, PyBytes, PyDict, PyFrozenSet, PyInt, PyList, PySet
 use rmp::Marker;
 use rmp::decode;
 
-use super::{BIG_INT, Codec, FROZEN_SET, MARK, MAX_DEPTH, REFERENCE, SET, TIMESTAMP, TUPLE, TYPED};
+use super::format::{
+    BIG_INT, Codec, FROZEN_SET, MARK, MAX_DEPTH, REFERENCE, SET, TIMESTAMP, TUPLE, TYPED,
+};
 use crate::common::errors::malformed;
 
 pub(super) type Value<'py> = PyResult<Bound<'py, PyAny>>;

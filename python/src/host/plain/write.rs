@@ -13,7 +13,7 @@ use pyo3::types::{
 use rmp::Marker;
 use rmp::encode::{self, ValueWriteError};
 
-use super::{BIG_INT, Codec, FROZEN_SET, MARK, MAX_DEPTH, REFERENCE, SET, TUPLE, TYPED};
+use super::format::{BIG_INT, Codec, FROZEN_SET, MARK, MAX_DEPTH, REFERENCE, SET, TUPLE, TYPED};
 
 /// What becomes of a list, dict, set or typed value that occurs again. Tuples and frozensets cannot
 /// change, so copies of them behave as the original does.

@@ -1,0 +1,74 @@
+//! The hook through which a node reports its calls to the simulator's invariant checks.
+
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+
+use pyo3::prelude::*;
+use raft_sim::{Input, Violation};
+use raftcore::{Error, Node, Storage};
+
+use crate::common::errors::{guarded, plain};
+
+pub(super) type Checks = Arc<Mutex<raft_sim::Referee>>;
+
+pub(super) fn violation_error(violation: Violation) -> PyErr {
+    Python::attach(|py| {
+        let make = || py.import("raftcore.testing")?.getattr("Violation");
+        match make().and_then(|class| class.call1((violation.check, violation.detail))) {
+            Ok(violation) => PyErr::from_value(violation),
+            Err(error) => error,
+        }
+    })
+}
+
+/// The invariant checks of a node's calls. Only tests have them.
+#[derive(Default)]
+pub(crate) struct Watch(OnceLock<Checks>);
+
+impl Watch {
+    /// Whether there are checks.
+    #[inline]
+    pub(crate) fn is_on(&self) -> bool {
+        self.0.get().is_some()
+    }
+
+    pub(super) fn begin(&self, checks: &Checks) -> PyResult<()> {
+        let begun = self.0.set(Arc::clone(checks));
+        begun.map_err(|_| plain("UsageError", "this node has invariant checks already"))
+    }
+
+    /// Checks a call that was just made.
+    #[inline]
+    pub(crate) fn check<S: Storage>(
+        &self,
+        node: &Node<S>,
+        input: &Input<'_>,
+        error: Option<&Error>,
+    ) -> PyResult<()> {
+        match self.0.get() {
+            None => Ok(()),
+            Some(all) => with(all, |checks| checks.on_call(node, input, error)),
+        }
+    }
+
+    /// Checks a Ready.
+    pub(crate) fn check_ready<S: Storage>(
+        &self,
+        node: &Node<S>,
+        ready: Option<&raftcore::Ready>,
+    ) -> PyResult<()> {
+        let Some(all) = self.0.get() else { return Ok(()) };
+        with(all, |checks| {
+            checks.on_call(node, &Input::Ready, None)?;
+            ready.map_or(Ok(()), |ready| checks.on_ready(node.id(), ready))
+        })
+    }
+}
+
+pub(super) fn with(
+    checks: &Checks,
+    act: impl FnOnce(&mut raft_sim::Referee) -> Result<(), Violation>,
+) -> PyResult<()> {
+    guarded(|| {
+        act(&mut checks.lock().unwrap_or_else(PoisonError::into_inner)).map_err(violation_error)
+    })
+}

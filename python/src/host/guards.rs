@@ -1,0 +1,48 @@
+//! Checks that keep a call from deadlocking: after a fork, inside a callback, or on a mutex.
+
+use std::cell::Cell;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use pyo3::prelude::*;
+
+use crate::common::errors::plain as plain_error;
+use crate::common::fork;
+
+thread_local! {
+    /// Whether this thread runs a state machine or an event's receiver.
+    static IS_INSIDE: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Notes until it is dropped that this thread must not wait for the host.
+pub(super) struct Inside(bool);
+
+pub(super) fn enter() -> Inside {
+    Inside(IS_INSIDE.replace(true))
+}
+
+impl Drop for Inside {
+    fn drop(&mut self) {
+        IS_INSIDE.set(self.0);
+    }
+}
+
+/// Fails where waiting for the host would last forever.
+pub(super) fn check_may_wait() -> PyResult<()> {
+    if IS_INSIDE.get() {
+        let text = "a state machine and a receiver of events cannot wait for the host that calls \
+                    them";
+        return Err(plain_error("ReentryError", text));
+    }
+    Ok(())
+}
+
+/// Fails in a process that was forked after the host was opened.
+pub(super) fn check_process(process: u32) -> PyResult<()> {
+    fork::check_process(process, "host")
+}
+
+/// Never take or release the interpreter's lock while the guard lives: a thread that has the
+/// interpreter may be waiting for this mutex.
+pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
