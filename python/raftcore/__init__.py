@@ -214,6 +214,7 @@ def __getattr__(name: str) -> object:
     if name == "Storage":
         from ._core.storage import Storage  # noqa: PLC0415
 
+        Storage.__module__ = __name__
         return Storage
     if name == "LeaderWork":
         from ._host.lead import LeaderWork  # noqa: PLC0415

@@ -53,10 +53,10 @@ from . import (
     TransferFailed,
     UsageError,
 )
-from ._core.node_log import NodeLog
+from ._core.node_log import NodeLog, Storage
 from ._core.reads import Reads
+from ._functions import check_not_generator
 from ._host.aio import Group, Host, Session, replicated, restore_backup
-from ._host.state_machine import check_not_generator
 
 if TYPE_CHECKING:
     from types import TracebackType
@@ -81,6 +81,10 @@ __all__ = [
     "restore_backup",
 ]
 
+# Tracebacks and pickles name the public module.
+for _public in (Group, Host, Session, Storage):
+    _public.__module__ = __name__
+
 _log = logging.getLogger("raftcore")
 
 # How long calls wait for what may never happen, in election timeouts and in seconds.
@@ -94,29 +98,6 @@ _WARNING_ELECTIONS = 60
 
 Apply = Callable[[Entry], Any]
 Restore = Callable[[Snapshot], Any]
-
-
-@runtime_checkable
-class Storage(Protocol):
-    """A log of your own. Called in one thread beside the loop, one call at a time.
-
-    Most programs need none: a DurableStorage keeps the log on disk, a MemoryStorage in memory.
-    """
-
-    def load(self) -> MemoryStorage:
-        """Return what is stored. Called once, before the node starts.
-
-        `Node.compact` changes only the returned MemoryStorage. Keep it, and in `persist` store its
-        snapshot when that is newer than yours: otherwise your log grows without a limit.
-        """
-        ...
-
-    def persist(self, ready: Ready) -> None:
-        """Write `ready.snapshot`, `ready.entries` and `ready.hard_state`, atomically.
-
-        When `ready.must_sync`, they must be on the disk on return. An exception stops the node.
-        """
-        ...
 
 
 @runtime_checkable

@@ -6,20 +6,19 @@ import asyncio
 import errno
 import logging
 from concurrent.futures import Future, ThreadPoolExecutor
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
-from .. import (
+from .._enums import FolderErrorReason
+from .._errors import FolderError, StoppedError
+from .._raftcore import (
     Config,
     ConfState,
     DurableStorage,
-    FolderError,
-    FolderErrorReason,
     MemoryStorage,
     Message,
     RawNode,
     Ready,
     Snapshot,
-    StoppedError,
 )
 
 if TYPE_CHECKING:
@@ -27,11 +26,32 @@ if TYPE_CHECKING:
 
     from typing_extensions import Buffer
 
-    from ..aio import Storage
-
 _log = logging.getLogger("raftcore")
 
 _FULL_DISK_SECONDS = 1.0
+
+
+@runtime_checkable
+class Storage(Protocol):
+    """A log of your own. Called in one thread beside the loop, one call at a time.
+
+    Most programs need none: a DurableStorage keeps the log on disk, a MemoryStorage in memory.
+    """
+
+    def load(self) -> MemoryStorage:
+        """Return what is stored. Called once, before the node starts.
+
+        `Node.compact` changes only the returned MemoryStorage. Keep it, and in `persist` store its
+        snapshot when that is newer than yours: otherwise your log grows without a limit.
+        """
+        ...
+
+    def persist(self, ready: Ready) -> None:
+        """Write `ready.snapshot`, `ready.entries` and `ready.hard_state`, atomically.
+
+        When `ready.must_sync`, they must be on the disk on return. An exception stops the node.
+        """
+        ...
 
 
 def _is_retryable(error: FolderError) -> bool:

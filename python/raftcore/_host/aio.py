@@ -37,9 +37,16 @@ if TYPE_CHECKING:
 
     from typing_extensions import TypeVar
 
-    from .. import GroupStatus, MetricValues, Restored, Verification
     from .native import Group as _Group
-    from .native import _Applies, _Readable, _Writable
+    from .native import (
+        GroupStatus,
+        MetricValues,
+        Restored,
+        Verification,
+        _Applies,
+        _Readable,
+        _Writable,
+    )
 
     _Machine_co = TypeVar("_Machine_co", covariant=True, default=Any)
 else:

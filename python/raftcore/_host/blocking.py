@@ -6,11 +6,12 @@ import contextlib
 import time
 
 from .._errors import RaftError
+from .._functions import check_not_async
 from .exit import open_hosts
 from .native import _Host
 from .openings import Openings, check_arguments
 from .replicated import ReplicatedObject
-from .state_machine import StateMachine, check_not_async, log_failure, log_warning
+from .state_machine import StateMachine, log_failure, log_warning
 
 # typing takes longer to import than everything else here.
 TYPE_CHECKING = False

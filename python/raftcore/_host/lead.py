@@ -10,8 +10,9 @@ from queue import SimpleQueue
 from typing import Any, Self
 
 from .._errors import NotAccepted, OutcomeUnknown, RaftError
+from .._functions import check_not_async
 from .native import Group, _Mailbox
-from .state_machine import check_not_async, log_failure
+from .state_machine import log_failure
 
 # How long one call of `watch_leadership` lasts, and the pause before it is repeated.
 WATCH_SECONDS = 60
@@ -95,3 +96,7 @@ class LeaderWork:
 
     def __exit__(self, *exception: object) -> None:
         self.close()
+
+
+# Tracebacks name the public module. `raftcore` imports this one lazily, so it cannot set the name.
+LeaderWork.__module__ = "raftcore"

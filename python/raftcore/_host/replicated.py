@@ -14,13 +14,17 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Callable
     from inspect import Signature
-    from typing import Any, ParamSpec, Self, TypeVar
+    from typing import Any, ParamSpec, Protocol, Self, TypeVar
 
-    from .aio import Group as AioGroup
-    from .native import At, Group
+    from .native import At
 
     _Parameters = ParamSpec("_Parameters")
     _Result = TypeVar("_Result")
+
+    class _Group(Protocol):
+        """A blocking group or an asyncio group."""
+
+        def propose(self, command: Any) -> Any: ...
 
 
 class _Replicated:
@@ -85,7 +89,7 @@ class ReplicatedObject(StateMachine):
     __slots__ = ("_applier", "_at", "_group", "_raftcore_version")
 
     _applier: int | None
-    _group: Group[Any] | AioGroup[Any] | None
+    _group: _Group | None
     _at: At
     _raftcore_version: int
 

@@ -16,12 +16,19 @@ from types import AsyncGeneratorType, CoroutineType, GeneratorType
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Callable
-    from typing import Any, BinaryIO
+    from typing import Any, BinaryIO, Protocol
 
     from typing_extensions import Buffer
 
     from .native import _SnapshotInput, _SnapshotOutput
-    from .state_machine import StateMachine
+
+    class _Machine(Protocol):
+        """The methods of a StateMachine that this module calls."""
+
+        def save(self) -> Any: ...
+        def restore(self, snapshot: Any) -> None: ...
+        def restore_from(self, file: BinaryIO) -> None: ...
+
 
 _BUFFER_BYTES = 1 << 18
 
@@ -29,7 +36,7 @@ _BUFFER_BYTES = 1 << 18
 _reported: set[str] = set()
 
 
-def saved_state(machine: StateMachine) -> Any:
+def saved_state(machine: _Machine) -> Any:
     """Return what `save` returns. Raise TypeError if its `return` was forgotten."""
     state = machine.save()
     if state is not None:
@@ -58,7 +65,7 @@ def saved_state(machine: StateMachine) -> Any:
     return None
 
 
-def _is_stub_without_state(machine: StateMachine) -> bool:
+def _is_stub_without_state(machine: _Machine) -> bool:
     """Whether `save` does nothing, and all that `restore` assigns is None or empty."""
     from .bytecode import assigned_by, does_nothing  # noqa: PLC0415
 
@@ -108,7 +115,7 @@ def check_written(write: object, result: object, *, is_empty: bool) -> None:
         )
 
 
-def read_snapshot(machine: StateMachine, native: _SnapshotInput) -> None:
+def read_snapshot(machine: _Machine, native: _SnapshotInput) -> None:
     """Lend a file to `restore_from`."""
     file = io.BufferedReader(_Input(native), _BUFFER_BYTES)
     restore: Callable[[BinaryIO], object] = machine.restore_from
