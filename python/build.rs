@@ -1,5 +1,5 @@
-//! On macOS the linker refuses names that no library has. The module finds Python's when it is
-//! loaded.
+//! The macOS linker rejects undefined symbols by default. Python's symbols are resolved when the
+//! module is loaded.
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");

@@ -1,8 +1,8 @@
-//! The native module of the Python package `raftcore`: thin classes around the core's types.
+//! The native module of the Python package `raftcore`: thin wrappers around the core and the host.
 //!
-//! There is no protocol here and no I/O. Enumerations and exceptions are written in Python
-//! (`raftcore/_enums.py`, `raftcore/_errors.py`), where they are ordinary classes; so are the
-//! asyncio and threading nodes on top.
+//! `core` and `host` both import `common`, and not each other. Enums and exceptions are ordinary
+//! Python classes (`raftcore/_enums.py`, `raftcore/_errors.py`). The asyncio and threading nodes
+//! are written in Python too.
 #![deny(unsafe_code)]
 #![deny(clippy::unwrap_used, clippy::expect_used, clippy::indexing_slicing)]
 
@@ -15,7 +15,8 @@ use pyo3::prelude::*;
 use pyo3::types::PyDict;
 use raftcore::{MessageKind, RefusalKind};
 
-/// The core's names of what is numbered in it, so that a test can compare the enumerations.
+/// Returns the names of the core's enum variants in order, so that a test can compare Python's
+/// enums.
 #[pyfunction]
 fn _numbered_names(py: Python<'_>) -> PyResult<Bound<'_, PyDict>> {
     let kinds = 0..MessageKind::COUNT as i32;

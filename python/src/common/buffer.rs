@@ -1,23 +1,23 @@
-//! Bytes in and out: whatever has the buffer protocol comes in, `bytes` go out.
+//! Converts between Rust bytes and Python: any buffer object is accepted, and `bytes` are returned.
 
 use bytes::Bytes;
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyMemoryView};
 
-/// The bytes of an object, copied: the caller may change its buffer afterwards.
+/// Copies the bytes of a buffer object, so that the caller may change the buffer afterwards.
 ///
 /// # Errors
-/// `TypeError` for what has no buffer: a list of numbers and a `str` are no bytes.
+/// `TypeError` for an object without the buffer protocol, such as a list of ints or a `str`.
 pub(crate) fn payload(object: &Bound<'_, PyAny>) -> PyResult<Bytes> {
     if let Ok(bytes) = object.cast::<PyBytes>() {
         return Ok(Bytes::copy_from_slice(bytes.as_bytes()));
     }
-    // Any format, any stride: Python itself flattens it.
+    // `memoryview.tobytes` flattens a buffer of any format and stride.
     let flat = PyMemoryView::from(object)?.call_method0("tobytes")?;
     Ok(Bytes::copy_from_slice(flat.cast::<PyBytes>()?.as_bytes()))
 }
 
-/// A field of bytes in a value.
+/// A field of a value class that is `bytes` in Python.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(crate) struct Blob(pub(crate) Bytes);
 

@@ -1,11 +1,11 @@
-//! Numbers that are members of an `enum.IntEnum` in Python (`raftcore/_enums.py`).
+//! Converts numbers to and from the `enum.IntEnum` classes of `raftcore/_enums.py`.
 
 use pyo3::exceptions::PyValueError;
 use pyo3::ffi;
 use pyo3::prelude::*;
 use pyo3::sync::PyOnceLock;
 
-/// The members of one enumeration by their number, and the interpreter that they belong to.
+/// The cached members of one enum, indexed by value, and the id of the interpreter that owns them.
 pub(crate) type Members = PyOnceLock<(i64, Vec<Py<PyAny>>)>;
 
 /// The id of the interpreter that runs this call. A process may have several, and each of them has
@@ -21,7 +21,7 @@ fn class<'py>(py: Python<'py>, name: &str) -> PyResult<Bound<'py, PyAny>> {
     py.import("raftcore._enums")?.getattr(name)
 }
 
-/// The members that are cached: those of the first interpreter that needed them.
+/// Returns the cached enum members, which belong to the first interpreter that needed them.
 pub(crate) fn cached<'a>(
     py: Python<'_>,
     cache: &'a Members,
@@ -33,7 +33,7 @@ pub(crate) fn cached<'a>(
     })
 }
 
-/// The member with this number, of the interpreter that runs this call.
+/// Returns the enum member with this value, from the enum class of the current interpreter.
 pub(crate) fn member<'py>(
     py: Python<'py>,
     cache: &Members,
@@ -52,7 +52,7 @@ pub(crate) fn unknown(name: &str, number: i32) -> PyErr {
     PyValueError::new_err(format!("{number} is not a valid {name}"))
 }
 
-/// A number whose Python form is a member of an enumeration. Its numbers count from zero.
+/// Defines an `i32` wrapper that converts to and from a Python enum whose values count from zero.
 macro_rules! int_enum {
     ($(#[$doc:meta])* $name:ident) => {
         $(#[$doc])*

@@ -1,5 +1,4 @@
-//! What went wrong, as the exceptions of `raftcore/_errors.py`, and the guard that turns a panic
-//! into one of them.
+//! Converts errors and panics to the exceptions of `raftcore/_errors.py`.
 
 use std::any::Any;
 use std::fmt;
@@ -17,7 +16,7 @@ use raftcore_log::ErrorKind;
 
 use super::enums;
 
-/// An exception of the package, by its name.
+/// Creates an exception of the class `name` in `raftcore/_errors.py`.
 pub(crate) fn exception<'py>(
     py: Python<'py>,
     name: &str,
@@ -27,17 +26,17 @@ pub(crate) fn exception<'py>(
     make().map_or_else(|error| error, PyErr::from_value)
 }
 
-/// One that has only a text.
+/// Creates an exception whose only argument is its message.
 pub(crate) fn plain(name: &str, text: impl fmt::Display) -> PyErr {
     Python::attach(|py| exception(py, name, (text.to_string(),)))
 }
 
-/// Bytes that encode nothing.
+/// Creates a `DecodeError`.
 pub(crate) fn malformed(error: impl fmt::Display) -> PyErr {
     plain("DecodeError", error)
 }
 
-/// A failure of the core.
+/// Converts an error of the core to an exception.
 pub(crate) fn raise(error: Error) -> PyErr {
     Python::attach(|py| match error {
         Error::Refused(Refusal::Malformed(error)) => malformed(error),
@@ -53,7 +52,7 @@ pub(crate) fn raise(error: Error) -> PyErr {
     })
 }
 
-/// A storage's failure.
+/// Converts a storage error to an exception.
 pub(crate) fn raise_storage(error: StorageError) -> PyErr {
     Python::attach(|py| storage(py, error))
 }
@@ -125,7 +124,8 @@ fn storage(py: Python<'_>, error: StorageError) -> PyErr {
                 return folder(py, None, error);
             }
             if let Some(Raised(cause)) = cause.downcast_ref() {
-                // Ctrl-C in the storage is not the storage's failure.
+                // KeyboardInterrupt and SystemExit propagate unchanged: they are not storage
+                // errors.
                 if !cause.is_instance_of::<PyException>(py) {
                     return cause.clone_ref(py);
                 }
@@ -147,7 +147,7 @@ fn set_cause(py: Python<'_>, error: &PyErr, cause: &Arc<dyn std::error::Error + 
     }
 }
 
-/// As `raise_storage`, for a call on the durable log in this folder.
+/// Like `raise_storage`, but adds the folder's path to errors of the durable log.
 pub(crate) fn storage_in(py: Python<'_>, error: StorageError, path: &Path) -> PyErr {
     if let StorageError::Failed(cause) = &error
         && let Some(error) = cause.downcast_ref()
@@ -157,7 +157,7 @@ pub(crate) fn storage_in(py: Python<'_>, error: StorageError, path: &Path) -> Py
     storage(py, error)
 }
 
-/// The members of FolderErrorReason, in their order.
+/// The error kinds, in the order of the values of `FolderErrorReason`.
 const FOLDER_ERRORS: [ErrorKind; 12] = [
     ErrorKind::Io,
     ErrorKind::Stopped,
@@ -173,7 +173,7 @@ const FOLDER_ERRORS: [ErrorKind; 12] = [
     ErrorKind::UnknownSnapshot,
 ];
 
-/// An error of the durable log. What the operating system said is the `__cause__`.
+/// Converts an error of the durable log to an exception. An OS error becomes its `__cause__`.
 fn folder(py: Python<'_>, path: Option<&Path>, error: &raftcore_log::Error) -> PyErr {
     if error.kind == ErrorKind::Forked {
         return exception(py, "ForkedError", (error.to_string(),));
@@ -192,7 +192,8 @@ fn folder(py: Python<'_>, path: Option<&Path>, error: &raftcore_log::Error) -> P
     if let Some(cause) = error.os_error() {
         let code = cause.raw_os_error();
         let arguments = (code, cause.to_string());
-        // On Windows the code is no errno. Python derives that from the last argument.
+        // On Windows the code is not an errno. `OSError` derives the errno from its fourth
+        // argument.
         #[cfg(windows)]
         let arguments = (code, arguments.1, py.None(), code);
         raised.set_cause(py, Some(PyOSError::new_err(arguments)));
@@ -200,7 +201,7 @@ fn folder(py: Python<'_>, path: Option<&Path>, error: &raftcore_log::Error) -> P
     raised
 }
 
-/// An exception that a storage written in Python raised, on its way through the core.
+/// Wraps an exception from a storage written in Python, so that the core can pass it on.
 #[derive(Debug)]
 pub(crate) struct Raised(pub(crate) PyErr);
 
@@ -212,13 +213,13 @@ impl fmt::Display for Raised {
 
 impl std::error::Error for Raised {}
 
-/// Runs what could only panic by a mistake of ours: Python then sees an ordinary exception.
+/// Runs `act`, and converts a panic, which is always a bug in raftcore, to `FaultedError`.
 pub(crate) fn guarded<T>(act: impl FnOnce() -> PyResult<T>) -> PyResult<T> {
     catch_unwind(AssertUnwindSafe(act))
         .unwrap_or_else(|panic| Err(raise(Error::Faulted(Fault::Panic(panic_text(&*panic))))))
 }
 
-/// What a panic said.
+/// Builds an error message from a panic's payload.
 pub(crate) fn panic_text(panic: &(dyn Any + Send)) -> String {
     let text = panic.downcast_ref::<&str>().copied();
     let text = text.or_else(|| panic.downcast_ref::<String>().map(String::as_str));

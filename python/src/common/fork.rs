@@ -1,9 +1,10 @@
-//! What keeps a forked child from hanging.
+//! Prevents deadlocks in a forked child process.
 //!
-//! A child has only the thread that forked, so a lock that another thread held stays locked. Locks
-//! of our own objects do no harm, because the child refuses to use those objects. But PyO3 and the
-//! interpreter each have a global lock that a thread takes without being attached: to drop a
-//! reference, and to make its thread state. A fork waits until no thread does either.
+//! A child has only the thread that forked, so a lock that another thread held stays locked. The
+//! locks of our own objects are harmless, because the child refuses to use those objects. But PyO3
+//! and the interpreter each have a global lock that a thread takes without the GIL: PyO3's to drop
+//! a reference, the interpreter's to create a thread state. Such code runs in a critical section
+//! ([`without_fork`]), and a fork waits until no thread is in one.
 
 use std::cell::Cell;
 use std::mem::ManuallyDrop;
@@ -16,13 +17,13 @@ pub(crate) use raftcore_log::this_process;
 
 use super::errors::plain;
 
-/// A section takes longer only if it runs a destructor in Python, or waits for the interpreter's
-/// lock under tracemalloc. It holds neither global lock then.
+/// How long a fork waits for critical sections. A section takes longer only if it runs a Python
+/// destructor, or waits for the GIL under tracemalloc. It holds neither global lock then.
 const SECTION_TIMEOUT: Duration = Duration::from_secs(1);
 const POLL_INTERVAL: Duration = Duration::from_micros(50);
 
-/// How many threads are inside `fork`, and how many inside [`without_fork`]. These are counters and
-/// no lock, so that a child can reset them.
+/// The numbers of threads inside `fork` and inside [`without_fork`]. Counters are used instead of a
+/// lock, so that a child can reset them.
 static FORKS: AtomicUsize = AtomicUsize::new(0);
 static SECTIONS: AtomicUsize = AtomicUsize::new(0);
 
@@ -41,7 +42,7 @@ pub(crate) fn check_process(process: u32, object: &str) -> PyResult<()> {
     Ok(())
 }
 
-/// Runs a short section during which no other thread forks.
+/// Runs a short critical section, during which no other thread can fork.
 pub(crate) fn without_fork<T>(act: impl FnOnce() -> T) -> T {
     struct Section;
 
@@ -73,8 +74,9 @@ pub(crate) fn wait_for_sections() {
     }
 }
 
-/// Makes every later fork wait for the sections. Python's own hooks would not do: other hooks, and
-/// the destructors of the parent's thread states, run between them and the fork.
+/// Registers handlers that make every fork wait for the critical sections. `os.register_at_fork` is
+/// not enough: other hooks, and the destructors of the parent's thread states, run between its
+/// hooks and the fork.
 #[cfg(unix)]
 #[allow(unsafe_code, reason = "libc's fork handlers")]
 pub(crate) fn register_handlers() {
@@ -92,16 +94,17 @@ pub(crate) fn register_handlers() {
         SECTIONS.store(usize::from(IS_IN_SECTION.get()), SeqCst);
     }
 
-    // The first call begins to count forks.
+    // The first call of `this_process` starts the fork counter.
     let _ = this_process();
-    // SAFETY: the handlers do not unwind, and the child's only changes numbers.
+    // SAFETY: the handlers do not unwind, and the child's handler only stores to atomics.
     unsafe { libc::pthread_atfork(Some(before_fork), Some(in_parent), Some(in_child)) };
 }
 
 #[cfg(not(unix))]
 pub(crate) const fn register_handlers() {}
 
-/// A value with Python objects that a thread of the host may drop. Every such value must be in one.
+/// Drops its value inside [`without_fork`]. Every Python object that a host thread may drop must be
+/// wrapped in this type.
 #[derive(Default)]
 pub(crate) struct ForkSafe<T>(ManuallyDrop<T>);
 
@@ -110,7 +113,7 @@ impl<T> ForkSafe<T> {
         Self(ManuallyDrop::new(value))
     }
 
-    /// The value, for a thread that is attached.
+    /// Unwraps the value. The `Python` token proves that the thread holds the GIL.
     #[allow(unsafe_code, reason = "it moves out of a type with a destructor")]
     pub(crate) fn into_inner(self, _: Python<'_>) -> T {
         // SAFETY: `self` is neither used nor dropped afterwards.

@@ -1,14 +1,15 @@
-//! Python objects that are made on first access.
+//! Python objects that are created on first access.
 
 use std::sync::OnceLock;
 
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;
 
-/// An object that is made on first access, and is the same one from then on.
+/// A Python object that is created on first access and then cached.
 ///
-/// PyO3's own cell releases the interpreter lock while it makes an object, and waits to get it
-/// back. Here two threads may both make one at the same time, and both then use the first.
+/// PyO3's `PyOnceLock` releases the GIL during initialization, and has to wait to get it back. This
+/// type does not: two threads may both create the object, and both then use the one that was stored
+/// first.
 pub(crate) struct Lazy<T>(OnceLock<Py<T>>);
 
 impl<T> Lazy<T> {
@@ -35,7 +36,7 @@ impl<T> Lazy<T> {
 }
 
 impl Lazy<PyBytes> {
-    /// These bytes, copied once.
+    /// Returns `data` as a `bytes` object, and copies it only on the first call.
     pub(crate) fn bytes<'py>(&self, py: Python<'py>, data: &[u8]) -> Bound<'py, PyBytes> {
         match self.0.get() {
             Some(object) => object.bind(py).clone(),

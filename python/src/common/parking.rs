@@ -1,9 +1,9 @@
-//! Threads that run Python code below Rust's frames when the interpreter ends: those of a host, and
-//! the program's daemon threads.
+//! Parks threads that are running Python code called from Rust when the interpreter shuts down:
+//! host threads, and the program's daemon threads.
 //!
-//! Before 3.14, Python ends such a thread with `pthread_exit` when it next wants the interpreter's
-//! lock. glibc then unwinds the stack, and aborts the process at Rust's frames. So the thread is
-//! parked before that, as later versions of Python do it. Other C libraries do not unwind.
+//! Before 3.14, Python terminates such a thread with `pthread_exit` when it next takes the GIL.
+//! glibc then unwinds the stack, and aborts the process at Rust's frames. So the thread is parked
+//! before that, as later versions of Python do. Other C libraries do not unwind.
 
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 pub(crate) use glibc::ParkAtExit;
@@ -50,10 +50,10 @@ mod glibc {
         }
     }
 
-    /// While this lives, `pthread_exit` on its thread never returns and unwinds nothing.
+    /// While this guard exists, `pthread_exit` on its thread blocks forever instead of unwinding.
     ///
-    /// glibc runs a handler as soon as the buffer is outside of the stack that remains. This buffer
-    /// is on the heap, so the handler runs before the first frame is unwound.
+    /// glibc runs a cleanup handler as soon as its buffer is outside the remaining stack. This
+    /// buffer is on the heap, so the handler runs before the first frame is unwound.
     pub(crate) struct ParkAtExit(PhantomData<*mut Buffer>);
 
     impl ParkAtExit {

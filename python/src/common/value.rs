@@ -4,7 +4,7 @@
 use pyo3::prelude::*;
 use pyo3::types::PyTuple;
 
-/// A field of several values, a tuple in Python.
+/// A list field of a value class. It is a tuple in Python.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Many<T>(pub(crate) Vec<T>);
 
@@ -49,7 +49,7 @@ where
     }
 }
 
-/// What a value of this class and these fields prints as.
+/// Formats the `repr` of a value class: `Class(field=value, ...)`.
 pub(crate) fn represent(class: &str, fields: &[(&str, Bound<'_, PyAny>)]) -> PyResult<String> {
     let mut out = format!("{class}(");
     for (place, (name, value)) in fields.iter().enumerate() {
@@ -64,7 +64,7 @@ pub(crate) fn represent(class: &str, fields: &[(&str, Bound<'_, PyAny>)]) -> PyR
     Ok(out)
 }
 
-/// A class of frozen values. The signature is that of its constructor; methods may follow.
+/// Defines an immutable value class from its name, constructor signature, fields and extra methods.
 macro_rules! value {
     ($(#[$doc:meta])* $name:ident $signature:tt {
         $($(#[$field_doc:meta])* $field:ident: $kind:ty,)*

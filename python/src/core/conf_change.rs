@@ -1,4 +1,4 @@
-//! Membership changes: what is proposed, what is in an entry, and what applying it did.
+//! Membership changes, their encoding in entries, and the result of applying them.
 
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
@@ -12,22 +12,22 @@ use crate::common::errors::{guarded, malformed};
 use crate::common::value::Many;
 
 value! {
-    /// A change of one member: the older form, which upstream's applications know.
+    /// A change of a single member, in etcd's older format (`raftpb.ConfChange`).
     ConfChange (kind, node, context=Blob::default(), id=0) {
-        /// What to do.
+        /// The operation on the member.
         kind: ConfChangeKind,
-        /// The member.
+        /// The id of the member.
         node: u64,
-        /// For the application's own use, for example the member's address.
+        /// Opaque bytes for the application, for example the member's address.
         context: Blob,
-        /// For the application's own use.
+        /// An opaque number for the application.
         id: u64,
     }
-    /// The wire's encoding of this value: the data of an entry that carries it.
+    /// Encodes the change in the wire format, as it appears in an entry's data.
     fn encode(&self) -> Blob {
         Blob(wire::encode_conf_change(&self.to_core()).1)
     }
-    /// The value that these bytes encode. Raises DecodeError.
+    /// Decodes a change from the wire format. Raises DecodeError.
     #[staticmethod]
     fn decode(py: Python<'_>, data: Blob) -> PyResult<Option<Bound<'_, PyAny>>> {
         decode(py, EntryKind::ConfChange, data)
@@ -35,32 +35,33 @@ value! {
 }
 
 value! {
-    /// One step of a change of several members.
+    /// The change of one member within a ConfChangeV2.
     ConfChangeSingle (kind, node) {
-        /// What to do.
+        /// The operation on the member.
         kind: ConfChangeKind,
-        /// The member.
+        /// The id of the member.
         node: u64,
     }
 }
 
 value! {
-    /// A change of any number of members at once. Without changes: leave the joint configuration.
+    /// A change of any number of members at once. With empty `changes`, it leaves the joint
+    /// configuration.
     ConfChangeV2 (
         changes=Many::default(), transition=ConfChangeTransition(0), context=Blob::default()
     ) {
-        /// The steps, in order.
+        /// The changes of single members, in order.
         changes: Many<ConfChangeSingle>,
-        /// How to carry them out.
+        /// Whether the change uses a joint configuration, and how that is left.
         transition: ConfChangeTransition,
-        /// For the application's own use.
+        /// Opaque bytes for the application.
         context: Blob,
     }
-    /// The wire's encoding of this value: the data of an entry that carries it.
+    /// Encodes the change in the wire format, as it appears in an entry's data.
     fn encode(&self) -> Blob {
         Blob(wire::encode_conf_change(&self.to_core()).1)
     }
-    /// The value that these bytes encode. Raises DecodeError.
+    /// Decodes a change from the wire format. Raises DecodeError.
     #[staticmethod]
     fn decode(py: Python<'_>, data: Blob) -> PyResult<Option<Bound<'_, PyAny>>> {
         decode(py, EntryKind::ConfChangeV2, data)
@@ -68,13 +69,13 @@ value! {
 }
 
 value! {
-    /// What applying a membership change did.
+    /// The result of applying a membership change.
     AppliedConfChange (conf_state, overtaken, skipped) {
-        /// The membership from now on: to be kept with the next snapshot.
+        /// The new membership. Store it with the next snapshot.
         conf_state: ConfState,
-        /// Whether a snapshot that contains this change was taken meanwhile.
+        /// Whether the node has meanwhile received a snapshot that already contains this change.
         overtaken: bool,
-        /// Why no node can apply this change, if so: it was skipped, here as everywhere.
+        /// Why the change is invalid, in which case every node skips it. None for a valid change.
         skipped: Option<String>,
     }
 }
@@ -126,7 +127,7 @@ impl ConfChangeV2 {
     }
 }
 
-/// The core's form of either class.
+/// Converts a `ConfChange` or `ConfChangeV2` to the core's type.
 pub(crate) fn change(object: &Bound<'_, PyAny>) -> PyResult<AnyConfChange> {
     match object.cast::<ConfChange>() {
         Ok(one) => Ok(one.get().to_core()),
@@ -134,12 +135,12 @@ pub(crate) fn change(object: &Bound<'_, PyAny>) -> PyResult<AnyConfChange> {
     }
 }
 
-/// The change in the data of an entry of this kind.
+/// Decodes the membership change in the data of an entry of this kind.
 fn decode(py: Python<'_>, kind: EntryKind, data: Blob) -> PyResult<Option<Bound<'_, PyAny>>> {
     in_entry(py, &raftcore::Entry { kind, data: data.0, ..raftcore::Entry::default() })
 }
 
-/// The change that an entry carries; None if it is of no such kind.
+/// Returns the membership change in an entry, or `None` for a normal entry.
 pub(crate) fn in_entry<'py>(
     py: Python<'py>,
     entry: &raftcore::Entry,
@@ -150,7 +151,7 @@ pub(crate) fn in_entry<'py>(
     })
 }
 
-/// Python's form of a change that was in an entry.
+/// Converts the core's membership change to a `ConfChange` or `ConfChangeV2`.
 fn of_core(py: Python<'_>, change: AnyConfChange) -> PyResult<Bound<'_, PyAny>> {
     match change {
         AnyConfChange::One(one) => ConfChange {

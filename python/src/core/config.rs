@@ -9,13 +9,14 @@ use crate::common::enums::ReadOnly;
 use crate::common::errors::{guarded, raise};
 use crate::common::value::represent;
 
-/// Makes the class from the list of its fields, whose names and types are the core's.
+/// Generates the class `Config` from a list of fields, whose names and types match the core's.
 macro_rules! config {
     ($($(#[$doc:meta])* $field:ident: $kind:ty = $default:tt,)*) => {
-        /// The configuration of a node. All arguments are keywords, and are checked at once.
+        /// The configuration of a node. All arguments are keyword-only, and the constructor
+        /// validates them.
         ///
-        /// `seed` is for the randomized election timeouts; by default it is a random number from
-        /// the operating system. Raises ConfigError for impossible values.
+        /// `seed` randomizes the election timeouts; by default it is a random number from the
+        /// operating system. Raises ConfigError for invalid values.
         #[pyclass(frozen, eq, module = "raftcore")]
         #[derive(PartialEq, Eq)]
         pub(crate) struct Config {
@@ -56,7 +57,8 @@ macro_rules! config {
                 Ok(Self { inner })
             }
 
-            /// This node's id: not zero, not one of the two highest, never used before.
+            /// This node's id. It must not be zero, one of the two highest 64-bit values, or an id
+            /// that the group has used before.
             #[getter]
             const fn id(&self) -> u64 {
                 self.inner.id
@@ -68,24 +70,25 @@ macro_rules! config {
                 self.inner.seed
             }
 
-            /// The last index that the application's state contains at a restart: that of its own
-            /// stored state, or of the snapshot that it was restored from. Entries up to there are
-            /// not handed out again. The nodes for asyncio and threads set it when they restore.
+            /// The index of the last entry that the application's state already contains at a
+            /// restart, whether from its own storage or from a snapshot. Entries up to this index
+            /// are not returned for applying again. `aio.Node` and `threading.Node` set it when
+            /// they restore a snapshot.
             #[getter]
             const fn applied(&self) -> u64 {
                 self.inner.applied.0
             }
 
-            /// The index of the last membership change that the stored membership contains, or
-            /// that the application rejected. Store it together with the membership; later changes
-            /// up to `applied` are taken from the log. None: the index of the snapshot that the
+            /// The index of the last membership change that the stored membership contains, or that
+            /// the application rejected. Store it together with the membership; later changes up to
+            /// `applied` are replayed from the log. None means the index of the snapshot that the
             /// membership comes from.
             #[getter]
             fn membership_index(&self) -> Option<u64> {
                 self.inner.membership_index.map(|index| index.0)
             }
 
-            /// How reads are confirmed.
+            /// How the leader confirms linearizable reads.
             #[getter]
             const fn read_only(&self) -> ReadOnly {
                 ReadOnly(self.inner.read_only as i32)
@@ -99,7 +102,7 @@ macro_rules! config {
                 }
             )*
 
-            /// The same configuration with these fields changed.
+            /// Returns a copy of the configuration with these fields changed.
             #[pyo3(signature = (**changes))]
             fn replace<'py>(
                 this: &Bound<'py, Self>,
@@ -133,7 +136,7 @@ macro_rules! config {
                 (Bound<'py, PyType>, Bound<'py, PyTuple>, Bound<'py, PyDict>),
             )> {
                 let py = this.py();
-                // How pickle makes an object of a class that takes keywords only.
+                // pickle uses `__newobj_ex__` for a constructor with keyword-only arguments.
                 let make = py.import("copyreg")?.getattr("__newobj_ex__")?;
                 Ok((make, (this.get_type(), PyTuple::empty(py), this.get().fields(py)?)))
             }
@@ -152,7 +155,7 @@ macro_rules! config {
             }
         }
 
-        /// The core's own defaults, so that a test can compare them with this class's.
+        /// Returns the core's default configuration, so that a test can compare it with Python's.
         #[pyfunction]
         pub(crate) fn _config_defaults(py: Python<'_>) -> PyResult<Bound<'_, PyAny>> {
             Config { inner: raftcore::Config::new(1, 0) }.into_bound_py_any(py)
@@ -165,50 +168,51 @@ config! {
     election_timeout_ticks: u32 = 10,
     /// Ticks between a leader's heartbeats.
     heartbeat_interval_ticks: u32 = 1,
-    /// Persist through two storage threads instead of Ready and advance.
+    /// Whether an append thread and an apply thread process each Ready, instead of `advance`.
     async_storage_writes: bool = false,
-    /// The greatest size in bytes of the entries in one append message.
+    /// The maximum size in bytes of the entries in one append message.
     max_message_bytes: u64 = 1048576,
-    /// The greatest size of all committed entries handed out and not yet acknowledged as applied.
-    /// Zero: as max_message_bytes.
+    /// The maximum total size of the committed entries that were returned in a Ready and are not
+    /// yet applied. Zero means the value of `max_message_bytes`.
     max_committed_bytes_per_ready: u64 = 0,
-    /// The greatest size of the payloads that a leader holds proposed and not yet applied; above
-    /// it proposals are dropped. Zero: no limit.
+    /// The maximum total size of the payloads that a leader has accepted and not yet applied.
+    /// Further proposals are dropped. Zero means no limit.
     max_uncommitted_bytes: u64 = 0,
-    /// Append messages in flight to one member before the leader waits.
+    /// The maximum number of unacknowledged append messages to one member.
     max_inflight_messages: usize = 256,
-    /// Payload bytes in flight to one member before the leader waits. Zero: no limit.
+    /// The maximum unacknowledged payload bytes to one member. Zero means no limit.
     max_inflight_bytes: u64 = 0,
-    /// A leader that does not hear from a quorum within an election timeout steps down.
+    /// Whether a leader steps down after an election timeout without contact with a quorum.
     check_quorum: bool = true,
-    /// Ask whether an election could be won before raising the term.
+    /// Whether a node checks that it could win an election before it raises its term (PreVote).
     pre_vote: bool = true,
-    /// The greatest number of reads that a leader keeps waiting for confirmation.
+    /// The maximum number of reads that wait on a leader for confirmation.
     max_pending_reads: usize = 65536,
-    /// Whether a follower passes proposals on to the leader.
+    /// Whether a follower forwards proposals to the leader.
     forward_proposals: bool = true,
-    /// Whether a leader replaces a membership change that cannot follow the present one.
+    /// Whether a leader replaces a membership change that is not allowed yet by an empty entry.
     validate_conf_changes: bool = true,
     /// Whether a leader that is removed or demoted steps down when it applies the change.
     step_down_on_removal: bool = true,
-    /// Whether a leader builds its appends when the Ready is taken, one for each member.
+    /// Whether a leader builds one append message for each member when the Ready is taken, instead
+    /// of one for each proposal.
     coalesce_appends: bool = true,
-    /// Whether requests for votes wait until what they speak of is durable.
+    /// Whether vote requests are sent only after the candidate's pending writes are durable.
     votes_wait_for_sync: bool = true,
-    /// Whether a request of an earlier term is always answered with the present term.
+    /// Whether a request with a stale term always gets a response with the current term.
     answer_stale_requests: bool = true,
-    /// Ticks after which a leader sends a snapshot again whose outcome was not reported. Each
-    /// repetition doubles them. Zero: never.
+    /// Ticks after which a leader resends a snapshot whose outcome was not reported. The timeout
+    /// doubles with each retry. Zero means never.
     snapshot_timeout_ticks: u32 = 500,
 }
 
-/// Eight bytes of `os.urandom`.
+/// Returns a seed from `os.urandom`.
 fn random_seed(py: Python<'_>) -> PyResult<u64> {
     let bytes: Vec<u8> = py.import("os")?.call_method1("urandom", (8,))?.extract()?;
     Ok(bytes.iter().fold(0, |seed, byte| seed << 8 | u64::from(*byte)))
 }
 
-/// The core checks a configuration when it makes a node of it.
+/// Validates a configuration by creating a throwaway node.
 fn check(config: &raftcore::Config) -> PyResult<()> {
     guarded(|| Node::new(config, MemoryStorage::new()).map(|_| ()).map_err(raise))
 }

@@ -1,4 +1,4 @@
-//! The storage of one group in a folder on disk, as a program writes it and as its node reads it.
+//! `DurableStorage`, `StorageFolder`, and the reader through which a node accesses its durable log.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -21,10 +21,10 @@ use crate::common::buffer::Blob;
 use crate::common::errors::exception;
 use crate::common::value::Many;
 
-/// The group of a program that has only one.
+/// The group id that `DurableStorage(path)` uses.
 const ONLY_GROUP: u64 = 1;
 
-/// Small records of the program.
+/// The application's key-value records, which are written together with a Ready.
 #[derive(Default)]
 struct Records(Vec<(u64, Blob)>);
 
@@ -37,14 +37,14 @@ impl<'py> FromPyObject<'_, 'py> for Records {
     }
 }
 
-/// A storage on disk: what `persist` wrote survives a power loss. It is used like a MemoryStorage.
+/// A storage on disk, with the interface of a MemoryStorage. Data from `persist` survives a power
+/// loss.
 ///
-/// It opens the folder `path`, which is created if it does not exist, for one group. `voters` or
-/// `conf_state` are the members that a new group has from the start; what is stored already stays.
-/// For many groups, and for the other arguments, see StorageFolder. Raises FolderError.
+/// It opens the folder `path` for one group, and creates it if necessary. `voters` or `conf_state`
+/// set the initial members of a new group, and are ignored for an existing one. For many groups,
+/// and for the other arguments, see StorageFolder. Raises FolderError.
 ///
-/// Any thread may use it. Calls that wait for the disk hold neither the interpreter's lock nor that
-/// of the node.
+/// It is thread-safe. Calls that wait for the disk hold neither the GIL nor the node's lock.
 #[pyclass(frozen, module = "raftcore", weakref)]
 pub(crate) struct DurableStorage {
     folder: Arc<OpenFolder>,
@@ -59,7 +59,7 @@ impl DurableStorage {
         Self { folder, id, owns_folder: false, memberships: Arc::default() }
     }
 
-    /// What a node reads from, unless another one does already.
+    /// Reserves the group for a node and returns its reader, or `None` if another node has it.
     pub(crate) fn take(&self) -> PyResult<Option<Arc<GroupReader>>> {
         self.folder.check_process()?;
         let folder = Arc::clone(&self.folder);
@@ -78,7 +78,7 @@ impl DurableStorage {
         self.folder.run(py, |folder| act(&folder.group(self.id)?.with_blocking_reads(true)))
     }
 
-    /// The position of a snapshot and the membership in it, as far as they are not given.
+    /// Returns a snapshot's position and membership. It looks up a missing `term` or `conf_state`.
     fn place_of(
         &self,
         py: Python<'_>,
@@ -93,7 +93,8 @@ impl DurableStorage {
             let members = match given {
                 Some(given) => (given, None),
                 None if is_own => self.memberships.for_snapshot(storage, index)?,
-                // The log need not reach up to the snapshot of another member.
+                // A snapshot from another member may be ahead of our log, so use the stored
+                // membership.
                 None => (storage.initial_state()?.1, None),
             };
             Ok((Position { term, index }, members))
@@ -124,7 +125,7 @@ impl DurableStorage {
     }
 }
 
-/// What a Ready, or its append, wants persisted, in the form that the log takes.
+/// Copies the data to persist from a `Ready` or `StorageAppend` into the core's `Ready` type.
 fn to_persist(what: &Bound<'_, PyAny>) -> PyResult<raftcore::Ready> {
     let mut ready = raftcore::Ready::default();
     if let Ok(one) = what.cast::<Ready>() {
@@ -181,10 +182,11 @@ impl DurableStorage {
         StorageFolder(Arc::clone(&self.folder))
     }
 
-    /// Writes what a Ready, or its append, wants persisted, and returns when it is durable if it
-    /// must be. `records` are small records of the program, which are written in one piece with it:
-    /// each replaces the one with the same key, and an empty one removes it. Raises FolderError;
-    /// after FULL nothing is lost: free some space and call it again with the same Ready.
+    /// Writes the snapshot, entries and hard state of a Ready or StorageAppend, and syncs if
+    /// `must_sync` is set. `records` are small key-value records of the application, written
+    /// atomically with that data: each replaces the record with the same key, and an empty value
+    /// deletes it. Raises FolderError. After the reason FULL nothing is lost: free some space and
+    /// repeat the call with the same Ready.
     #[pyo3(signature = (what, *, records=None))]
     fn persist(
         &self,
@@ -195,8 +197,9 @@ impl DurableStorage {
         self.write_ready(py, &to_persist(what)?, records, true)
     }
 
-    /// As persist, but it is durable only after the next StorageFolder.sync, which serves all
-    /// groups. Until then, `messages_after_sync` and the replies of an append must wait.
+    /// Like `persist`, but the data is durable only after the next `StorageFolder.sync`, which
+    /// covers all groups. Do not send `messages_after_sync` or a StorageAppend's `replies` before
+    /// that.
     #[pyo3(signature = (what, *, records=None))]
     fn write(
         &self,
@@ -207,13 +210,13 @@ impl DurableStorage {
         self.write_ready(py, &to_persist(what)?, records, false)
     }
 
-    /// The program's small records, by key.
+    /// Returns the application's records (see `persist`), by key.
     fn records(&self, py: Python<'_>) -> PyResult<BTreeMap<u64, Blob>> {
         let records = self.run(py, |storage| Ok(storage.records()?))?;
         Ok(records.into_iter().map(|(key, value)| (key, Blob(value))).collect())
     }
 
-    /// Appends consecutive entries. What is there from their first index on is replaced.
+    /// Appends consecutive entries, replacing any stored entries from their first index on.
     fn append(&self, py: Python<'_>, entries: &Bound<'_, PyAny>) -> PyResult<()> {
         let mut ready = raftcore::Ready::default();
         ready.entries = entry::list(entries)?;
@@ -231,15 +234,16 @@ impl DurableStorage {
         self.write_part(py, ready)
     }
 
-    /// Puts a snapshot in the place of the whole log. Raises SnapshotOutOfDate.
+    /// Replaces the whole log with a snapshot. Raises SnapshotOutOfDate.
     fn apply_snapshot(&self, py: Python<'_>, snapshot: &Bound<'_, Snapshot>) -> PyResult<()> {
         let mut ready = raftcore::Ready::default();
         ready.snapshot = Some(Arc::clone(&snapshot.get().inner));
         self.write_part(py, ready)
     }
 
-    /// Stores the membership that a restarted node begins with, with the next sync: for programs
-    /// whose own state is on disk. `index` is the last entry that it counts.
+    /// Stores the membership that a restarted node begins with, for programs that keep their own
+    /// state on disk. `index` is the last entry that the membership reflects. It is durable after
+    /// the next sync.
     fn set_conf_state(
         &self,
         py: Python<'_>,
@@ -250,17 +254,18 @@ impl DurableStorage {
         self.run(py, |storage| Ok(storage.set_conf_state(Index(index), conf_state)?))
     }
 
-    /// The last entry that the stored membership counts: that of set_conf_state or of the snapshot.
+    /// Returns the last index that the stored membership reflects, from `set_conf_state` or the
+    /// snapshot.
     fn membership_index(&self, py: Python<'_>) -> PyResult<u64> {
         Ok(self.run(py, |storage| Ok(storage.membership_index()?))?.0)
     }
 
-    /// Stores the application's state after the entry at `index` as the snapshot to send to
-    /// members that are behind, with the next sync. `conf_state` is the membership after that
-    /// entry. Without it, the snapshot has the membership that this storage's node had there, or
-    /// else the stored one; a warning is logged if the log suggests another. The log keeps its
-    /// entries: see compact. For a state that does not fit into memory, see write_snapshot. Raises
-    /// SnapshotOutOfDate, Unavailable, FolderError.
+    /// Stores the application's state after the entry at `index` as the snapshot for lagging
+    /// members. It is durable after the next sync. `conf_state` is the membership after that entry.
+    /// It defaults to the membership that this storage's node had at `index`, or else to the stored
+    /// one; a warning is logged if the log suggests a different membership. The log keeps its
+    /// entries: see `compact`. For a state that does not fit into memory, see `write_snapshot`.
+    /// Raises SnapshotOutOfDate, Unavailable, FolderError.
     #[pyo3(signature = (index, data, conf_state=None))]
     fn create_snapshot(
         &self,
@@ -277,10 +282,11 @@ impl DurableStorage {
         Ok(snapshot.into())
     }
 
-    /// A file object for a snapshot that need not fit into memory: of the application's own state
-    /// after the entry at `index`, or one that another member sends, with its `term`. It changes
-    /// nothing until its `snapshot` is passed to store_snapshot, or to the node in the message that
-    /// announced it. Raises Unavailable, Compacted, FolderError.
+    /// Returns a file object for writing a snapshot that need not fit into memory: either the
+    /// application's own state after the entry at `index`, or, with `term`, a snapshot that another
+    /// member sends. The storage is unchanged until the file's `snapshot` is passed to
+    /// `store_snapshot`, or to the node in the snapshot message. Raises Unavailable, Compacted,
+    /// FolderError.
     #[pyo3(signature = (index, conf_state=None, *, term=None))]
     fn write_snapshot<'py>(
         &self,
@@ -294,16 +300,16 @@ impl DurableStorage {
         snapshot_file::writer(py, &self.folder, writer)
     }
 
-    /// Makes this snapshot the one to send to members that are behind, with the next sync. The log
-    /// keeps its entries: see compact. Raises SnapshotOutOfDate, FolderError.
+    /// Stores this snapshot as the one for lagging members. It is durable after the next sync. The
+    /// log keeps its entries: see `compact`. Raises SnapshotOutOfDate, FolderError.
     fn store_snapshot(&self, py: Python<'_>, snapshot: &Bound<'_, Snapshot>) -> PyResult<()> {
         let snapshot = &*snapshot.get().inner;
         self.run(py, |storage| Ok(storage.store_snapshot(snapshot)?))
     }
 
-    /// An `io.BufferedReader` with the contents of a snapshot: of `snapshot()`, of a Ready, or of a
-    /// message to a member. Once open, it can be read to its end. Raises FolderError when a newer
-    /// one has taken its place: then report to the node that it was not delivered.
+    /// Opens the contents of a snapshot from `snapshot()`, a Ready or an outgoing message. An open
+    /// reader stays valid until it is closed. Raises FolderError if a newer snapshot has replaced
+    /// this one: then report the delivery as failed with `report_snapshot`.
     fn open_snapshot<'py>(
         &self,
         py: Python<'py>,
@@ -319,9 +325,9 @@ impl DurableStorage {
         snapshot_file::reader(py, &self.folder, reader)
     }
 
-    /// Drops the entries up to and including `index`, with the next sync; never one that is not
-    /// applied. Raises Compacted, Unavailable, and UsageError when neither a snapshot nor the
-    /// stored membership reaches up to there: a restart would miss what was dropped.
+    /// Drops the entries up to and including `index`, durably after the next sync. Pass only an
+    /// applied index. Raises Compacted, Unavailable, and UsageError if neither a snapshot nor the
+    /// stored membership covers `index`: a restart would then need the dropped entries.
     fn compact(&self, py: Python<'_>, index: u64) -> PyResult<()> {
         self.run(py, |storage| Ok(storage.compact(Index(index))?))
     }
@@ -332,7 +338,7 @@ impl DurableStorage {
         Ok((hard_state.into(), conf_state.into()))
     }
 
-    /// The entries in [low, high), as far as max_bytes reach, but at least one.
+    /// Returns the entries in [low, high), limited to `max_bytes`, but at least one.
     #[pyo3(signature = (low, high, max_bytes=u64::MAX))]
     fn entries(
         &self,
@@ -360,14 +366,14 @@ impl DurableStorage {
         self.run(py, Storage::last_index).map(|index| index.0)
     }
 
-    /// The latest snapshot. The data of one that was written as a file object is a reference, which
-    /// open_snapshot resolves.
+    /// Returns the latest snapshot. If it came from `write_snapshot`, its `data` is only a
+    /// reference: read the contents with `open_snapshot`.
     fn snapshot(&self, py: Python<'_>) -> PyResult<Snapshot> {
         self.run(py, Storage::snapshot).map(Into::into)
     }
 
-    /// Closes the folder, if this storage opened it: see StorageFolder.close. The storage of a
-    /// StorageFolder is closed with that.
+    /// Closes the folder if this storage opened it: see `StorageFolder.close`. It does nothing for
+    /// a storage that came from a StorageFolder.
     fn close(&self, py: Python<'_>) -> PyResult<()> {
         if self.owns_folder { self.folder.close(py) } else { Ok(()) }
     }
@@ -392,13 +398,15 @@ impl DurableStorage {
     }
 }
 
-/// A folder on disk with the DurableStorage of any number of groups: one sync serves all of them.
+/// A folder on disk with a DurableStorage for each of any number of groups. One sync covers all
+/// groups.
 ///
-/// It is created if it does not exist. Only one process can have it open. `segment_bytes` is the
-/// size of a log file, `reserve_bytes` the space that is kept for what was accepted before the disk
-/// was full, `memory_bytes` how much of the recent entries stays in memory. Raises FolderError.
+/// The folder is created if it does not exist, and only one process can have it open.
+/// `segment_bytes` is the size of a log file, `reserve_bytes` the space reserved to finish accepted
+/// writes when the disk is full, and `memory_bytes` the size of the cache of recent entries. Raises
+/// FolderError.
 ///
-/// Any thread may use it. Calls that wait for the disk do not hold the interpreter's lock.
+/// It is thread-safe. Calls that wait for the disk release the GIL.
 #[pyclass(frozen, module = "raftcore", weakref)]
 pub(crate) struct StorageFolder(pub(crate) Arc<OpenFolder>);
 
@@ -419,8 +427,9 @@ impl StorageFolder {
         OpenFolder::open(py, path, options).map(Self)
     }
 
-    /// Creates a group with these members from the start; without members for a node that is to be
-    /// bootstrapped or joins a group. It is durable after the next sync. Raises FolderError.
+    /// Creates a group with these initial members. Pass no members for a node that will be
+    /// bootstrapped or will join a group. The group is durable after the next sync. Raises
+    /// FolderError.
     #[pyo3(signature = (id, *, voters=None, conf_state=None))]
     fn create_group(
         &self,
@@ -445,8 +454,8 @@ impl StorageFolder {
         self.0.run(py, |folder| Ok(folder.groups()))
     }
 
-    /// Deletes a group and everything about it, permanently after the next sync. Raises
-    /// FolderError, and UsageError while a node uses the group.
+    /// Deletes a group and all its data, durably after the next sync. Raises FolderError, and
+    /// UsageError while a node uses the group.
     fn delete_group(&self, py: Python<'_>, id: u64) -> PyResult<()> {
         if !self.0.take_group(id) {
             let text = "a node uses this group: close the node first";
@@ -457,21 +466,21 @@ impl StorageFolder {
         deleted
     }
 
-    /// Makes everything durable that was written before, in one write for all groups. Threads that
-    /// call it at the same time share a write. Raises FolderError: after FULL nothing is lost, and
-    /// it can be called again; after STOPPED open the folder again.
+    /// Makes all earlier writes of all groups durable, in one write. Concurrent calls share that
+    /// write. Raises FolderError: after the reason FULL nothing is lost and the call can be
+    /// repeated; after STOPPED, reopen the folder.
     fn sync(&self, py: Python<'_>) -> PyResult<()> {
         self.0.run(py, |folder| Ok(folder.sync()?))
     }
 
-    /// Whether the reserve is all that is left of the disk. Accept no new proposals then: store
-    /// snapshots and compact, or free space elsewhere. Every sync looks again.
+    /// Whether only the reserved space is left on the disk. If so, stop accepting proposals, and
+    /// store snapshots and compact, or free space elsewhere. Every sync updates this flag.
     #[getter]
     fn is_space_short(&self, py: Python<'_>) -> PyResult<bool> {
         self.0.run(py, |folder| Ok(folder.is_space_short()))
     }
 
-    /// Counters since the folder was opened, and its present size.
+    /// Returns counters since the folder was opened, and its current size.
     fn metrics<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyDict>> {
         self.0.metrics(py)
     }
@@ -502,20 +511,20 @@ impl StorageFolder {
     }
 }
 
-/// What a node reads. It never waits for the disk while the node is locked, except where the node
-/// says so: see `RawNode::fetch`.
+/// The `Storage` through which a node reads its group. Reads block on the disk only inside
+/// `wait_during`; otherwise they are deferred to `RawNode::fetch`.
 pub(crate) struct GroupReader {
     folder: Arc<OpenFolder>,
     id: u64,
-    /// Whether the node waits for the disk during the present call.
+    /// Whether reads may block on the disk during the current call.
     waits: AtomicBool,
-    /// Whether the node asked for something that has to be read from the disk first.
+    /// Whether the node requested data that `fetch` must first read from the disk.
     lacks: AtomicBool,
     pub(crate) memberships: Arc<Memberships>,
 }
 
 impl GroupReader {
-    /// Runs a call of the node that must wait for what it reads, without the interpreter's lock.
+    /// Runs a call on the node with blocking reads enabled and the GIL released.
     pub(crate) fn wait_during<T: Send>(&self, py: Python<'_>, act: impl Send + FnOnce() -> T) -> T {
         self.waits.store(true, Ordering::Relaxed);
         let result = py.detach(act);
@@ -527,13 +536,13 @@ impl GroupReader {
         self.lacks.load(Ordering::Relaxed)
     }
 
-    /// Reads from the disk what the node asked for.
+    /// Reads the data that the node requested from the disk.
     pub(crate) fn fetch(&self, py: Python<'_>) -> PyResult<()> {
         self.lacks.store(false, Ordering::Relaxed);
         self.folder.run(py, |folder| Ok(folder.group(self.id)?.fetch()?))
     }
 
-    /// No node reads from this group any more.
+    /// Releases the group, so that another node can use it.
     pub(crate) fn release(&self) {
         self.folder.release_group(self.id);
     }

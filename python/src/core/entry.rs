@@ -1,4 +1,4 @@
-//! Log entries and lists of them. A list makes its Python objects on access.
+//! `Entry` and `Entries`. `Entries` creates its Python objects lazily, on access.
 
 use std::hash::{Hash, Hasher};
 
@@ -64,13 +64,13 @@ impl Entry {
         self.inner.term.0
     }
 
-    /// Its place in the log, counted from one.
+    /// The index of the entry in the log, counted from one.
     #[getter]
     const fn index(&self) -> u64 {
         self.inner.index.0
     }
 
-    /// What its data is.
+    /// Whether the entry holds a payload or a membership change.
     #[getter]
     const fn kind(&self) -> EntryKind {
         EntryKind(self.inner.kind as i32)
@@ -82,7 +82,7 @@ impl Entry {
         self.data.bytes(py, &self.inner.data)
     }
 
-    /// Term and index together.
+    /// The term and index of the entry.
     #[getter]
     fn position(&self) -> Position {
         self.inner.position().into()
@@ -93,12 +93,12 @@ impl Entry {
         in_entry(py, &self.inner)
     }
 
-    /// The wire's encoding of the entry, for a log of your own.
+    /// Encodes the entry in the wire format, for example for your own log.
     fn encode<'py>(&self, py: Python<'py>) -> Bound<'py, PyBytes> {
         PyBytes::new(py, &wire::encode_entry(&self.inner))
     }
 
-    /// The entry that these bytes encode. Raises DecodeError.
+    /// Decodes an entry from the wire format. Raises DecodeError.
     #[staticmethod]
     fn decode(data: Blob) -> PyResult<Self> {
         guarded(|| Ok(wire::decode_entry(data.0).map_err(malformed)?.into()))
@@ -124,7 +124,7 @@ impl Entry {
     }
 }
 
-/// Consecutive entries of a log: a sequence of Entry that never changes.
+/// An immutable sequence of consecutive log entries.
 #[pyclass(frozen, sequence, module = "raftcore")]
 pub(crate) struct Entries {
     pub(crate) inner: raftcore::Entries,
@@ -201,20 +201,20 @@ impl Entries {
         }
     }
 
-    /// Pickles as the entries themselves.
+    /// Supports pickling, as a list of `Entry`.
     fn __reduce__<'py>(this: &Bound<'py, Self>) -> PyResult<(Bound<'py, PyType>, (Py<PyTuple>,))> {
         let objects = this.get().objects(this.py())?.unbind();
         Ok((this.get_type(), (objects,)))
     }
 
-    /// The position of the last entry; None when there is none.
+    /// The position of the last entry, or None if the sequence is empty.
     #[getter]
     fn last(&self) -> Option<Position> {
         self.inner.last().map(|entry| entry.position().into())
     }
 
-    /// All entries as plain tuples (index, term, kind, data) in one pass: for executemany, and for
-    /// loops that apply many.
+    /// Returns all entries as tuples `(index, term, kind, data)`, for `executemany` and for fast
+    /// apply loops.
     fn rows<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyList>> {
         let rows = PyList::empty(py);
         for entry in self.inner.slices().flatten() {
@@ -224,12 +224,12 @@ impl Entries {
         Ok(rows)
     }
 
-    /// The payloads alone, empty ones included, in one pass.
+    /// Returns the data of all entries, including empty payloads.
     fn payloads<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyList>> {
         PyList::new(py, self.inner.slices().flatten().map(|entry| PyBytes::new(py, &entry.data)))
     }
 
-    /// The wire's encoding of each entry.
+    /// Encodes each entry in the wire format.
     fn encode<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyList>> {
         let encoded = |entry: &raftcore::Entry| PyBytes::new(py, &wire::encode_entry(entry));
         PyList::new(py, self.inner.slices().flatten().map(encoded))
@@ -246,7 +246,7 @@ impl Entries {
     }
 }
 
-/// The entries in an `Entries` or any iterable of `Entry`.
+/// Converts an `Entries`, or any iterable of `Entry`, to the core's type.
 pub(crate) fn list(object: &Bound<'_, PyAny>) -> PyResult<raftcore::Entries> {
     if let Ok(entries) = object.cast::<Entries>() {
         return Ok(entries.get().inner.clone());

@@ -1,4 +1,4 @@
-//! A folder on disk with the durable storages of many groups.
+//! The open folder of a durable log, which `StorageFolder` and `DurableStorage` share.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -15,16 +15,17 @@ use crate::common::errors::{guarded, plain, storage_in};
 use crate::common::fork::{check_process, this_process};
 use crate::common::value::Many;
 
-/// An open folder. All Python objects that belong to it share this one.
+/// An open log folder, shared by all Python objects that use it.
 pub(crate) struct OpenFolder {
     path: PathBuf,
-    /// In which process it was opened, counted in forks.
+    /// The fork count of the process that opened the folder.
     process: u32,
-    /// `None` once it is closed.
+    /// `None` once the folder is closed.
     folder: Mutex<Option<Folder>>,
-    /// The groups that nodes read from.
+    /// The ids of the groups that a node is using.
     taken: Mutex<BTreeSet<u64>>,
-    /// What is to be logged when the present call ends: a logging handler may call the folder.
+    /// Log lines that are queued until the current call returns: a logging handler may call the
+    /// folder.
     lines: Arc<Mutex<Vec<(Level, String)>>>,
 }
 
@@ -52,7 +53,8 @@ impl OpenFolder {
         Ok(Arc::new(opened))
     }
 
-    /// The folder, unless it is closed. For a node's reads, which need no Python exception.
+    /// Returns the folder unless it is closed. A node's reads use this, because they need no
+    /// exception.
     pub(crate) fn get(&self) -> Option<Folder> {
         lock(&self.folder).clone()
     }
@@ -67,7 +69,7 @@ impl OpenFolder {
         check_process(self.process, "storage")
     }
 
-    /// Runs a call on the folder. It may wait for the disk, so the interpreter's lock is released.
+    /// Runs a call on the folder with the GIL released, because it may wait for the disk.
     pub(crate) fn run<T: Send>(
         &self,
         py: Python<'_>,
@@ -81,7 +83,7 @@ impl OpenFolder {
         })
     }
 
-    /// Logs what there is to be logged, and makes an exception of an error.
+    /// Flushes queued log lines and converts the error to an exception.
     fn finish<T>(&self, py: Python<'_>, result: Result<T, StorageError>) -> PyResult<T> {
         let lines = std::mem::take(&mut *lock(&self.lines));
         if !lines.is_empty() {
@@ -90,7 +92,7 @@ impl OpenFolder {
         result.map_err(|error| storage_in(py, error, &self.path))
     }
 
-    /// Notes that a node reads from this group. False if there is one already.
+    /// Reserves a group for a node. Returns false if another node has reserved it.
     pub(crate) fn take_group(&self, group: u64) -> bool {
         lock(&self.taken).insert(group)
     }
@@ -99,14 +101,14 @@ impl OpenFolder {
         lock(&self.taken).remove(&group);
     }
 
-    /// Writes what waits for the next sync, and closes the folder whether or not that works.
+    /// Syncs pending writes, and closes the folder even if the sync fails.
     pub(crate) fn close(&self, py: Python<'_>) -> PyResult<()> {
         if self.is_foreign() {
             return Ok(());
         }
         let Some(folder) = lock(&self.folder).take() else { return Ok(()) };
         match py.detach(move || folder.sync()) {
-            // The call that stopped the log has said so.
+            // The call that stopped the log has already raised this error.
             Err(error) if error.kind == ErrorKind::Stopped => Ok(()),
             result => self.finish(py, result.map_err(StorageError::from)),
         }
@@ -128,7 +130,7 @@ impl OpenFolder {
     }
 }
 
-/// The members that a new group has from the start.
+/// Returns the initial members of a new group, from the argument `voters` or `conf_state`.
 pub(crate) fn first_members(
     voters: Option<Many<u64>>,
     conf_state: Option<&Bound<'_, values::ConfState>>,
@@ -144,7 +146,7 @@ pub(crate) fn first_members(
     }
 }
 
-/// How a folder is used, from the arguments that both constructors have.
+/// Builds the log's options from the arguments of `StorageFolder` and `DurableStorage`.
 pub(crate) fn options(segment_bytes: u64, reserve_bytes: u64, memory_bytes: u64) -> Options {
     let mut options = Options::default();
     (options.segment_bytes, options.reserve_bytes) = (segment_bytes, reserve_bytes);
@@ -152,7 +154,7 @@ pub(crate) fn options(segment_bytes: u64, reserve_bytes: u64, memory_bytes: u64)
     options
 }
 
-/// What a folder contains that no program has open: a table of its groups.
+/// Returns a table of the groups in a folder that no program has open.
 #[pyfunction]
 pub(crate) fn _inspect_folder(
     py: Python<'_>,

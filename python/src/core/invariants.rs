@@ -31,7 +31,7 @@ impl _InvariantChecks {
         Ok(Self(Arc::new(Mutex::new(checks.map_err(violation_error)?))))
     }
 
-    /// A node was made from this storage: from now on its calls are checked.
+    /// Starts checking the calls of a node that was created from this storage.
     fn watch(
         &self,
         py: Python<'_>,
@@ -49,7 +49,7 @@ impl _InvariantChecks {
         })
     }
 
-    /// Checks what a node's storage has now.
+    /// Checks the current contents of a node's storage.
     fn stored(&self, id: u64, storage: &Bound<'_, MemoryStorage>) -> PyResult<()> {
         let (id, disk) = (node_id(id)?, storage.get().copy());
         with(&self.0, |checks| checks.on_stored(id, &disk))
@@ -61,25 +61,25 @@ impl _InvariantChecks {
         with(&self.0, |checks| checks.on_release(id, &message.get().inner))
     }
 
-    /// A node applied an entry; its state machine now has this state.
+    /// Checks an applied entry and the resulting state of the node's state machine.
     fn applied(&self, id: u64, entry: &Bound<'_, Entry>, state: Blob) -> PyResult<()> {
         let id = node_id(id)?;
         with(&self.0, |checks| checks.on_applied(id, &entry.get().inner, &state.0))
     }
 
-    /// A node has these members after the entry at this index.
+    /// Checks a node's membership after the entry at this index.
     fn changed(&self, id: u64, index: u64, members: &Bound<'_, ConfState>) -> PyResult<()> {
         let (id, members) = (node_id(id)?, members.get().to_core());
         with(&self.0, |checks| checks.on_members(id, Index(index), &members))
     }
 
-    /// A node's state machine restored a snapshot and now has this state.
+    /// Checks the state of a node's state machine after it restored a snapshot.
     fn restored(&self, id: u64, snapshot: &Bound<'_, Snapshot>, state: Blob) -> PyResult<()> {
         let id = node_id(id)?;
         with(&self.0, |checks| checks.on_restored(id, &snapshot.get().inner, &state.0))
     }
 
-    /// A node stopped.
+    /// Records that a node crashed.
     fn crashed(&self, id: u64) -> PyResult<()> {
         let id = node_id(id)?;
         with(&self.0, |checks| {

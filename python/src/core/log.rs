@@ -1,5 +1,5 @@
-//! Events of a node or a folder for Python's `logging`. They are collected while it is locked and
-//! logged after that, so that a logging handler may call it.
+//! Forwards events of a node or folder to Python's `logging`. Events are queued while the object is
+//! locked and logged afterwards, so that a logging handler may call the object.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -9,7 +9,7 @@ use raftcore::{Event, Level, Observer, RepeatFilter};
 
 use crate::common::parking::ParkAtExit;
 
-/// The lines of one node that are not logged yet.
+/// The queued log lines of one node.
 #[derive(Default)]
 pub(crate) struct Lines {
     some: AtomicBool,
@@ -17,7 +17,7 @@ pub(crate) struct Lines {
 }
 
 impl Lines {
-    /// The function that the core calls for each event.
+    /// Returns the callback that the core calls for each event.
     pub(crate) fn observer(self: &Arc<Self>) -> Observer {
         let lines = Arc::clone(self);
         let mut filter = RepeatFilter::default();
@@ -57,7 +57,7 @@ pub(crate) fn warn_of_storage(py: Python<'_>, warning: Option<impl ToString>) {
 pub(crate) fn log_lines(py: Python<'_>, source: &str, lines: &[(Level, String)]) {
     let _parking = ParkAtExit::new();
     if let Err(error) = try_log(py, source, lines) {
-        // A handler that raises is not the caller's failure.
+        // An exception from a logging handler must not fail the caller's call.
         error.write_unraisable(py, None);
     }
 }

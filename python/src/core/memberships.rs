@@ -1,7 +1,8 @@
-//! The members of a snapshot in a folder that was given none.
+//! Chooses the membership of a durable snapshot when the caller passes no `conf_state`.
 //!
-//! The log does not show which changes were vetoed, but the node knows. Where it cannot tell, the
-//! snapshot gets the stored membership, with a warning.
+//! The log does not show which changes the application vetoed, but the node's membership history
+//! does. If that history does not cover the snapshot's index, the snapshot gets the stored
+//! membership, and a warning is logged.
 
 use std::collections::VecDeque;
 use std::ops::RangeInclusive;
@@ -10,13 +11,14 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use raftcore::{ConfState, Event, Index, Membership, Storage, StorageError};
 use raftcore_log::GroupStorage;
 
-/// So many memberships are kept. Snapshots are usually of the last applied entry.
+/// The number of memberships kept. Few suffice: snapshots are usually taken at the last applied
+/// entry.
 const KEPT: usize = 16;
 
-/// Memberships, oldest first, each with the entries of which one has caused it.
+/// Memberships, oldest first, each with an index range that contains the entry that caused it.
 type History = VecDeque<(Membership, RangeInclusive<Index>)>;
 
-/// The last memberships of a storage's node.
+/// The recent memberships of a storage's node.
 #[derive(Default)]
 pub(crate) struct Memberships(Mutex<History>);
 
@@ -25,7 +27,7 @@ impl Memberships {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Another node starts.
+    /// Clears the history when a new node starts on the storage.
     pub(crate) fn clear(&self) {
         self.lock().clear();
     }
@@ -47,7 +49,7 @@ impl Memberships {
         (*cause.end() <= index).then(|| membership.to_conf_state())
     }
 
-    /// The members of a snapshot at `index`, and a warning if they may be wrong.
+    /// Returns the membership for a snapshot at `index`, and a warning if it may be wrong.
     pub(crate) fn for_snapshot(
         &self,
         storage: &GroupStorage,

@@ -17,7 +17,8 @@ use crate::common::buffer::{Blob, payload};
 use crate::common::enums::MessageKind;
 use crate::common::errors::{guarded, raise};
 
-/// A message from one member to another. Send what encode() gives; the receiver steps those bytes.
+/// A message from one member to another. Send the bytes from `encode()`; the receiver passes them
+/// to `step`.
 #[pyclass(frozen, eq, hash, module = "raftcore")]
 #[derive(PartialEq)]
 pub(crate) struct Message {
@@ -57,13 +58,13 @@ impl Message {
         MessageKind(self.inner.body.kind() as i32)
     }
 
-    /// The receiver.
+    /// The id of the receiver.
     #[getter]
     const fn to(&self) -> u64 {
         self.inner.to.get()
     }
 
-    /// The sender.
+    /// The id of the sender.
     #[getter]
     const fn from_(&self) -> u64 {
         self.inner.from.get()
@@ -75,7 +76,7 @@ impl Message {
         self.inner.term.0
     }
 
-    /// The entries it carries.
+    /// The entries in the message.
     #[getter]
     fn entries(&self) -> Entries {
         match &self.inner.body {
@@ -86,7 +87,7 @@ impl Message {
         .into()
     }
 
-    /// The snapshot it carries, if it does.
+    /// The snapshot in the message, or None.
     #[getter]
     fn snapshot(&self) -> Option<Snapshot> {
         match &self.inner.body {
@@ -95,8 +96,8 @@ impl Message {
         }
     }
 
-    /// The same message with this snapshot in the place of its own, for a transport that streams
-    /// the contents. Raises ValueError when it carries none.
+    /// Returns a copy of the message with its snapshot replaced, for a transport that streams the
+    /// contents. Raises ValueError if the message has no snapshot.
     fn with_snapshot(&self, snapshot: &Bound<'_, Snapshot>) -> PyResult<Self> {
         if !matches!(self.inner.body, Body::Snapshot(_)) {
             return Err(PyValueError::new_err("this message carries no snapshot"));
@@ -105,43 +106,43 @@ impl Message {
         Ok(raftcore::Message { body, ..self.inner.clone() }.into())
     }
 
-    /// The field index of the wire: what it means depends on the kind.
+    /// The field `index` of etcd's message format. Its meaning depends on `kind`.
     #[getter]
     fn index(&self) -> u64 {
         self.flat().index
     }
 
-    /// The field logTerm of the wire.
+    /// The field `logTerm` of etcd's message format.
     #[getter]
     fn log_term(&self) -> u64 {
         self.flat().log_term
     }
 
-    /// The field commit of the wire.
+    /// The field `commit` of etcd's message format.
     #[getter]
     fn commit(&self) -> u64 {
         self.flat().commit
     }
 
-    /// The field reject of the wire.
+    /// The field `reject` of etcd's message format.
     #[getter]
     fn reject(&self) -> bool {
         self.flat().reject
     }
 
-    /// The field rejectHint of the wire.
+    /// The field `rejectHint` of etcd's message format.
     #[getter]
     fn reject_hint(&self) -> u64 {
         self.flat().reject_hint
     }
 
-    /// The field context of the wire.
+    /// The field `context` of etcd's message format.
     #[getter]
     fn context(&self) -> Blob {
         Blob(self.flat().context)
     }
 
-    /// The bytes to send.
+    /// Encodes the message in the wire format.
     fn encode<'py>(&self, py: Python<'py>) -> Bound<'py, PyBytes> {
         encode(py, &self.inner)
     }
@@ -150,7 +151,7 @@ impl Message {
         encode(py, &self.inner)
     }
 
-    /// The message that these bytes encode. Raises DecodeError.
+    /// Decodes a message from the wire format. Raises DecodeError.
     #[staticmethod]
     fn decode(data: Blob) -> PyResult<Self> {
         guarded(|| Ok(wire::decode(data.0).map_err(|error| raise(error.into()))?.into()))
@@ -172,10 +173,10 @@ thread_local! {
     static BUFFER: RefCell<BytesMut> = RefCell::new(BytesMut::new());
 }
 
-/// A buffer above this size is not kept.
+/// The encoding buffer is freed instead of reused if it grows beyond this size.
 const BUFFER_BYTES: usize = 1 << 20;
 
-/// A message as `bytes`, by way of a buffer that is used again and again.
+/// Encodes a message to `bytes`, using a reusable thread-local buffer.
 pub(crate) fn encode<'py>(py: Python<'py>, message: &raftcore::Message) -> Bound<'py, PyBytes> {
     let may_be_large =
         matches!(message.body, Body::Snapshot(_) | Body::Append(_) | Body::Propose(_));
@@ -189,7 +190,7 @@ pub(crate) fn encode<'py>(py: Python<'py>, message: &raftcore::Message) -> Bound
     })
 }
 
-/// A message in either form, decoded.
+/// Converts a `Message`, or a buffer with an encoded message, to the core's type.
 pub(crate) fn message(object: &Bound<'_, PyAny>) -> PyResult<raftcore::Message> {
     if let Ok(message) = object.cast::<Message>() {
         return Ok(message.get().inner.clone());

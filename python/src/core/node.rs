@@ -33,50 +33,51 @@ use crate::common::errors::{guarded, not_leader, panic_text, plain, raise, repla
 use crate::common::fork::this_process;
 use crate::common::value::Many;
 
-/// One member of a Raft group, without I/O: tell it what happens (tick, step, propose), and while
-/// there is a ready(), do what it says and advance. `storage` is a DurableStorage, a MemoryStorage,
-/// or an object of your own with the methods of raftcore.Storage.
+/// One member of a Raft group, without I/O. Feed it inputs (`tick`, `step`, `propose`), and while
+/// `ready()` returns a Ready, process that and call `advance`. `storage` is a DurableStorage, a
+/// MemoryStorage, or your own object with the methods of `raftcore.Storage`.
 ///
-/// A call that raises leaves the node unchanged; only FaultedError is final. Any thread may use
-/// the node.
+/// A call that raises leaves the node unchanged; only FaultedError is permanent. The node is
+/// thread-safe.
 #[pyclass(frozen, module = "raftcore", weakref)]
 pub(crate) struct RawNode {
     id: u64,
     /// Identifies the node within the process, to recognize a Ready of another node.
     serial: u64,
-    /// In which process it was made, counted in forks.
+    /// The fork count of the process that created the node.
     process: u32,
     state: Mutex<Option<State>>,
-    /// The thread that is inside, so that it cannot come in twice; zero when there is none.
+    /// The id of the thread that is inside a call, or zero. It detects reentrant calls.
     inside: AtomicUsize,
     lines: Arc<Lines>,
     callbacks: Option<Arc<Callbacks>>,
-    /// Where the node reads, if that is a disk.
+    /// The reader of the node's storage, if that is a `DurableStorage`.
     disk: Option<Arc<GroupReader>>,
-    /// Whether storage threads take the place of `advance`.
+    /// Whether `async_storage_writes` is set.
     is_async: bool,
     pub(crate) watch: Watch,
 }
 
 struct State {
     node: Node<Backend>,
-    /// What the core wants back when the Ready that it made is advanced.
+    /// The core's Ready that was returned and not yet advanced. `advance` passes it back to the
+    /// core.
     outstanding: Option<raftcore::Ready>,
 }
 
-/// The invariant checks need to know that something was proposed, but not what.
+/// A dummy payload: the invariant checks need to see each proposal, but not its contents.
 static PAYLOAD: Bytes = Bytes::new();
 
 static SERIAL: AtomicU64 = AtomicU64::new(1);
 
-/// A number that no other living thread has.
+/// Returns an id that is unique among the running threads.
 fn this_thread() -> usize {
     thread_local!(static HERE: u8 = const { 0 });
     HERE.with(|here| std::ptr::from_ref(here).addr())
 }
 
 impl RawNode {
-    /// Runs a call on the node, alone; then passes on what it logged.
+    /// Runs a call with the node locked, then flushes the queued log lines.
     fn with<T>(&self, py: Python<'_>, act: impl FnOnce(&mut State) -> PyResult<T>) -> PyResult<T> {
         let mut state = self.enter(py)?;
         let result = match &mut *state {
@@ -92,7 +93,7 @@ impl RawNode {
         result
     }
 
-    /// As `with`, for a call of the core.
+    /// Like `with`, for a method of the core's node. Converts its error to an exception.
     fn call<T>(
         &self,
         py: Python<'_>,
@@ -101,7 +102,7 @@ impl RawNode {
         self.with(py, |state| act(&mut state.node).map_err(raise))
     }
 
-    /// As `call`, followed by the invariant checks of a test, if there are any.
+    /// Like `call`, followed by the invariant checks if a test has enabled them.
     fn checked_call<T>(
         &self,
         py: Python<'_>,
@@ -115,8 +116,8 @@ impl RawNode {
         })
     }
 
-    /// Makes a call of the core that looks for membership changes in the log. If it must read them
-    /// from a disk, it does so without the interpreter's lock.
+    /// Runs a call that scans the log for membership changes. It releases the GIL if the log is on
+    /// disk.
     fn wait_for<T: Send>(&self, py: Python<'_>, act: impl Send + FnOnce() -> T) -> T {
         match &self.disk {
             Some(disk) => disk.wait_during(py, act),
@@ -128,7 +129,7 @@ impl RawNode {
         self.disk.as_ref().is_some_and(|disk| disk.needs_fetch())
     }
 
-    /// The next Ready, as far as that can be told without waiting for a disk.
+    /// Returns the next Ready, without waiting for the disk.
     fn next_ready(&self, py: Python<'_>) -> PyResult<Option<Ready>> {
         self.with(py, |state| {
             let ready = match state.node.ready() {
@@ -145,7 +146,7 @@ impl RawNode {
         })
     }
 
-    /// Takes a message from a peer. The outer error is that of an invariant check.
+    /// Steps a message from a peer. The outer error is a failed invariant check.
     fn take(
         &self,
         py: Python<'_>,
@@ -198,7 +199,7 @@ impl RawNode {
         drop(state);
     }
 
-    /// Proposals are made on the leader, so that there is a position to answer with.
+    /// Fails unless this node is the leader: only a leader can return a proposal's position.
     fn lead(py: Python<'_>, node: &Node<Backend>) -> PyResult<()> {
         if let Some(fault) = node.fault() {
             return Err(raise(Error::Faulted(fault.clone())));
@@ -265,33 +266,34 @@ impl RawNode {
         self.call(py, |node| node.bootstrap(&peers))
     }
 
-    /// Makes this node the only member of its group, after the quorum was lost for good. To be
-    /// called on a node that was just made from its stored state, before anything else. The next
-    /// Readies have the changes, to be persisted and applied as always; then the node elects
-    /// itself. Acknowledged entries that this node does not have are lost, and the removed members
-    /// must never run again. Raises UsageError.
+    /// Makes this node the only member of its group, after the quorum was lost permanently. Call it
+    /// first on a node that was just created from its stored state. The next Readies contain the
+    /// membership changes: persist and apply them as usual. The node then elects itself.
+    /// Acknowledged entries that this node does not have are lost, and the removed members must
+    /// never run again. Raises UsageError.
     fn recover_lost_quorum(&self, py: Python<'_>) -> PyResult<()> {
         self.with(py, |state| self.wait_for(py, || state.node.recover_lost_quorum()).map_err(raise))
     }
 
-    /// One tick of the application's clock. All timeouts are counted in ticks.
+    /// Advances the node's logical clock by one tick. All timeouts are counted in ticks.
     fn tick(&self, py: Python<'_>) -> PyResult<()> {
         self.checked_call(py, Input::Tick, |node| match node.tick() {
-            // Time passes again when ready() or fetch() has read the entries.
+            // Ticks take effect again once `ready` or `fetch` has read the entries from disk.
             Err(Error::Storage(StorageError::TemporarilyUnavailable)) => Ok(()),
             result => result,
         })
     }
 
-    /// Takes a message from a peer, as bytes or decoded. Raises DecodeError, InvalidMessage, and
-    /// ProposalDropped or NotLeader for a proposal that is not accepted.
+    /// Processes a message from a peer, as bytes or as a Message. Raises DecodeError,
+    /// InvalidMessage, and ProposalDropped or NotLeader for a forwarded proposal that is not
+    /// accepted.
     fn step(&self, py: Python<'_>, message: &Bound<'_, PyAny>) -> PyResult<()> {
         let message = guarded(|| decoded(message))?;
         self.with(py, |state| self.take(py, &mut state.node, message)?.map_err(raise))
     }
 
-    /// Takes many messages in order. Returns the exceptions of those that were refused, usually
-    /// none; the others are taken all the same.
+    /// Processes many messages in order. Returns the exceptions of the refused messages, usually an
+    /// empty list. A refused message does not stop the others.
     fn step_many(&self, py: Python<'_>, messages: &Bound<'_, PyAny>) -> PyResult<Vec<PyErr>> {
         let messages = messages.try_iter()?.collect::<PyResult<Vec<_>>>()?;
         let mut refused = Vec::new();
@@ -315,7 +317,7 @@ impl RawNode {
         })
     }
 
-    /// Campaigns now. Does nothing on a leader, or on a node that may not campaign.
+    /// Starts an election now. Does nothing on a leader, or on a node that may not campaign.
     fn campaign(&self, py: Python<'_>) -> PyResult<()> {
         self.checked_call(py, Input::Campaign, |node| self.wait_for(py, || node.campaign()))
     }
@@ -338,7 +340,7 @@ impl RawNode {
         })
     }
 
-    /// Proposes payloads that become consecutive entries, all of them or none.
+    /// Proposes payloads atomically, as consecutive entries.
     fn propose_many(&self, py: Python<'_>, payloads: &Bound<'_, PyAny>) -> PyResult<Span> {
         let payloads = payloads.try_iter()?.map(|data| payload(&data?));
         let payloads = payloads.collect::<PyResult<Vec<_>>>()?;
@@ -355,9 +357,9 @@ impl RawNode {
         })
     }
 
-    /// Proposes a payload on any node: a follower sends it to the leader. Its outcome is not
-    /// reported; only the entry arrives, if it is committed. Returns the leader's id. Raises
-    /// ProposalDropped, and NotLeader when `forward_proposals` is off.
+    /// Proposes a payload on any node; a follower forwards it to the leader. The outcome is not
+    /// reported: if the payload commits, it appears among the committed entries. Returns the
+    /// leader's id. Raises ProposalDropped, and NotLeader if `forward_proposals` is off.
     fn forward(&self, py: Python<'_>, data: &Bound<'_, PyAny>) -> PyResult<u64> {
         let data = payload(data)?;
         self.checked_call(py, Input::Propose(&PAYLOAD), |node| {
@@ -369,8 +371,8 @@ impl RawNode {
     }
 
     /// Proposes a membership change on the leader. Raises NotLeader, ProposalDropped, and
-    /// ConfChangeRefused when it cannot follow the present configuration: the log then took an
-    /// empty entry in its place.
+    /// ConfChangeRefused if the current configuration does not allow the change: the leader has
+    /// then appended an empty entry instead.
     fn propose_conf_change(
         &self,
         py: Python<'_>,
@@ -390,7 +392,8 @@ impl RawNode {
         })
     }
 
-    /// As propose_conf_change, but a follower sends it to the leader. Returns the leader's id.
+    /// Like `propose_conf_change`, but a follower forwards the change to the leader. Returns the
+    /// leader's id.
     fn forward_conf_change(&self, py: Python<'_>, conf_change: &Bound<'_, PyAny>) -> PyResult<u64> {
         let change = change(conf_change)?;
         let input = Input::ProposeConfChange(&change);
@@ -401,9 +404,9 @@ impl RawNode {
         }
     }
 
-    /// Applies a committed membership change: a ConfChange, a ConfChangeV2, or the Entry that
-    /// contains one, which is better because it has the index. Call it for each change before
-    /// advance. Not calling it rejects the change, which every node must then do.
+    /// Applies a committed membership change: a ConfChange, a ConfChangeV2, or preferably the Entry
+    /// that contains it, because that has the index. Call it for each change before `advance`.
+    /// Skipping the call vetoes the change, and every node must then skip it.
     fn apply_conf_change(
         &self,
         py: Python<'_>,
@@ -422,22 +425,23 @@ impl RawNode {
         Ok(applied.into())
     }
 
-    /// Requests an index at which a read is linearizable. It comes as a ReadState with the same
-    /// context, or not at all if leadership changes. Never use a context twice, not even after a
-    /// restart: the answer to the first one may still arrive. Raises ProposalDropped.
+    /// Requests the index at which a read is linearizable. The response is a ReadState with the
+    /// same context; it may never arrive if leadership changes. Never use a context twice, not even
+    /// after a restart: the response to the first request may still arrive. Raises ProposalDropped.
     fn read_index(&self, py: Python<'_>, context: Blob) -> PyResult<()> {
         let input = Input::ReadIndex(&context.0);
         self.checked_call(py, input, |node| node.read_index(context.0.clone()))
     }
 
-    /// Transfers leadership to a voter, or asks the leader to do so. Raises UsageError when it is
-    /// no voter, ProposalDropped when no leader is known.
+    /// Transfers leadership to a voter, or asks the leader to do so. Raises UsageError if `to` is
+    /// not a voter, and ProposalDropped if no leader is known.
     fn transfer_leader(&self, py: Python<'_>, to: u64) -> PyResult<()> {
         let to = node_id(to)?;
         self.checked_call(py, Input::Transfer(to), |node| node.transfer_leader(to))
     }
 
-    /// Makes a follower forget its leader, so that it votes before its lease ends.
+    /// Makes a follower forget its leader, so that it can grant votes before the leader's lease
+    /// expires.
     fn forget_leader(&self, py: Python<'_>) -> PyResult<()> {
         self.checked_call(py, Input::ForgetLeader, Node::forget_leader)
     }
@@ -448,7 +452,7 @@ impl RawNode {
         self.checked_call(py, Input::Unreachable(member), |node| node.report_unreachable(member))
     }
 
-    /// Reports whether a snapshot was delivered. Call it in either case.
+    /// Reports whether a snapshot was delivered. Call it after both success and failure.
     fn report_snapshot(&self, py: Python<'_>, member: u64, status: SnapshotStatus) -> PyResult<()> {
         let member = node_id(member)?;
         let status = match status.0 {
@@ -467,11 +471,12 @@ impl RawNode {
         Ok(self.with(py, |state| Ok(state.node.has_ready()))? || self.lacks_entries())
     }
 
-    /// What to do now; None when there is nothing. Raises ReadyOrderError when the last one was
-    /// not advanced.
+    /// Returns the pending work, or None if there is none. Raises ReadyOrderError if the previous
+    /// Ready was not advanced.
     ///
-    /// On a DurableStorage, it first reads the entries that are no longer in memory, which locks
-    /// nothing. With `wait` off it returns None instead: then call fetch in another thread.
+    /// On a DurableStorage, it first reads needed entries that are no longer cached, without
+    /// holding a lock. With `wait=False` it returns None instead: then call `fetch` in another
+    /// thread.
     #[pyo3(signature = (*, wait=true))]
     fn ready(&self, py: Python<'_>, wait: bool) -> PyResult<Option<Ready>> {
         loop {
@@ -485,44 +490,46 @@ impl RawNode {
         }
     }
 
-    /// Whether the node lacks entries or a snapshot that a DurableStorage must read from the disk.
+    /// Whether the node needs entries or a snapshot that a DurableStorage must first read from the
+    /// disk.
     fn needs_fetch(&self) -> bool {
         self.lacks_entries()
     }
 
-    /// Reads what needs_fetch speaks of. It may take as long as the disk does, and other threads
-    /// can use the node meanwhile.
+    /// Reads the data that the node needs from the disk: see `needs_fetch`. The call blocks, but
+    /// other threads can use the node meanwhile.
     fn fetch(&self, py: Python<'_>) -> PyResult<()> {
         let Some(disk) = &self.disk else { return Ok(()) };
         disk.fetch(py)?;
         self.call(py, Node::retry_appends)
     }
 
-    /// Everything that this Ready asked for is done. Raises ReadyOrderError when it is not the
-    /// outstanding one, or when the storage does not have its entries: do what it says and call
-    /// again.
+    /// Reports that this Ready is fully processed. Raises ReadyOrderError if it is not the
+    /// outstanding Ready, or if the storage lacks its entries: then persist them and call again.
     fn advance(&self, py: Python<'_>, ready: &Bound<'_, Ready>) -> PyResult<()> {
         let ready = ready.get();
         self.with(py, |state| {
             let ours = ready.node == self.serial;
             let number = ready.contents.number;
             let Some(core) = state.outstanding.take_if(|one| ours && one.number() == number) else {
-                // The core says which kind of wrong it is: also on a faulted node.
+                // Advance a dummy Ready, so that the core chooses the error, also on a faulted
+                // node.
                 let answer = state.node.advance(raftcore::Ready::default());
                 return answer.map_err(raise);
             };
             let result = state.node.advance(core);
             self.watch.check(&state.node, &Input::Advance, result.as_ref().err())?;
             if result.is_err() {
-                // The core hands it out again: it stays the one that is outstanding.
+                // After a failed advance the core returns the same Ready again, so it stays
+                // outstanding.
                 state.outstanding = state.node.ready().ok().flatten();
             }
             result.map_err(raise)
         })
     }
 
-    /// Takes the response of a storage thread that has done its work (asynchronous storage
-    /// writes). Raises ReadyOrderError when this node does not wait for it.
+    /// With `async_storage_writes`, reports that a storage thread has finished its work. Raises
+    /// ReadyOrderError if the node does not expect this response.
     fn storage_response(
         &self,
         py: Python<'_>,
@@ -537,23 +544,23 @@ impl RawNode {
         self.with(py, |state| Ok(state.node.status().into()))
     }
 
-    /// The role and the leader: the cheap part of status.
+    /// Returns the role and the leader. It is cheaper than `status`.
     fn soft_state(&self, py: Python<'_>) -> PyResult<SoftState> {
         self.with(py, |state| Ok(state.node.soft_state().into()))
     }
 
-    /// What this node has counted so far.
+    /// Returns the node's counters.
     fn metrics<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyDict>> {
         self.with(py, |state| metrics(py, state.node.metrics()))
     }
 
-    /// Why this node has stopped permanently; None when it has not.
+    /// Returns why this node has stopped permanently, or None if it has not.
     fn fault(&self, py: Python<'_>) -> PyResult<Option<String>> {
         self.with(py, |state| Ok(state.node.fault().map(ToString::to_string)))
     }
 
-    /// Frees the node and its hold on the storage. Closing twice is harmless; every other call
-    /// then raises ClosedError.
+    /// Frees the node and releases its storage. Closing twice is harmless; every other call then
+    /// raises ClosedError.
     fn close(&self, py: Python<'_>) -> PyResult<()> {
         let mut state = self.enter(py)?;
         let closed = state.take();
@@ -590,7 +597,7 @@ impl RawNode {
         Err(PyTypeError::new_err("a RawNode cannot be copied or pickled: two would vote twice"))
     }
 
-    /// Panics inside a call, so that a test can see what becomes of it.
+    /// Panics inside a call, so that a test can check the resulting exception.
     fn _panic(&self, py: Python<'_>) -> PyResult<()> {
         self.with(py, |_| panic!("asked for by a test"))
     }
@@ -600,7 +607,7 @@ impl RawNode {
     }
 
     fn __clear__(&self) {
-        // Nobody holds the node any more, so nobody holds its lock.
+        // The last reference to the node is gone, so its lock is free.
         if let Ok(mut state) = self.state.try_lock() {
             let closed = state.take();
             drop(state);

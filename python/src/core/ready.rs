@@ -1,7 +1,7 @@
-//! What the application has to do for a node: an independent copy, which always stays valid.
+//! `Ready` and the work items of the storage threads. Each owns its data, and stays valid.
 //!
-//! The core's Ready goes back into the core when it is advanced. So its contents are moved here
-//! first, and turned into Python objects when somebody looks.
+//! `advance` returns the core's Ready to the core. So its contents are moved out first, and
+//! converted to Python objects on access.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use super::snapshot::Snapshot;
 use super::values;
 use crate::common::lazy::Lazy;
 
-/// The contents of a core's Ready.
+/// The fields of the core's Ready.
 pub(crate) struct Contents {
     pub(crate) number: u64,
     soft_state: Option<SoftState>,
@@ -33,8 +33,8 @@ pub(crate) struct Contents {
 }
 
 impl Contents {
-    /// Moves them out; what is left in the core's Ready is its number. Boxed, because a Ready is
-    /// moved a few times on its way into Python.
+    /// Moves the fields out of the core's Ready, leaving only its number. The result is boxed,
+    /// because it is moved several times.
     pub(crate) fn take(ready: &mut raftcore::Ready) -> Box<Self> {
         Box::new(Self {
             number: ready.number(),
@@ -55,15 +55,15 @@ impl Contents {
 
 type Tuple = Lazy<PyTuple>;
 
-/// What to do now, in this order: send `messages`; persist `snapshot`, `entries` and `hard_state`
-/// and sync if `must_sync`; send `messages_after_sync`; restore from `snapshot` and apply
-/// `committed`; answer `read_states`; advance.
+/// A batch of work from a node. Process it in this order: send `messages`; persist `snapshot`,
+/// `entries` and `hard_state`, and sync if `must_sync`; send `messages_after_sync`; restore from
+/// `snapshot` and apply `committed`; serve `read_states`; call `advance`.
 ///
-/// It never changes, and stays valid after advance and after its node is gone.
+/// A Ready is immutable, and stays valid after `advance` and after its node is closed.
 #[pyclass(frozen, module = "raftcore", weakref)]
 pub(crate) struct Ready {
     pub(crate) contents: Box<Contents>,
-    /// The node it came from.
+    /// The serial number of the node that returned this Ready.
     pub(crate) node: u64,
     entries: Lazy<entry::Entries>,
     committed: Lazy<entry::Entries>,
@@ -92,19 +92,19 @@ impl Ready {
 
 #[pymethods]
 impl Ready {
-    /// The leader and the role, when either changed. Nothing to persist.
+    /// The leader and the role, if either changed. It need not be persisted.
     #[getter]
     fn soft_state(&self) -> Option<values::SoftState> {
         self.contents.soft_state.map(Into::into)
     }
 
-    /// To be persisted, if it changed.
+    /// The hard state to persist, or None if it is unchanged.
     #[getter]
     fn hard_state(&self) -> Option<values::HardState> {
         self.contents.hard_state.map(Into::into)
     }
 
-    /// Entries to persist. They replace what the storage has from their first index on.
+    /// Entries to persist. They replace any stored entries from their first index on.
     #[getter]
     fn entries<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, entry::Entries>> {
         list(py, &self.entries, &self.contents.entries)
@@ -116,44 +116,44 @@ impl Ready {
         self.contents.snapshot.clone().map(Into::into)
     }
 
-    /// Entries to apply, in order. All of them are committed; none is handed out twice.
+    /// Committed entries to apply, in order. No entry is returned twice.
     #[getter]
     fn committed<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, entry::Entries>> {
         list(py, &self.committed, &self.contents.committed)
     }
 
-    /// Messages that may leave at once.
+    /// Messages that can be sent immediately.
     #[getter]
     fn messages<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyTuple>> {
         objects(py, &self.messages, &self.contents.messages)
     }
 
-    /// Messages that may leave only when what this Ready says to persist is durable.
+    /// Messages to send only after this Ready's snapshot, entries and hard state are durable.
     #[getter]
     fn messages_after_sync<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyTuple>> {
         objects(py, &self.messages_after_sync, &self.contents.messages_after_sync)
     }
 
-    /// The same as `messages`, ready to send: pairs of the receiver's id and bytes.
+    /// `messages` in encoded form: pairs of the receiver's id and the bytes to send.
     #[getter]
     fn outgoing<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyTuple>> {
         encoded(py, &self.outgoing, &self.contents.messages)
     }
 
-    /// The same as `messages_after_sync`, ready to send: pairs of the receiver's id and bytes.
+    /// `messages_after_sync` in encoded form: pairs of the receiver's id and the bytes to send.
     #[getter]
     fn outgoing_after_sync<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyTuple>> {
         encoded(py, &self.outgoing_after_sync, &self.contents.messages_after_sync)
     }
 
-    /// Reads that can be answered once their index is applied.
+    /// Reads that can be served once their index is applied.
     #[getter]
     fn read_states<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyTuple>> {
         let states = self.contents.read_states.iter();
         tuple(py, &self.read_states, states.map(values::ReadState::from))
     }
 
-    /// Whether the write must reach the disk before `messages_after_sync` leave.
+    /// Whether the write must be synced before `messages_after_sync` are sent.
     #[getter]
     const fn must_sync(&self) -> bool {
         self.contents.must_sync
@@ -192,7 +192,7 @@ fn list<'py>(
     entries: &Entries,
 ) -> PyResult<Bound<'py, entry::Entries>> {
     static EMPTY: Lazy<entry::Entries> = Lazy::new();
-    // Most Readies have entries to persist or to apply, and few have both.
+    // Empty lists share one object: few Readies have entries both to persist and to apply.
     let cell = if entries.is_empty() { &EMPTY } else { cell };
     cell.get(py, || Bound::new(py, entry::Entries::from(entries.clone())))
 }
@@ -227,8 +227,8 @@ fn encoded<'py>(
     tuple(py, cell, messages.iter().map(|message| (message.to.get(), encode(py, message))))
 }
 
-/// Work for the append thread: make all of this durable, in the order in which it came, then pass
-/// on `replies` in order.
+/// Work for the append thread. Persist each StorageAppend in the order received, then deliver its
+/// `replies` in order.
 #[pyclass(frozen, module = "raftcore")]
 pub(crate) struct StorageAppend {
     pub(crate) inner: raftcore::StorageAppend,
@@ -236,32 +236,32 @@ pub(crate) struct StorageAppend {
 
 #[pymethods]
 impl StorageAppend {
-    /// To be persisted, if present.
+    /// The hard state to persist, or None if it is unchanged.
     #[getter]
     fn hard_state(&self) -> Option<values::HardState> {
         self.inner.hard_state.map(Into::into)
     }
 
-    /// Replaces the whole log, if present.
+    /// A snapshot that replaces the whole log, or None.
     #[getter]
     fn snapshot(&self) -> Option<Snapshot> {
         self.inner.snapshot.clone().map(Into::into)
     }
 
-    /// Entries to append. They replace what the storage has from their first index on.
+    /// Entries to append. They replace any stored entries from their first index on.
     #[getter]
     fn entries(&self) -> entry::Entries {
         self.inner.entries.clone().into()
     }
 
-    /// Whether a sync is needed before the replies may go.
+    /// Whether the write must be synced before the replies are delivered.
     #[getter]
     const fn must_sync(&self) -> bool {
         self.inner.must_sync
     }
 
-    /// What to pass on when it is durable: a Message goes to the network, a StorageResponse to
-    /// RawNode.storage_response.
+    /// The replies to deliver once the write is durable: send each Message, and pass each
+    /// StorageResponse to `RawNode.storage_response`.
     #[getter]
     fn replies<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyTuple>> {
         let replies = self.inner.replies.iter().map(|reply| match reply {
@@ -274,7 +274,7 @@ impl StorageAppend {
     }
 }
 
-/// Work for the apply thread: apply these entries in order, then pass on `reply`.
+/// Work for the apply thread: apply these entries in order, then deliver `reply`.
 #[pyclass(frozen, module = "raftcore")]
 pub(crate) struct StorageApply {
     inner: raftcore::StorageApply,
@@ -288,14 +288,14 @@ impl StorageApply {
         self.inner.entries.clone().into()
     }
 
-    /// What to pass to RawNode.storage_response when they are applied.
+    /// The response to pass to `RawNode.storage_response` once the entries are applied.
     #[getter]
     fn reply(&self) -> StorageResponse {
         StorageResponse { inner: self.inner.reply.clone() }
     }
 }
 
-/// What a storage thread says to its own node when its work is done: taken once.
+/// A storage thread's completion notice for its node. Pass it to `RawNode.storage_response` once.
 #[pyclass(frozen, module = "raftcore")]
 pub(crate) struct StorageResponse {
     pub(crate) inner: LocalResponse,

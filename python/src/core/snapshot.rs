@@ -1,4 +1,4 @@
-//! Snapshots: the state of an application in place of the log up to a position.
+//! The class `Snapshot`.
 
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use crate::common::errors::{guarded, malformed};
 use crate::common::lazy::Lazy;
 use crate::common::value::represent;
 
-/// The state of an application after a position of the log, in place of the log up to there.
+/// The application's state after a log position. It replaces the log up to that position.
 #[pyclass(frozen, eq, hash, module = "raftcore")]
 pub(crate) struct Snapshot {
     pub(crate) inner: Arc<raftcore::Snapshot>,
@@ -69,36 +69,36 @@ impl Snapshot {
         self.inner.position.index.0
     }
 
-    /// The term of that entry.
+    /// The term of the last entry that the snapshot contains.
     #[getter]
     fn term(&self) -> u64 {
         self.inner.position.term.0
     }
 
-    /// Term and index together.
+    /// The term and index of the last entry that the snapshot contains.
     #[getter]
     fn position(&self) -> Position {
         self.inner.position.into()
     }
 
-    /// The membership after that entry.
+    /// The membership at the snapshot's index.
     #[getter]
     fn conf_state(&self) -> ConfState {
         self.inner.conf_state.clone().into()
     }
 
-    /// The application's state: whatever its own code can restore.
+    /// The application's state, in the application's own format.
     #[getter]
     fn data<'py>(&self, py: Python<'py>) -> Bound<'py, PyBytes> {
         self.data.bytes(py, &self.inner.data)
     }
 
-    /// The wire's encoding of the snapshot, for a disk of your own.
+    /// Encodes the snapshot in the wire format, for example for your own storage.
     fn encode<'py>(&self, py: Python<'py>) -> Bound<'py, PyBytes> {
         PyBytes::new(py, &wire::encode_snapshot(&self.inner))
     }
 
-    /// The snapshot that these bytes encode. Raises DecodeError.
+    /// Decodes a snapshot from the wire format. Raises DecodeError.
     #[staticmethod]
     fn decode(data: Blob) -> PyResult<Self> {
         guarded(|| Ok(wire::decode_snapshot(data.0).map_err(malformed)?.into()))

@@ -1,4 +1,4 @@
-//! Snapshots as streams. `raftcore/_core/snapshots.py` makes Python file objects of them.
+//! Streams for durable snapshots. `raftcore/_core/snapshots.py` wraps them in file objects.
 
 use std::io::{Read, Write};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -42,11 +42,11 @@ fn failed(error: std::io::Error) -> StorageError {
     raftcore_log::Error::from(error).into()
 }
 
-/// The part of SnapshotWriter that writes.
+/// The native part of `SnapshotWriter`.
 #[pyclass(frozen, module = "raftcore._raftcore")]
 pub(crate) struct _SnapshotWriter {
     folder: Arc<OpenFolder>,
-    /// `None` when it is finished or given up.
+    /// `None` once the snapshot is finished or abandoned.
     inner: Mutex<Option<raftcore_log::SnapshotWriter>>,
 }
 
@@ -81,7 +81,7 @@ impl _SnapshotWriter {
     }
 }
 
-/// The part of SnapshotReader that reads.
+/// The native part of the file object that `open_snapshot` returns.
 #[pyclass(frozen, module = "raftcore._raftcore")]
 pub(crate) struct _SnapshotReader {
     folder: Arc<OpenFolder>,
@@ -92,7 +92,7 @@ pub(crate) struct _SnapshotReader {
 
 #[pymethods]
 impl _SnapshotReader {
-    /// Up to `size` bytes from this offset on; none at the end.
+    /// Reads up to `size` bytes at `offset`. Returns empty bytes at the end of the file.
     fn read<'py>(
         &self,
         py: Python<'py>,

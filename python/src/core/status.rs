@@ -1,4 +1,4 @@
-//! The state of a node, as its application sees it.
+//! The status and the metrics of a node.
 
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
@@ -11,25 +11,25 @@ use crate::common::enums::{self, ProgressState, Role};
 use crate::common::value::Many;
 
 value! {
-    /// What a leader knows of one member.
+    /// A leader's replication progress for one member.
     PeerStatus (
         id, is_learner, state, match_index, next_index, recent_active, paused, window_full
     ) {
-        /// The member.
+        /// The id of the member.
         id: u64,
-        /// Whether it is a learner.
+        /// Whether the member is a learner.
         is_learner: bool,
-        /// How the leader sends to it.
+        /// The replication state: probe, replicate or snapshot.
         state: ProgressState,
-        /// How far its log is known to match.
+        /// The highest index at which the member's log is known to match the leader's.
         match_index: u64,
-        /// The next index to send to it.
+        /// The index of the next entry to send to the member.
         next_index: u64,
-        /// Whether a message came from it within the last election timeout.
+        /// Whether the member has sent a message within the last election timeout.
         recent_active: bool,
-        /// Whether nothing is sent to it until it answers.
+        /// Whether the leader has paused appends until the member responds.
         paused: bool,
-        /// Whether that is because its window is full.
+        /// Whether the window of in-flight messages to the member is full.
         window_full: bool,
     }
 }
@@ -40,31 +40,31 @@ value! {
         id, term, vote, commit, applied, role, leader, first_index, last_index, conf_state,
         transferring_to, progress, pending_reads, uncommitted_bytes
     ) {
-        /// The node.
+        /// The id of the node.
         id: u64,
-        /// Its term.
+        /// The current term.
         term: u64,
-        /// Whom it voted for in that term.
+        /// The member that the node voted for in the current term.
         vote: Option<u64>,
-        /// The highest index it knows to be committed.
+        /// The commit index.
         commit: u64,
-        /// The index up to which the application has acknowledged to have applied.
+        /// The highest index that the application has reported as applied.
         applied: u64,
-        /// Its role.
+        /// The role of the node.
         role: Role,
-        /// The leader it knows.
+        /// The current leader, or None if it is unknown.
         leader: Option<u64>,
-        /// The first index of its log.
+        /// The first index of the log.
         first_index: u64,
-        /// The last index of its log.
+        /// The last index of the log.
         last_index: u64,
-        /// The members of the group, as far as this node has applied.
+        /// The membership, as of the last applied change.
         conf_state: ConfState,
-        /// On a leader that transfers leadership: the member that is to lead.
+        /// On a leader: the target of a leadership transfer in progress.
         transferring_to: Option<u64>,
-        /// On a leader: the progress of each member, itself included, by rising id.
+        /// On a leader: the progress of each member, including itself, sorted by id.
         progress: Many<PeerStatus>,
-        /// On a leader: reads that wait for confirmation.
+        /// On a leader: the number of reads that wait for confirmation.
         pending_reads: usize,
         /// On a leader: payload bytes that are proposed and not applied.
         uncommitted_bytes: u64,
@@ -112,7 +112,7 @@ impl From<raftcore::Status> for Status {
     }
 }
 
-/// The counters as a dict; those of messages and refusals are dicts in it.
+/// Converts the counters to a dict, with nested dicts for messages and refusals.
 pub(crate) fn metrics<'py>(py: Python<'py>, metrics: &Metrics) -> PyResult<Bound<'py, PyDict>> {
     let all = PyDict::new(py);
     all.set_item("campaigns", metrics.campaigns)?;

@@ -1,5 +1,4 @@
-//! Where a node reads its log from: the memory log of the core, the log on disk, or an object of
-//! the application.
+//! The storage backends of a node: `MemoryStorage`, the durable log, or a Python object.
 
 use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -23,19 +22,19 @@ use crate::common::errors::{Raised, exception, guarded, raise_storage};
 use crate::common::parking::ParkAtExit;
 use crate::common::value::Many;
 
-/// A log in memory: what most applications use, filled from their own log at start.
+/// A log in memory. An application with its own log on disk fills a MemoryStorage from it at start.
 ///
-/// It is lost when the process ends. What must survive that belongs into a DurableStorage, or also
-/// into a log of your own. Only one node at a time reads from a MemoryStorage.
+/// The contents are lost when the process exits: for durability use a DurableStorage, or also write
+/// to your own log. Only one node at a time can use a MemoryStorage.
 #[pyclass(frozen, module = "raftcore")]
 pub(crate) struct MemoryStorage {
     shared: Arc<Shared>,
 }
 
-/// The memory log, which the application and the node both hold.
+/// The in-memory log, shared by the application and the node.
 pub(crate) struct Shared {
     log: Mutex<raftcore::MemoryStorage>,
-    /// Whether a node reads from it.
+    /// Whether a node is using this log.
     taken: AtomicBool,
 }
 
@@ -46,7 +45,7 @@ impl Shared {
 }
 
 impl MemoryStorage {
-    /// The log as it is now: cheap, for entries are shared.
+    /// Returns a copy of the log. It is cheap, because the entries are shared.
     pub(crate) fn copy(&self) -> raftcore::MemoryStorage {
         self.shared.lock().clone()
     }
@@ -98,7 +97,7 @@ impl MemoryStorage {
         Ok(Self { shared: Arc::new(shared) })
     }
 
-    /// Writes what a Ready, or its append, wants persisted, in the right order.
+    /// Writes the snapshot, entries and hard state of a Ready or StorageAppend.
     fn persist(&self, what: &Bound<'_, PyAny>) -> PyResult<()> {
         if let Ok(ready) = what.cast::<Ready>() {
             let ready = &ready.get().contents;
@@ -110,7 +109,7 @@ impl MemoryStorage {
         self.change(|log| persist(log, snapshot, &work.entries, hard_state))
     }
 
-    /// Appends consecutive entries. What is there from their first index on is replaced.
+    /// Appends consecutive entries, replacing any stored entries from their first index on.
     fn append(&self, entries: &Bound<'_, PyAny>) -> PyResult<()> {
         let entries = entry::list(entries)?;
         self.change(|log| log.append(&entries))
@@ -125,8 +124,8 @@ impl MemoryStorage {
         })
     }
 
-    /// Stores the membership that a restarted node begins with. If it is the node's present one,
-    /// create_snapshot leaves out the changes that were vetoed so far.
+    /// Stores the membership that a restarted node begins with. If it equals the node's current
+    /// membership, `create_snapshot` ignores the changes that were vetoed so far.
     fn set_conf_state(&self, conf_state: &Bound<'_, values::ConfState>) -> PyResult<()> {
         let conf_state = conf_state.get().to_core();
         self.change(|log| {
@@ -135,16 +134,16 @@ impl MemoryStorage {
         })
     }
 
-    /// Puts a snapshot in the place of the whole log. Raises SnapshotOutOfDate.
+    /// Replaces the whole log with a snapshot. Raises SnapshotOutOfDate.
     fn apply_snapshot(&self, snapshot: &Bound<'_, snapshot::Snapshot>) -> PyResult<()> {
         let snapshot = Snapshot::clone(&snapshot.get().inner);
         self.change(|log| log.apply_snapshot(snapshot))
     }
 
-    /// Stores the application's state after the entry at `index` as the snapshot to send to
-    /// members that are behind. `conf_state` is the membership after that entry. Without it,
-    /// the stored one is taken, and with a warning the later changes in the log: after a veto, call
-    /// set_conf_state first. The log keeps its entries: see compact. Raises SnapshotOutOfDate,
+    /// Stores the application's state after the entry at `index` as the snapshot for lagging
+    /// members. `conf_state` is the membership after that entry. It defaults to the stored
+    /// membership plus, with a warning, the later changes in the log; so call `set_conf_state`
+    /// first after a veto. The log keeps its entries: see `compact`. Raises SnapshotOutOfDate,
     /// Unavailable.
     #[pyo3(signature = (index, data, conf_state=None))]
     fn create_snapshot(
@@ -162,8 +161,8 @@ impl MemoryStorage {
         Ok(snapshot.into())
     }
 
-    /// Drops the entries up to and including `index`; never one that is not applied. Raises
-    /// Compacted, Unavailable.
+    /// Drops the entries up to and including `index`. Pass only an applied index. Raises Compacted,
+    /// Unavailable.
     fn compact(&self, index: u64) -> PyResult<()> {
         self.change(|log| log.compact(Index(index)))
     }
@@ -174,7 +173,7 @@ impl MemoryStorage {
         Ok((hard_state.into(), conf_state.into()))
     }
 
-    /// The entries in [low, high), as far as max_bytes reach, but at least one.
+    /// Returns the entries in [low, high), limited to `max_bytes`, but at least one.
     #[pyo3(signature = (low, high, max_bytes=u64::MAX))]
     fn entries(&self, low: u64, high: u64, max_bytes: u64) -> PyResult<entry::Entries> {
         self.change(|log| log.entries(Index(low), Index(high), max_bytes)).map(Into::into)
@@ -207,7 +206,7 @@ impl MemoryStorage {
     }
 }
 
-/// As the core's own `persist`, which wants the core's own Ready.
+/// Like the core's `MemoryStorage::persist`, but takes the fields instead of the core's Ready.
 fn persist(
     log: &mut raftcore::MemoryStorage,
     snapshot: Option<&Snapshot>,
@@ -231,8 +230,8 @@ pub(crate) enum Backend {
     Python(Arc<Callbacks>),
 }
 
-/// An object of the application. The node and its Python handle share the one reference, so that
-/// the garbage collector can count it.
+/// A storage written in Python. The node and its Python handle share a single reference to it, so
+/// that the garbage collector counts that reference once.
 pub(crate) struct Callbacks(Py<PyAny>);
 
 impl Callbacks {
@@ -242,7 +241,8 @@ impl Callbacks {
 }
 
 impl Backend {
-    /// What this object of the application is.
+    /// Selects the backend for the `storage` argument, and reserves a built-in storage for the
+    /// node.
     pub(crate) fn take(object: &Bound<'_, PyAny>) -> PyResult<Self> {
         if let Ok(memory) = object.cast::<MemoryStorage>() {
             let shared = Arc::clone(&memory.get().shared);
@@ -279,7 +279,7 @@ impl Backend {
         }
     }
 
-    /// The durable storage, if it is one.
+    /// Returns the reader if the backend is a `DurableStorage`.
     pub(crate) fn durable(&self) -> Option<&Arc<GroupReader>> {
         match self {
             Self::Durable(reader) => Some(reader),
@@ -299,7 +299,7 @@ impl Drop for Backend {
 }
 
 impl Callbacks {
-    /// Calls a method; `read` converts its result.
+    /// Calls a method of the Python storage; `read` converts its result.
     fn call<T>(
         &self,
         method: &str,
@@ -317,7 +317,7 @@ impl Callbacks {
     }
 }
 
-/// An exception of the application's storage as the core understands it.
+/// Converts an exception from a Python storage to the core's `StorageError`.
 fn failure(py: Python<'_>, error: PyErr) -> StorageError {
     let is = |name| {
         let class = py.import("raftcore._errors").and_then(|errors| errors.getattr(name));

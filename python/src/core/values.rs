@@ -1,4 +1,4 @@
-//! Frozen values: they compare, hash, match, print and pickle.
+//! The small immutable value classes of the core.
 
 use pyo3::IntoPyObjectExt;
 use pyo3::exceptions::PyValueError;
@@ -12,12 +12,12 @@ use crate::common::errors::{guarded, malformed};
 use crate::common::value::Many;
 
 value! {
-    /// The position of an entry. Term and index together identify an entry of a group.
-    /// Positions are ordered by term first: a later term is a newer log, whatever its length.
+    /// The term and index of an entry, which identify it within a group. Positions are ordered by
+    /// term first: a log with a later term is newer, whatever its length.
     Position (term, index) {
         /// The term in which a leader created the entry.
         term: u64,
-        /// The entry's place in the log, counted from one.
+        /// The index of the entry in the log, counted from one.
         index: u64,
     }
     fn __lt__(&self, other: &Self) -> bool {
@@ -41,13 +41,13 @@ impl From<raftcore::Position> for Position {
 }
 
 value! {
-    /// Where a batch of payloads stands: consecutive entries of one term.
+    /// The positions of a batch of proposals: consecutive entries of one term.
     Span (term, first, last) {
-        /// The term in which the leader created them.
+        /// The term in which the leader created the entries.
         term: u64,
-        /// The index of the first.
+        /// The index of the first entry.
         first: u64,
-        /// The index of the last.
+        /// The index of the last entry.
         last: u64,
     }
     fn __len__(&self) -> usize {
@@ -58,7 +58,7 @@ value! {
         let positions = (self.first..=self.last).map(|index| Position { term, index });
         PyTuple::new(py, positions.collect::<Vec<_>>())?.try_iter()
     }
-    /// The position of the payload at this place of the batch.
+    /// Returns the position of the batch's payload with this list index.
     fn __getitem__(&self, place: isize) -> PyResult<Position> {
         let from_end = if place < 0 { self.__len__() } else { 0 };
         let place = usize::try_from(place.saturating_add_unsigned(from_end));
@@ -72,20 +72,20 @@ value! {
 }
 
 value! {
-    /// What a node must have on disk before it sends a message that depends on it.
+    /// The state that a node must persist before it sends a message that depends on it.
     HardState (term=0, vote=None, commit=0) {
         /// The latest term the node has seen.
         term: u64,
-        /// Whom it voted for in that term.
+        /// The member that the node voted for in that term.
         vote: Option<u64>,
-        /// The highest index it knows to be committed.
+        /// The commit index.
         commit: u64,
     }
-    /// The wire's encoding of this value.
+    /// Encodes the value in the wire format.
     fn encode(&self) -> PyResult<Blob> {
         Ok(Blob(raftcore::wire::encode_hard_state(&self.to_core()?)))
     }
-    /// The value that these bytes encode. Raises DecodeError.
+    /// Decodes a value from the wire format. Raises DecodeError.
     #[staticmethod]
     fn decode(data: Blob) -> PyResult<Self> {
         guarded(|| {
@@ -111,11 +111,11 @@ impl From<raftcore::HardState> for HardState {
 }
 
 value! {
-    /// What a node is at the moment. Not persisted.
+    /// A node's current role and leader. It is not persisted.
     SoftState (leader, role) {
-        /// The leader of the current term, as far as this node knows.
+        /// The leader of the current term, or None if it is unknown.
         leader: Option<u64>,
-        /// What this node is.
+        /// The role of the node.
         role: Role,
     }
 }
@@ -132,22 +132,22 @@ value! {
         voters=Many::default(), learners=Many::default(), voters_outgoing=Many::default(),
         learners_next=Many::default(), auto_leave=false
     ) {
-        /// The voters; of a joint configuration, the incoming ones.
+        /// The voters. In a joint configuration, these are the incoming voters.
         voters: Many<u64>,
-        /// Members that receive the log and count in no quorum.
+        /// Members that receive the log but do not count towards a quorum.
         learners: Many<u64>,
-        /// Of a joint configuration, the outgoing voters; empty otherwise.
+        /// The outgoing voters of a joint configuration; empty otherwise.
         voters_outgoing: Many<u64>,
         /// Outgoing voters that become learners when the joint configuration is left.
         learners_next: Many<u64>,
-        /// Whether the leader leaves the joint configuration by itself.
+        /// Whether the leader leaves the joint configuration automatically.
         auto_leave: bool,
     }
-    /// The wire's encoding of this value.
+    /// Encodes the value in the wire format.
     fn encode(&self) -> Blob {
         Blob(raftcore::wire::encode_conf_state(&self.to_core()))
     }
-    /// The value that these bytes encode. Raises DecodeError.
+    /// Decodes a value from the wire format. Raises DecodeError.
     #[staticmethod]
     fn decode(data: Blob) -> PyResult<Self> {
         guarded(|| {
@@ -181,11 +181,11 @@ impl From<raftcore::ConfState> for ConfState {
 }
 
 value! {
-    /// The answer to a read_index: once everything up to index is applied, the read may be served.
+    /// The response to `read_index`. The read can be served once `index` is applied.
     ReadState (index, context) {
-        /// Apply up to here before you answer.
+        /// The index to apply before serving the read.
         index: u64,
-        /// The context that was given with the request.
+        /// The context that was passed to `read_index`.
         context: Blob,
     }
 }
@@ -197,16 +197,16 @@ impl From<&raftcore::ReadState> for ReadState {
 }
 
 value! {
-    /// One member of a group that is to be bootstrapped.
+    /// An initial member, for `RawNode.bootstrap`.
     Peer (id, context=Blob::default()) {
-        /// The member.
+        /// The id of the member.
         id: u64,
-        /// Kept in the entry that adds the member, for example its address.
+        /// Opaque bytes for the entry that adds the member, for example its address.
         context: Blob,
     }
 }
 
-/// A number that can be a member's id.
+/// Converts a number to a `NodeId`. Raises ValueError for a reserved value.
 pub(crate) fn node_id(id: u64) -> PyResult<NodeId> {
     NodeId::new(id).ok_or_else(|| PyValueError::new_err(format!("no member can have the id {id}")))
 }

@@ -20,12 +20,12 @@ pub(super) fn violation_error(violation: Violation) -> PyErr {
     })
 }
 
-/// The invariant checks of a node's calls. Only tests have them.
+/// A node's optional invariant checks. Only `raftcore.testing` enables them.
 #[derive(Default)]
 pub(crate) struct Watch(OnceLock<Checks>);
 
 impl Watch {
-    /// Whether there are checks.
+    /// Whether the invariant checks are enabled.
     #[inline]
     pub(crate) fn is_on(&self) -> bool {
         self.0.get().is_some()
@@ -36,7 +36,7 @@ impl Watch {
         begun.map_err(|_| plain("UsageError", "this node has invariant checks already"))
     }
 
-    /// Checks a call that was just made.
+    /// Checks the invariants after a call on the node.
     #[inline]
     pub(crate) fn check<S: Storage>(
         &self,

@@ -1,4 +1,4 @@
-//! Arguments of the host's calls. An error names the argument and what it must be.
+//! Converts the arguments of host calls. An error names the argument and the expected type.
 
 use std::fmt::{self, Display};
 use std::path::PathBuf;
@@ -8,7 +8,8 @@ use pyo3::exceptions::{PyOverflowError, PyTypeError, PyValueError};
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyString};
 
-/// What an error is about. A `str` is the name of an argument.
+/// The argument, or the part of an argument, that an error names. A `str` converts to an argument
+/// name.
 #[derive(Clone, Copy)]
 pub(super) struct Subject<'a> {
     /// The part of the argument, such as "each key".
@@ -94,7 +95,7 @@ pub(super) fn seconds(name: &str, value: &Bound<'_, PyAny>) -> PyResult<Duration
     })
 }
 
-/// Text stands for its UTF-8.
+/// Accepts `bytes`, or a `str`, which is encoded as UTF-8.
 pub(super) fn bytes_or_text(name: &str, value: &Bound<'_, PyAny>) -> PyResult<Vec<u8>> {
     if let Ok(text) = value.cast::<PyString>() {
         return Ok(text.to_str()?.into());
@@ -103,7 +104,8 @@ pub(super) fn bytes_or_text(name: &str, value: &Bound<'_, PyAny>) -> PyResult<Ve
     Ok(bytes.as_bytes().into())
 }
 
-/// A UUID stands for its text, which is how it arrives in a header.
+/// Converts a request id. A UUID becomes its string form, so it equals the same id from an HTTP
+/// header.
 pub(super) fn request_id(value: &Bound<'_, PyAny>) -> PyResult<Vec<u8>> {
     let name = "request_id";
     if value.is_instance_of::<PyString>() || value.is_instance_of::<PyBytes>() {

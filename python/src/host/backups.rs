@@ -1,5 +1,5 @@
-//! Backups as streams. The host's blocking call runs in a thread of its own, and the caller's
-//! thread does its reading and writing: see `raftcore/_host/backups.py`.
+//! Backup and restore as streams. The host's blocking call runs in a helper thread, and the
+//! caller's thread does the file I/O: see `raftcore/_host/backups.py`.
 
 use std::io::{self, BufReader, BufWriter, Read, Write};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
@@ -23,21 +23,21 @@ const CHUNK_BYTES: usize = 1 << 18;
 value! {
     /// A group that was restored from a backup.
     Restored (group, index) {
-        /// The group.
+        /// The id of the group.
         group: u64,
-        /// The `at.index` of the last command that it has.
+        /// The `at.index` of the last command in the backup.
         index: u64,
     }
 }
 
-/// What the call asks of the caller's thread.
+/// An I/O request from the helper thread to the caller's thread.
 enum Request {
     Write(Vec<u8>),
-    /// So many bytes at most, and where to send them.
+    /// The maximum number of bytes to read, and the channel for the reply.
     Read(usize, SyncSender<Vec<u8>>),
 }
 
-/// The file as the call sees it. It fails once the caller has left.
+/// The helper thread's proxy for the file. It fails once the caller has stopped serving requests.
 struct Stream(SyncSender<Request>);
 
 fn abandoned<E>(_: E) -> io::Error {
@@ -74,15 +74,15 @@ fn start<T: Send + 'static>(
     Ok((thread.spawn(move || act(Stream(sender)))?, requests))
 }
 
-/// Answers the requests until the call has dropped its stream. Raises what the file or a signal
-/// handler raises.
+/// Serves I/O requests until the helper thread drops its stream. Propagates exceptions from the
+/// file and from signal handlers.
 fn serve(mut requests: Receiver<Request>, file: &Bound<'_, PyAny>) -> PyResult<()> {
     let _parking = ParkAtExit::new();
     let (py, process) = (file.py(), this_process());
     loop {
         // The file or a signal handler may have forked.
         check_process(process)?;
-        // A receiver can be sent, but not shared.
+        // `Receiver` is `Send` but not `Sync`, so the closure needs a mutable reference.
         let requests = &mut requests;
         let request = py.detach(move || requests.recv_timeout(SIGNAL_INTERVAL));
         py.check_signals()?;
@@ -93,7 +93,7 @@ fn serve(mut requests: Receiver<Request>, file: &Bound<'_, PyAny>) -> PyResult<(
             }
             Ok(Request::Read(len, reply)) => {
                 let bytes = file.call_method1("read", (len,))?;
-                // The call waits for it, unless it has panicked.
+                // The helper thread waits for this reply, unless it has panicked.
                 let _ = reply.send(bytes.cast::<PyBytes>()?.as_bytes().to_vec());
             }
             Err(RecvTimeoutError::Timeout) => {}
@@ -107,7 +107,8 @@ fn finish<T: Send>(py: Python<'_>, call: Call<T>, shared: Option<&Shared>) -> Py
     py.detach(|| call.join()).map_err(panicked)?.map_err(|error| raise(py, &error, shared))
 }
 
-/// Writes a backup. A caller that leaves does not wait for the quorum or the snapshot.
+/// Writes a backup. An interrupted caller returns at once, without waiting for the quorum or the
+/// snapshot.
 pub(super) fn backup(
     group: raftcore_host::Group,
     file: &Bound<'_, PyAny>,
@@ -136,7 +137,7 @@ pub(crate) fn _restore_backup(
     let process = this_process();
     let served = serve(requests, file);
     check_process(process)?;
-    // A caller that leaves waits too, until the folder is as it was, and free.
+    // An interrupted caller also waits, until the folder is rolled back and unlocked.
     let restored = finish(file.py(), call, None);
     served.and(restored).map(|it| Restored { group: it.group, index: it.index })
 }

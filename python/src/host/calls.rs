@@ -1,5 +1,5 @@
-//! The one path of all calls on the host: a caller waits for its answer without the interpreter's
-//! lock, or gets a future.
+//! The common path of all host calls: the caller either blocks with the GIL released, or gets a
+//! future.
 
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::Duration;
@@ -15,10 +15,10 @@ use crate::common::errors::exception;
 use crate::common::fork::{ForkSafe, this_process};
 use crate::common::parking::ParkAtExit;
 
-/// How often a call that waits looks for Ctrl-C.
+/// How often a blocking call checks for Ctrl-C.
 pub(super) const SIGNAL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// A value that another thread will give.
+/// A one-shot slot for a value from another thread.
 struct Waiter<T>(Arc<(Mutex<Option<T>>, Condvar)>);
 
 impl<T> Clone for Waiter<T> {
@@ -37,15 +37,15 @@ impl<T: Send> Waiter<T> {
         self.0.1.notify_all();
     }
 
-    /// Waits for the value, for so long at most.
+    /// Waits for the value, for at most `time`.
     fn wait_at_most(&self, time: Duration) -> Option<T> {
         let (value, given) = &*self.0;
         let waited = given.wait_timeout_while(lock(value), time, |value| value.is_none());
         waited.unwrap_or_else(PoisonError::into_inner).0.take()
     }
 
-    /// Waits for the value. Raises what a signal handler raises, such as `KeyboardInterrupt`; the
-    /// value is dropped then when it comes.
+    /// Waits for the value. An exception from a signal handler, such as `KeyboardInterrupt`, ends
+    /// the wait; the value is then dropped when it arrives.
     fn wait(&self, py: Python<'_>) -> PyResult<T> {
         let process = this_process();
         loop {
@@ -59,7 +59,7 @@ impl<T: Send> Waiter<T> {
     }
 }
 
-/// Runs something that may take long in a thread of its own, so that Ctrl-C works meanwhile.
+/// Runs a slow operation in a helper thread, so that the caller can still handle Ctrl-C.
 pub(super) fn wait_for<T: Send + 'static>(
     py: Python<'_>,
     act: impl FnOnce() -> T + Send + 'static,
@@ -67,12 +67,12 @@ pub(super) fn wait_for<T: Send + 'static>(
     check_may_wait()?;
     let waiter = Waiter::new();
     let giver = waiter.clone();
-    // A simulation makes its state machines there.
+    // A simulation creates state machines in this thread, so it needs the program's stack size.
     binding::thread_for_program("raftcore-call").spawn(move || giver.give(act()))?;
     waiter.wait(py)
 }
 
-/// The exception for an error of the host.
+/// Converts an error of the host to an exception.
 pub(super) fn raise(py: Python<'_>, error: &Error, shared: Option<&Shared>) -> PyErr {
     let text = error.to_string();
     let name = match error.kind {
@@ -84,7 +84,8 @@ pub(super) fn raise(py: Python<'_>, error: &Error, shared: Option<&Shared>) -> P
                 .map_or_else(|error| error, |reason| exception(py, "Rejected", (reason,)));
         }
         ErrorKind::Misuse if error.detail == Some(ErrorDetail::RequestIdReused) => {
-            // It is no subclass, because released programs compare the type of an error.
+            // This is an attribute and not a subclass, because existing programs compare the
+            // exception's type.
             let raised = exception(py, "UsageError", (text,));
             return raised.value(py).setattr("is_request_id_reused", true).err().unwrap_or(raised);
         }
@@ -101,13 +102,13 @@ pub(super) fn raise(py: Python<'_>, error: &Error, shared: Option<&Shared>) -> P
     raised
 }
 
-/// Makes the calls of a group or a session.
+/// Issues the calls of a group or a session.
 pub(super) struct Caller {
     process: u32,
     pub(super) shared: Arc<Shared>,
-    /// The host, which would close if nobody had it.
+    /// Keeps the Python host object alive, which closes when it is garbage-collected.
     owner: Py<PyAny>,
-    /// The mailbox of an event loop and its `create_future`; `None`: calls wait.
+    /// An event loop's mailbox and `create_future`. With `None`, calls block.
     futures: Option<(Py<_Mailbox>, Py<PyAny>)>,
 }
 
@@ -134,8 +135,8 @@ impl Caller {
         check_process(self.process)
     }
 
-    /// As [`call`](Self::call), for a call that only reads or waits. Ctrl-C cancels it. A future
-    /// has the call's number as `_call`, for `Group._cancel`.
+    /// Like [`call`](Self::call), for a call that only reads or waits. Ctrl-C cancels it. A
+    /// returned future has the call's id in its attribute `_call`, for `Group._cancel`.
     pub(super) fn call_cancellable<T: Send + 'static>(
         &self,
         (py, group): (Python<'_>, &Group),
@@ -152,8 +153,8 @@ impl Caller {
         Ok(returned)
     }
 
-    /// Makes a call. `start` gives the callback to the host, and `finish` makes the result from the
-    /// answer. Returns that result, or a future of it.
+    /// Issues a call. `start` passes the callback to the host, and `finish` converts the host's
+    /// response to a Python result. Returns that result, or a future of it.
     pub(super) fn call<T: Send + 'static>(
         &self,
         py: Python<'_>,

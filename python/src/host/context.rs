@@ -1,7 +1,7 @@
-//! Each callback begins with an empty `contextvars.Context`, which also holds that of `decimal`.
+//! Runs each callback in an empty `contextvars.Context`, which also resets the `decimal` context.
 //!
-//! A thread's own context would carry what one callback sets to the next one on that thread. Which
-//! one that is differs between the members, so their states would diverge.
+//! In the thread's own context, a variable that one callback sets would leak into the next callback
+//! on that thread. Members schedule callbacks differently, so their states would diverge.
 
 use std::cell::Cell;
 use std::io;
@@ -16,19 +16,20 @@ use crate::common::lazy::Lazy;
 type Call<'a> = *mut (dyn FnMut() + 'a);
 
 thread_local! {
-    /// What [`run_pending`] runs. The stable ABI enters a context only through `Context.run`.
+    /// The closure that [`run_pending`] calls. The stable ABI can enter a context only through
+    /// `Context.run`.
     static PENDING: Cell<Option<Call<'static>>> = const { Cell::new(None) };
 }
 
-/// Runs a callback on a thread of the host.
+/// Runs a Python callback on a host thread, with the GIL and an empty context.
 ///
 /// # Errors
-/// The interpreter has ended, or has no memory.
+/// The interpreter has shut down, or is out of memory.
 pub(super) fn call_back<T>(act: impl FnOnce(Python<'_>) -> T) -> io::Result<T> {
     attach(|py| in_new_context(py, |_| act(py)))?
 }
 
-/// Runs `act` in an empty context, which it gets.
+/// Runs `act` in a new, empty context, and passes that context to it.
 #[allow(unsafe_code, reason = "a function for Python cannot borrow")]
 pub(super) fn in_new_context<'py, T>(
     py: Python<'py>,
@@ -51,7 +52,7 @@ pub(super) fn in_new_context<'py, T>(
     run().map_err(|error: PyErr| io::Error::other(error.to_string()))
 }
 
-/// Restores what was pending before.
+/// Restores the previous value of `PENDING` when dropped.
 struct Pending(Option<Call<'static>>);
 
 impl Drop for Pending {

@@ -1,4 +1,4 @@
-//! The handles of a group and of a session.
+//! The classes `Group` and `Session`.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -16,19 +16,19 @@ use super::{arguments, backups};
 use crate::common::fork::ForkSafe;
 use crate::common::parking::ParkAtExit;
 
-/// The `timeout` of a call, as the program gave it.
+/// The unconverted `timeout` argument of a call.
 type Timeout<'a, 'py> = Option<&'a Bound<'py, PyAny>>;
 
-/// A replicated state machine, as `Host.group` returns it. Any thread may use it.
+/// A handle to a replicated state machine, returned by `Host.group`. It is thread-safe.
 ///
-/// Commands, results and what `read` returns are plain values: None, bool, int, float, str, bytes,
-/// and lists, tuples, dicts and sets of them. The state machine's codec adds other types. The
-/// caller gets a copy.
+/// Commands, results and the values that `read` returns are plain values: None, bool, int, float,
+/// str, bytes, and lists, tuples, dicts and sets of them. The state machine's codec adds other
+/// types. The caller gets a copy.
 ///
-/// An error says what is known about the command. NotAccepted: it was not and will not be applied.
-/// OutcomeUnknown: it may be applied, or not. Rejected: the state machine refused it. StoppedError:
-/// this process cannot continue in the group. Every call is answered within its `timeout`, in
-/// seconds, which is that of the host by default.
+/// The exception tells what happened to a command. NotAccepted: it was not and will not be applied.
+/// OutcomeUnknown: it may or may not be applied. Rejected: the state machine rejected it.
+/// StoppedError: this process cannot continue in the group. Every call returns or raises within its
+/// `timeout` in seconds, which defaults to the host's `timeout`.
 #[pyclass(frozen, generic, module = "raftcore", weakref)]
 pub(crate) struct Group {
     group: raftcore_host::Group,
@@ -48,32 +48,32 @@ impl Group {
     }
 }
 
-/// Makes what a command returns from its answer.
+/// Returns the function that decodes a command's result.
 fn result(caller: &Caller) -> impl FnOnce(Python<'_>, PyResult<Vec<u8>>) -> Returned + use<> {
     let shared = Arc::clone(&caller.shared);
     move |py, answer| Ok(shared.values.decode_result(py, &answer?)?.unbind())
 }
 
-/// What a call returns whose result is an index, a term or the number of a member.
+/// Converts a response that is an index, a term or a member number.
 fn integer(py: Python<'_>, answer: PyResult<u64>) -> Returned {
     answer?.into_py_any(py)
 }
 
-/// What a call without a result returns.
+/// Converts an empty response to `None`.
 fn none(py: Python<'_>, answer: PyResult<()>) -> Returned {
     answer.map(|()| py.None())
 }
 
 #[pymethods]
 impl Group {
-    /// The number of the group.
+    /// The id of the group.
     #[getter]
     const fn id(&self) -> u64 {
         self.group.id()
     }
 
-    /// Replicates a command, and returns what `apply` returned for it on this member. It is durable
-    /// on a quorum then.
+    /// Replicates a command, and returns the result of `apply` on this member. On return, the
+    /// command is durable on a quorum.
     #[pyo3(signature = (command, *, timeout=None))]
     fn propose(&self, command: &Bound<'_, PyAny>, timeout: Timeout<'_, '_>) -> Returned {
         let group = self.handle(timeout)?;
@@ -82,9 +82,9 @@ impl Group {
         self.caller.call(command.py(), start, result(&self.caller))
     }
 
-    /// Replicates a command exactly once for an id of 1 to 128 bytes that the client chose. A
-    /// repetition on any member within `request_window` returns the first result. Raises UsageError
-    /// with `is_request_id_reused` for the same id with another command, and NotAccepted while the
+    /// Replicates a command exactly once for a client-chosen id of 1 to 128 bytes. A retry on any
+    /// member within `request_window` returns the first result. Raises UsageError with
+    /// `is_request_id_reused` for the same id with a different command, and NotAccepted while the
     /// table of ids is full.
     #[pyo3(signature = (request_id, command, *, timeout=None))]
     fn propose_once(
@@ -99,15 +99,16 @@ impl Group {
         self.caller.call(command.py(), start, result(&self.caller))
     }
 
-    /// Calls a function with the state machine of this member, and returns a copy of what it
-    /// returned. It sees everything that was acknowledged anywhere before this call. It runs in a
-    /// thread of the host, possibly after the timeout, and must change nothing.
+    /// Calls `function` with this member's state machine, and returns a copy of its result. The
+    /// read is linearizable: it sees every command that any member acknowledged before this call.
+    /// The function runs in a host thread, possibly after the timeout, and must not change the
+    /// state.
     #[pyo3(signature = (function, *, timeout=None))]
     fn read(&self, function: &Bound<'_, PyAny>, timeout: Timeout<'_, '_>) -> Returned {
         let (py, group) = (function.py(), self.handle(timeout)?);
         let function = ForkSafe::new(arguments::callable("function", function)?);
-        // The engine's thread may drop this unrun. PyO3 then leaves the references to the next
-        // thread that attaches, and does not wait for the interpreter.
+        // The engine thread may drop this closure without running it. PyO3 then defers releasing
+        // its references to the next thread that takes the GIL, so the engine does not block.
         let shared = Arc::clone(&self.caller.shared);
         let read = move || shared.read(&function);
         let shared = Arc::clone(&self.caller.shared);
@@ -118,23 +119,23 @@ impl Group {
         self.caller.call_cancellable((py, &group), start, finish)
     }
 
-    /// Returns a handle whose `read` needs no quorum, and may be stale. It waits until this member
-    /// has applied `min_index`, which an earlier `index` on any member gave.
+    /// Returns a handle whose `read` needs no quorum, and may be stale. Its reads wait until this
+    /// member has applied `min_index`, a value from `index()` on any member.
     #[pyo3(signature = (min_index=None))]
     fn local(&self, py: Python<'_>, min_index: Option<&Bound<'_, PyAny>>) -> PyResult<Self> {
         let min_index = min_index.map_or(Ok(0), |index| arguments::number("min_index", index))?;
         Ok(Self::new(self.group.local(min_index), self.caller.clone_ref(py)))
     }
 
-    /// The `at.index` of the last command that this member has applied. It is never below that of
-    /// an answer which this member has given. It never waits.
+    /// Returns the `at.index` of the last command that this member has applied. It is at least the
+    /// index of every result that this member has returned. It never blocks.
     fn index(&self) -> PyResult<u64> {
         self.caller.check_process()?;
         Ok(self.group.index())
     }
 
-    /// Waits until this member has applied everything that was acknowledged anywhere before this
-    /// call, and returns the index.
+    /// Waits until this member has applied every command that any member acknowledged before this
+    /// call, and returns the applied index.
     #[pyo3(signature = (*, timeout=None))]
     fn barrier(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
         let group = self.handle(timeout)?;
@@ -143,7 +144,7 @@ impl Group {
     }
 
     /// Waits until this member has applied a command after `index`, and returns the new index.
-    /// Raises NotAccepted if there is none in time.
+    /// Raises NotAccepted on timeout.
     #[pyo3(signature = (index, *, timeout=None))]
     fn wait_for_newer(&self, index: &Bound<'_, PyAny>, timeout: Timeout<'_, '_>) -> Returned {
         let (group, known) = (self.handle(timeout)?, arguments::number("index", index)?);
@@ -151,8 +152,9 @@ impl Group {
         self.caller.call_cancellable((index.py(), &group), start, integer)
     }
 
-    /// Returns the term in which this member leads with a current state, or 0, as soon as that
-    /// differs from `known_term`. Raises NotAccepted if it does not in time. `lead` is built on it.
+    /// Waits for a change of leadership. Returns the term in which this member is the leader with
+    /// an up-to-date state, or 0 if it is not, as soon as that value differs from `known_term`.
+    /// Raises NotAccepted on timeout. `lead` is built on it.
     #[pyo3(signature = (known_term, *, timeout=None))]
     fn watch_leadership(
         &self,
@@ -164,8 +166,9 @@ impl Group {
         self.caller.call_cancellable((known_term.py(), &group), start, integer)
     }
 
-    /// Runs `work(term, stop)` in a new thread whenever this member begins to lead with a current
-    /// state. The threading.Event `stop` is set when that ends. Close the result to end the work.
+    /// Runs `work(term, stop)` in a new thread whenever this member becomes the leader and its
+    /// state is up to date. The `threading.Event` `stop` is set when the leadership ends. Close the
+    /// returned object to stop the work.
     fn lead(this: &Bound<'_, Self>, work: &Bound<'_, PyAny>) -> Returned {
         this.get().caller.check_process()?;
         let work = arguments::callable("work", work)?;
@@ -176,7 +179,7 @@ impl Group {
             .unbind())
     }
 
-    /// Opens a session: commands that are applied once, however often they are sent.
+    /// Opens a session, whose commands are applied once even if they are retried.
     #[pyo3(signature = (*, timeout=None))]
     fn session(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
         let (group, caller) = (self.handle(timeout)?, self.caller.clone_ref(py));
@@ -186,10 +189,10 @@ impl Group {
         self.caller.call(py, |callback| group.session_with(callback), finish)
     }
 
-    /// Adds a host to the group, and returns its member number. It receives the state and votes as
-    /// soon as it has caught up: see `wait_until_voter`. Its program must be running, or be
-    /// started. For a host that is a member, the call corrects the address, and brings the host
-    /// back if it has lost its disk.
+    /// Adds a host to the group, and returns its member number. The host receives the state, and
+    /// becomes a voter once it has caught up: see `wait_until_voter`. Its program must be running,
+    /// or be started later. For an existing member, the call updates the address, and re-adds the
+    /// host if it has lost its disk.
     #[pyo3(signature = (host, address, *, timeout=None))]
     fn add_member(
         &self,
@@ -218,16 +221,17 @@ impl Group {
         self.caller.call(host.py(), start, integer)
     }
 
-    /// Removes a host from the group, also one that is gone for good. Afterwards it may be switched
-    /// off. Raises Rejected if it is no member, or if the live voters would be no majority.
+    /// Removes a host from the group, even one that is permanently down. Afterwards the host may be
+    /// shut down. Raises Rejected if it is not a member, or if the live voters would no longer be a
+    /// majority.
     #[pyo3(signature = (host, *, timeout=None))]
     fn remove_member(&self, host: &Bound<'_, PyAny>, timeout: Timeout<'_, '_>) -> Returned {
         let (group, id) = (self.handle(timeout)?, arguments::number("host", host)?);
         self.caller.call(host.py(), |callback| group.remove_member_with(id, callback), none)
     }
 
-    /// Waits until a host that was added votes. Raises OutcomeUnknown if it does not in time; the
-    /// call can be repeated.
+    /// Waits until an added host has become a voter. Raises OutcomeUnknown on timeout; the call can
+    /// be repeated.
     #[pyo3(signature = (host, *, timeout=None))]
     fn wait_until_voter(&self, host: &Bound<'_, PyAny>, timeout: Timeout<'_, '_>) -> Returned {
         let (group, id) = (self.handle(timeout)?, arguments::number("host", host)?);
@@ -235,10 +239,10 @@ impl Group {
         self.caller.call_cancellable((host.py(), &group), start, none)
     }
 
-    /// Replaces the member `old` by the host `new`: adds it, waits until it votes, and removes
-    /// `old`. If `new` takes over the address of `old`, the removal comes first. Both may be the
-    /// same host, after its disk was lost. `timeout` covers all steps. After OutcomeUnknown the
-    /// call can be repeated; it continues where it was.
+    /// Replaces the member `old` with the host `new`: adds `new`, waits until it is a voter, and
+    /// removes `old`. If `new` takes over the address of `old`, the removal comes first. `old` and
+    /// `new` may be the same host, after its disk was lost. `timeout` covers all steps. After
+    /// OutcomeUnknown the call can be repeated, and resumes at the unfinished step.
     #[pyo3(signature = (old, new, address, *, timeout=None))]
     fn replace_member(
         &self,
@@ -254,33 +258,33 @@ impl Group {
         self.caller.call(py, start, none)
     }
 
-    /// Lets a host lead the group, and returns when it does.
+    /// Transfers leadership to a host, and returns when that host is the leader.
     #[pyo3(signature = (host, *, timeout=None))]
     fn transfer_leadership(&self, host: &Bound<'_, PyAny>, timeout: Timeout<'_, '_>) -> Returned {
         let (group, id) = (self.handle(timeout)?, arguments::number("host", host)?);
         self.caller.call(host.py(), |callback| group.transfer_leadership_with(id, callback), none)
     }
 
-    /// Gives up leadership, and returns when another member leads.
+    /// Transfers leadership away from this member, and returns when another member is the leader.
     #[pyo3(signature = (*, timeout=None))]
     fn hand_over(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
         let group = self.handle(timeout)?;
         self.caller.call(py, |callback| group.hand_over_with(callback), none)
     }
 
-    /// Makes a snapshot, and returns the index that the stored snapshot contains.
+    /// Takes a snapshot, and returns the last index that the stored snapshot contains.
     #[pyo3(signature = (*, timeout=None))]
     fn snapshot(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
         let group = self.handle(timeout)?;
         self.caller.call(py, |callback| group.snapshot_with(callback), integer)
     }
 
-    /// Writes a backup to a path or a binary file object, and returns the index that it contains:
-    /// all that was acknowledged before this call. On a `local` handle it needs no quorum.
-    /// `timeout` limits only the wait for that.
+    /// Writes a backup to a path or a binary file object, and returns its last index. The backup
+    /// contains every command that was acknowledged before this call. On a `local` handle it needs
+    /// no quorum. `timeout` limits only the wait for the quorum, not the writing.
     ///
-    /// A path gets the complete backup or stays as it was. Only this thread uses a file object, and
-    /// does not close it; after an exception, discard what was written.
+    /// A path is replaced atomically. A file object is used only by the calling thread, and is not
+    /// closed; after an exception, discard its contents.
     #[pyo3(signature = (file, *, timeout=None))]
     fn backup(
         this: &Bound<'_, Self>,
@@ -298,17 +302,17 @@ impl Group {
         backups::backup(self.handle(timeout)?, file, &self.caller.shared)
     }
 
-    /// Raises the group's version to this program's `machine_version`, and returns the version in
-    /// force. Raises NotAccepted if a member supports only an older one, or does not answer. No
-    /// member can go back to an older program afterwards.
+    /// Raises the group's version to this program's `machine_version`, and returns the group's new
+    /// version. Raises NotAccepted if a member supports only an older version, or does not respond.
+    /// Afterwards no member can be downgraded to an older program.
     #[pyo3(signature = (*, timeout=None))]
     fn upgrade(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
         let group = self.handle(timeout)?;
         self.caller.call(py, |callback| group.upgrade_with(callback), |py, it| it?.into_py_any(py))
     }
 
-    /// Compares the members' states at one place in the log. Commands wait while a member makes its
-    /// digest: see `StateMachine.state_digest`.
+    /// Compares the members' states at the same log index. Commands wait while a member computes
+    /// its digest: see `StateMachine.state_digest`.
     #[pyo3(signature = (*, timeout=None))]
     fn verify(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
         let group = self.handle(timeout)?;
@@ -316,9 +320,9 @@ impl Group {
         self.caller.call(py, start, |py, found| Verification::from(found?).into_py_any(py))
     }
 
-    /// Returns the command at which this member has stopped, as `propose` was given it; its bytes
-    /// if the codec cannot decode it, and b"" if `on_deadline` has failed. `status` has its index.
-    /// Raises NotAccepted if there is none.
+    /// Returns the command that stopped this member, as it was passed to `propose`. Returns its raw
+    /// bytes if the codec cannot decode it, and `b""` if `on_deadline` failed. `status` has its
+    /// index. Raises NotAccepted if no command has failed.
     #[pyo3(signature = (*, timeout=None))]
     fn failed_command(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
         let (group, shared) = (self.handle(timeout)?, Arc::clone(&self.caller.shared));
@@ -334,17 +338,18 @@ impl Group {
         self.caller.call(py, |callback| group.failed_command_with(callback), finish)
     }
 
-    /// Skips the command at which this member has stopped, for good and on all members. It keeps
-    /// its index, and counts as rejected. Then restart the members that have stopped, or close and
-    /// open their groups. Raises Rejected if another member has applied it, and NotAccepted if this
-    /// one has not stopped at it.
+    /// Skips the command that stopped this member, permanently and on all members. The command
+    /// keeps its index, and counts as rejected. Afterwards restart the stopped members, or close
+    /// and reopen their groups. Raises Rejected if another member has applied the command, and
+    /// NotAccepted if this member has not stopped at it.
     #[pyo3(signature = (index, *, timeout=None))]
     fn skip_command(&self, index: &Bound<'_, PyAny>, timeout: Timeout<'_, '_>) -> Returned {
         let (group, command) = (self.handle(timeout)?, arguments::number("index", index)?);
         self.caller.call(index.py(), |callback| group.skip_command_with(command, callback), none)
     }
 
-    /// Waits until the other voters are a live, current majority.
+    /// Waits until the other voters form a live, up-to-date majority, so that this host can stop
+    /// safely.
     #[pyo3(signature = (*, timeout=None))]
     fn wait_until_safe_to_stop(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
         let group = self.handle(timeout)?;
@@ -360,31 +365,32 @@ impl Group {
         self.caller.call(py, |callback| group.close_with(callback), none)
     }
 
-    /// Closes the group, and deletes this host's data of it for good.
+    /// Closes the group, and permanently deletes its data on this host.
     #[pyo3(signature = (*, timeout=None))]
     fn delete(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
         let group = self.handle(timeout)?;
         self.caller.call(py, |callback| group.delete_with(callback), none)
     }
 
-    /// The state of the group as this host sees it. It never waits.
+    /// Returns this host's view of the group. It never blocks.
     fn status(&self, py: Python<'_>) -> PyResult<GroupStatus> {
         self.caller.check_process()?;
         Ok(py.detach(|| self.group.status()).into())
     }
 
-    /// Gives back the place of the call of a future whose result nobody wants.
+    /// Cancels the call behind a future, which frees its slot among the host's pending calls.
     fn _cancel(&self, future: &Bound<'_, PyAny>) -> PyResult<()> {
         binding::cancel(&self.group, future.getattr("_call")?.extract()?);
         Ok(())
     }
 
-    /// Lets the host warn, and end the term whose leader task has failed.
+    /// Reports that the leader task of this term failed. The host logs a warning and ends the term.
     fn _report_failed_task(&self, term: u64) {
         binding::report_failed_task(&self.group, term);
     }
 
-    /// A handle whose calls, and those of its sessions, return futures that the mailbox completes.
+    /// Returns a handle whose calls, including those of its sessions, return futures that `mailbox`
+    /// completes.
     fn _with_futures(&self, mailbox: &Bound<'_, _Mailbox>, create_future: Py<PyAny>) -> Self {
         Self::new(self.group.clone(), self.caller.with_futures(mailbox, create_future))
     }
@@ -394,10 +400,10 @@ impl Group {
     }
 }
 
-/// Commands that are applied once, however often they are sent: `Group.session` opens it.
+/// A session from `Group.session`, whose commands are applied once even if they are retried.
 ///
-/// The host sends a command again until it has the answer or the time is over. Then `propose`
-/// raises OutcomeUnknown with the `number` of the command, and `repeat` sends it once more.
+/// The host retries a command until it has the result or the timeout expires. On timeout, `propose`
+/// raises OutcomeUnknown with the `number` of the command; pass that to `repeat` to retry.
 #[pyclass(frozen, generic, module = "raftcore", weakref)]
 pub(crate) struct Session {
     session: raftcore_host::Session,
@@ -405,7 +411,7 @@ pub(crate) struct Session {
 }
 
 impl Session {
-    /// Sends a command: a new one, or again the one with this number.
+    /// Sends a new command, or retries the command with the number `repeated`.
     fn send(&self, command: &Bound<'_, PyAny>, repeated: Option<u64>) -> Returned {
         let (py, data) = (command.py(), self.caller.shared.values.encode_command(command)?);
         // The thread that starts the call also finishes it, so the number is set by then.
@@ -421,10 +427,10 @@ impl Session {
     }
 }
 
-/// Gives an exception the number of its command.
+/// Sets the attribute `number` of an exception to the command's number.
 fn with_number(py: Python<'_>, returned: Returned, number: &AtomicU64) -> Returned {
     returned.inspect_err(|error| {
-        // Some exceptions refuse attributes.
+        // Some exception classes do not allow setting attributes.
         let _ = error.value(py).setattr("number", number.load(Ordering::Relaxed));
     })
 }
@@ -436,8 +442,8 @@ impl Session {
         self.send(command, None)
     }
 
-    /// Sends a command again whose outcome was unknown, with the same effect as if it had been sent
-    /// once. It must be the same command.
+    /// Retries a command whose outcome was unknown; it is still applied only once. Pass the same
+    /// command as before.
     fn repeat(&self, number: &Bound<'_, PyAny>, command: &Bound<'_, PyAny>) -> Returned {
         self.send(command, Some(arguments::number("number", number)?))
     }

@@ -9,11 +9,11 @@ use crate::common::errors::plain as plain_error;
 use crate::common::fork;
 
 thread_local! {
-    /// Whether this thread runs a state machine or an event's receiver.
+    /// Whether this thread is inside a state machine method or an event callback.
     static IS_INSIDE: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Notes until it is dropped that this thread must not wait for the host.
+/// A guard that marks this thread as inside a callback, where it must not wait for the host.
 pub(super) struct Inside(bool);
 
 pub(super) fn enter() -> Inside {
@@ -26,7 +26,7 @@ impl Drop for Inside {
     }
 }
 
-/// Fails where waiting for the host would last forever.
+/// Raises `ReentryError` inside a callback, where waiting for the host would deadlock.
 pub(super) fn check_may_wait() -> PyResult<()> {
     if IS_INSIDE.get() {
         let text = "a state machine and a receiver of events cannot wait for the host that calls \
@@ -41,8 +41,8 @@ pub(super) fn check_process(process: u32) -> PyResult<()> {
     fork::check_process(process, "host")
 }
 
-/// Never take or release the interpreter's lock while the guard lives: a thread that has the
-/// interpreter may be waiting for this mutex.
+/// Locks a mutex. Never take or release the GIL while the guard exists: a thread that holds the GIL
+/// may be waiting for this mutex.
 pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

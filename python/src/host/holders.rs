@@ -1,4 +1,4 @@
-//! Objects of the program that native code still holds at exit.
+//! Tracks the program's objects that native code still references at exit.
 //!
 //! The garbage collector cannot see those references. Through its class or its traceback, such an
 //! object keeps the globals of a module alive, and a file among them would never be flushed.
@@ -10,7 +10,7 @@ use pyo3::types::PyDict;
 
 static HOLDERS: AtomicUsize = AtomicUsize::new(0);
 
-/// Lives as long as a reference to a state machine, a codec, an exception or a receiver of events.
+/// Counts one native reference to a state machine, a codec, an exception or an event callback.
 pub(super) struct Holder(());
 
 impl Holder {
@@ -26,8 +26,9 @@ impl Drop for Holder {
     }
 }
 
-/// Makes Python clear the globals of all modules, if the garbage collector may not free them. It
-/// does that for the module objects that are still alive, and begins with the last one.
+/// Makes Python clear the globals of all modules at exit, if native references may keep them from
+/// being collected. Python does that only for module objects that are still alive, starting with
+/// the last in `sys.modules`.
 pub(super) fn let_python_clear_globals(py: Python<'_>) -> PyResult<()> {
     if HOLDERS.load(Ordering::Relaxed) == 0 {
         return Ok(());

@@ -1,6 +1,6 @@
-//! A state machine written in Python, as the host sees it.
+//! Adapts a state machine written in Python to the host's `StateMachine` trait.
 //!
-//! The interpreter's lock is taken once for commands that were committed together.
+//! The GIL is taken once for each batch of committed commands.
 
 use std::io::{self, Read, Write};
 use std::sync::Arc;
@@ -18,12 +18,12 @@ use super::streams::{_SnapshotInput, _SnapshotOutput};
 use super::{plain, thread, wrong_thread};
 use crate::common::fork::ForkSafe;
 
-/// The place of a command in the history of its group, equal on all members.
+/// The index and time of a command. Both are the same on all members.
 #[pyclass(frozen, get_all, module = "raftcore")]
 pub(crate) struct At {
-    /// The number of the command, counted from one.
+    /// The sequence number of the command, counted from one.
     index: u64,
-    /// When the leader took the command, in seconds since 1970. It never goes back.
+    /// When the leader accepted the command, in seconds since 1970. It never decreases.
     time: f64,
 }
 
@@ -43,14 +43,15 @@ pub(super) struct Machine {
     object: ForkSafe<Py<PyAny>>,
     apply: ForkSafe<Py<PyAny>>,
     shared: Arc<Shared>,
-    /// The id of the group, for the log. A simulation has none.
+    /// The id of the group, for log messages. `None` in a simulation.
     pub(super) group: Option<u64>,
     has_timers: bool,
-    /// The latest version that the program supports, and the one in force.
+    /// The latest machine version that the program supports. `version` is the group's current
+    /// version.
     supported: u32,
     pub(super) version: u32,
-    /// What `next_deadline` returned after the last change of the state. It is asked while the
-    /// interpreter's lock is held anyway, and where its exception can stop the member.
+    /// The cached result of `next_deadline`. It is refreshed after each state change, while the GIL
+    /// is held anyway and an exception can still stop the member.
     deadline: Option<Duration>,
 }
 
@@ -93,14 +94,14 @@ impl Machine {
                 "next_deadline must return seconds since 1970 or None, not {deadline:?}"
             ))
         })?;
-        // A time that is too far away never comes.
+        // A deadline that overflows `Duration` counts as no deadline.
         Ok(seconds.and_then(|seconds| Duration::try_from_secs_f64(seconds.max(0.0)).ok()))
     }
 
-    /// Keeps an exception for those who ask why the group has stopped, and describes it.
+    /// Logs an exception, stores it as the reason why the group stopped, and returns its message.
     fn failed(&self, py: Python<'_>, error: PyErr) -> String {
         let text = report(py, self.group, &error);
-        // The first one is the cause.
+        // Only the first exception is kept.
         let _ = self.shared.failure.set(error.into_value(py));
         text
     }
@@ -131,8 +132,9 @@ impl Machine {
         Err(ApplyError::Failed(self.failed(py, error)))
     }
 
-    /// Applies commands until one fails, and returns whether none has. Each begins with an empty
-    /// context, because members cut the log into different batches. An empty one is used again.
+    /// Applies commands until one fails, and returns whether all succeeded. Each command starts
+    /// with an empty context, because members split the log into different batches. A context that
+    /// is still empty is reused.
     fn apply_all(
         &self,
         py: Python<'_>,
@@ -167,13 +169,14 @@ impl Machine {
     }
 }
 
-/// Whether an exception has this class of `raftcore/_errors.py`.
+/// Whether an exception is an instance of this class from `raftcore/_errors.py`.
 fn is_a(py: Python<'_>, error: &PyErr, class: &str) -> bool {
     let class = py.import("raftcore._errors").and_then(|errors| errors.getattr(class));
     class.is_ok_and(|class| error.is_instance(py, &class))
 }
 
-/// Runs a part of a state machine in Python, which may have ended.
+/// Runs a state machine callback under the group's format version. Fails if the interpreter has
+/// shut down.
 fn attached<T>(
     format_version: u32,
     act: impl FnOnce(Python<'_>) -> io::Result<T>,
@@ -183,7 +186,8 @@ fn attached<T>(
 
 impl Drop for Machine {
     fn drop(&mut self) {
-        // Without the interpreter's lock, the next thread that takes it would run `__del__`.
+        // Release the object with the GIL held. Otherwise `__del__` would run on whichever thread
+        // takes the GIL next.
         if thread::is_single() {
             let _ = call_back(|py| {
                 self.shared.set_object(None);
@@ -214,14 +218,14 @@ impl StateMachine for Machine {
         let version = self.shared.format_version();
         match plain::with_format_version(version, || thread::attach(apply)?) {
             Ok(deadline) => self.deadline = deadline,
-            // `next_deadline` has failed, and any of the commands can be the cause. An operator
-            // must not be told to skip the wrong one: a failure after all results names none.
+            // `next_deadline` failed, and any command of the batch may be the cause. An error after
+            // all results blames no command, so that an operator is not told to skip the wrong one.
             Err(error) if results.len() > 1 => results.push(Err(error.into())),
             Err(error) => *results = vec![Err(error.into())],
         }
     }
 
-    /// Python reads with functions: see [`Shared::read`].
+    /// Unused: Python reads pass a function instead of a query. See [`Shared::read`].
     fn read(&self, _query: &[u8]) -> Vec<u8> {
         Vec::new()
     }
@@ -259,7 +263,7 @@ impl StateMachine for Machine {
         let version = self.shared.format_version();
         let frozen = attached(version, |py| match self.object.call_method0(py, "freeze") {
             Ok(frozen) => Ok((!frozen.is_none(py)).then(|| ForkSafe::new(frozen))),
-            // The member goes on, and `save` writes the snapshot.
+            // The member keeps running, and falls back to `save` for this snapshot.
             Err(error) => {
                 report(py, self.group, &error);
                 Ok(None)
@@ -274,7 +278,7 @@ impl StateMachine for Machine {
     }
 
     fn persisted(&mut self) -> io::Result<Option<Vec<u8>>> {
-        // The host calls this first, so it also learns the deadline of the initial state.
+        // The host calls `persisted` first, so the deadline of the initial state is fetched here.
         self.shared.is_used.store(true, Ordering::Release);
         let (mark, deadline) = self.call(|py, object| {
             Ok((object.call_method0("persisted")?.extract()?, self.ask_deadline(py)?))
@@ -300,7 +304,7 @@ impl StateMachine for Machine {
         attached(self.shared.format_version(), |py| {
             let module = py.import("raftcore._host.digest");
             let digest = module.and_then(|it| it.call_method1("digest_of", (&*self.object,)));
-            // The member goes on, so this is not the cause of a later stop.
+            // The member keeps running, so this exception is not stored as the reason for a stop.
             digest
                 .and_then(|digest| digest.extract())
                 .map_err(|error| io::Error::other(report(py, self.group, &error)))
@@ -312,7 +316,8 @@ impl StateMachine for Machine {
     }
 }
 
-/// Writes what a function in Python writes to a file object. `write` returns that function.
+/// Lets a Python function write a snapshot to `out` through a file object. `write` returns that
+/// function.
 fn write_from(
     out: &mut dyn Write,
     group: Option<u64>,
@@ -338,7 +343,7 @@ fn in_python<'py>(
     py.import("raftcore._host.state_machine")?.getattr(function)?.call1((argument,))
 }
 
-/// Logs an exception of the state machine, and returns its text.
+/// Logs an exception from the state machine, and returns its message.
 fn report(py: Python<'_>, group: Option<u64>, error: &PyErr) -> String {
     let text = wrong_thread::describe(py, error);
     let prefix = group.map(|group| format!("group {group}: ")).unwrap_or_default();

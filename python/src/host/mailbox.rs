@@ -1,4 +1,4 @@
-//! Answers on their way into an event loop.
+//! Delivers the results of host calls to an event loop.
 
 use std::sync::{Mutex, OnceLock};
 #[cfg(unix)]
@@ -15,28 +15,28 @@ use super::guards::lock;
 use crate::common::fork::{ForkSafe, this_process};
 use crate::common::parking::ParkAtExit;
 
-/// What a call returns or raises in Python.
+/// The return value or exception of a call.
 pub(super) type Returned = PyResult<Py<PyAny>>;
 
-/// An answer of the host, which becomes a result in the thread of its caller.
+/// A response of the host. The caller's thread runs it to get the Python result.
 pub(super) type Outcome = Box<dyn FnOnce(Python<'_>) -> Returned + Send>;
 
-/// The answers for one event loop.
+/// The queue of pending results for one event loop.
 ///
-/// The host's thread does not wait for the interpreter: it writes a byte into a pair of sockets
-/// that the loop watches. A loop that cannot watch sockets is woken by a function.
+/// A host thread wakes the loop without taking the GIL, by writing a byte to a socket pair that the
+/// loop watches. A loop that cannot watch sockets is woken through a callback instead.
 #[pyclass(frozen, module = "raftcore._raftcore")]
 pub(crate) struct _Mailbox {
     process: u32,
     answers: Mutex<Vec<(ForkSafe<Py<PyAny>>, Outcome)>>,
-    /// `None` if there was a function from the start.
+    /// `None` if the mailbox was created with a wake callback.
     #[cfg(unix)]
     sockets: Option<(UnixStream, UnixStream)>,
     wake: OnceLock<Py<PyAny>>,
 }
 
 impl _Mailbox {
-    /// Puts in an answer for this future.
+    /// Queues the result for this future, and wakes the loop.
     pub(super) fn put(mailbox: &Py<Self>, future: ForkSafe<Py<PyAny>>, outcome: Outcome) {
         let this = mailbox.get();
         let mut answers = lock(&this.answers);
@@ -47,13 +47,13 @@ impl _Mailbox {
             return;
         }
         if let Some(wake) = this.wake.get() {
-            // A loop that is closed needs no answers.
+            // Ignore errors: a closed loop needs no results.
             let _ = call_back(|py| {
                 mailbox.getattr(py, "deliver").and_then(|it| wake.call1(py, (it,))).is_ok()
             });
             return;
         }
-        // If the socket is full, the loop is awake.
+        // If the socket buffer is full, a wake-up is already pending.
         #[cfg(unix)]
         let _ = this.sockets.as_ref().map(|sockets| (&sockets.0).write(&[0]));
     }
@@ -61,7 +61,7 @@ impl _Mailbox {
 
 #[pymethods]
 impl _Mailbox {
-    /// `wake` has the effect of `wake_by`.
+    /// Passing `wake` has the same effect as calling `wake_by`.
     #[new]
     #[pyo3(signature = (wake=None))]
     fn new(wake: Option<Py<PyAny>>) -> PyResult<Self> {
@@ -80,7 +80,7 @@ impl _Mailbox {
         })
     }
 
-    /// What the loop is to watch.
+    /// Returns the file descriptor that the loop must watch.
     fn fileno(&self) -> PyResult<i32> {
         #[cfg(unix)]
         if let Some((_, reader)) = &self.sockets {
@@ -92,19 +92,20 @@ impl _Mailbox {
     /// Passes `deliver` to this function from now on, instead of writing to the socket. The
     /// function must not refer to the mailbox: the garbage collector cannot see that cycle.
     fn wake_by(&self, function: Py<PyAny>) {
-        // It is set once.
+        // Only the first callback is kept.
         let _ = self.wake.set(function);
     }
 
-    /// Gives the futures their results. One that fails does not keep the others from theirs.
+    /// Completes the futures with their results. A failure of one future does not affect the
+    /// others.
     fn deliver(&self, py: Python<'_>) -> PyResult<()> {
-        // A forked child must not take the byte that wakes its parent.
+        // A forked child must not consume the byte that wakes its parent.
         if self.process != this_process() {
             return Ok(());
         }
         #[cfg(unix)]
         let _ = self.sockets.as_ref().map(|sockets| (&sockets.1).read(&mut [0; 64]));
-        // The host's thread can put in more meanwhile.
+        // Take the queue and unlock it, so that host threads can keep adding results.
         let answers = std::mem::take(&mut *lock(&self.answers));
         let _parking = ParkAtExit::new();
         let mut delivered = Ok(());
@@ -122,14 +123,14 @@ fn complete(future: &Bound<'_, PyAny>, outcome: Outcome) -> PyResult<()> {
         Err(error) => future.call_method1("set_exception", (awaitable(py, error),)),
     };
     match set {
-        // A future that was cancelled takes no result.
+        // A cancelled future rejects its result, which is not an error.
         Err(error) if !future.call_method0("done")?.is_truthy()? => Err(error),
         _ => Ok(()),
     }
 }
 
-/// An exception that `await` can raise. StopIteration would end the coroutine instead, so it
-/// becomes a RuntimeError, as it does when it leaves a coroutine.
+/// Converts an exception so that `await` can raise it. StopIteration would end the coroutine, so it
+/// is wrapped in a RuntimeError, as Python does when it escapes a coroutine.
 fn awaitable(py: Python<'_>, error: PyErr) -> PyErr {
     if !error.is_instance_of::<PyStopIteration>(py) {
         return error;

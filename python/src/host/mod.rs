@@ -51,7 +51,7 @@ pub(crate) use self::thread::_before_exit;
 use crate::common::errors::plain as plain_error;
 use crate::common::fork::{ForkSafe, this_process};
 
-/// Passes an event on to a function in Python, unless that has ended.
+/// Passes an event to the Python callback, unless the interpreter has shut down.
 fn tell(function: &Py<PyAny>, event: &Event) {
     let _ = call_back(|py| {
         if let Err(error) = function.call1(py, (HostEvent::from(event),)) {
@@ -60,12 +60,12 @@ fn tell(function: &Py<PyAny>, event: &Event) {
     });
 }
 
-/// The part of Host that is not Python. It has no lock: other threads and signal handlers use it
+/// The native part of `Host`. It has no lock, because other threads and signal handlers use it
 /// while it closes.
 #[pyclass(frozen, module = "raftcore._raftcore")]
 pub(crate) struct _Host {
     process: u32,
-    /// `None` only while this is dropped.
+    /// `None` only during `drop`.
     host: Option<Arc<Host>>,
     address: String,
     /// Whether `close` was called.
@@ -137,7 +137,8 @@ impl _Host {
         Ok(py.detach(|| host.metrics()).into())
     }
 
-    /// Closes the host. Every caller waits until it is closed, or until something hangs.
+    /// Closes the host. Every caller waits until it is closed, or until a hung callback or disk
+    /// times out.
     fn close(&self, py: Python<'_>) -> PyResult<()> {
         let Some(host) = self.host.as_ref().filter(|_| self.process == this_process()) else {
             return Ok(());
@@ -157,7 +158,7 @@ impl Drop for _Host {
             std::mem::forget(host);
             return;
         }
-        // Closing waits for threads that may want the interpreter.
+        // Drop the host in another thread: closing waits for threads that may need the GIL.
         let _ = std::thread::Builder::new().spawn(move || drop(host));
     }
 }

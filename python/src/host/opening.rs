@@ -1,5 +1,5 @@
-//! Groups that are being opened. The answer is kept, so that a caller who was interrupted or
-//! cancelled can wait for it again.
+//! A pending call that opens groups. Its result is kept, so that an interrupted or cancelled caller
+//! can wait for it again.
 
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
@@ -19,23 +19,23 @@ use crate::common::fork::this_process;
 
 type Opened = Vec<raftcore_host::Group>;
 
-/// The id of a group, its state machine, and its first members if it has its own.
+/// The id of a group, its state machine, and its initial members if they differ from the host's.
 pub(super) type Wanted<'py> = (Bound<'py, PyAny>, Bound<'py, PyAny>, Option<Bound<'py, PyAny>>);
 
 #[derive(Default)]
 struct State {
-    /// What the first caller has to start.
+    /// The host and the groups to open, until the first waiter starts the call.
     unstarted: Option<(Arc<Host>, Vec<NewGroup>)>,
     answer: Option<Result<Opened, Error>>,
     waiting: Vec<Callback<Opened>>,
 }
 
-/// One call that opens groups. It begins when somebody first waits for it.
+/// One call that opens groups. It starts on the first `wait`.
 #[pyclass(frozen, module = "raftcore._raftcore")]
 pub(crate) struct _Opening {
     process: u32,
     state: Arc<Mutex<State>>,
-    /// For each group, in the order of the answer.
+    /// The shared state of each group, in the order of the result.
     shared: Arc<[Arc<Shared>]>,
 }
 
@@ -82,8 +82,8 @@ impl _Opening {
 
 #[pymethods]
 impl _Opening {
-    /// Returns the groups, or with a mailbox and `create_future` a future of them. The groups keep
-    /// `owner`, so that a host is not forgotten while it is used.
+    /// Returns the groups, or a future of them if `futures` is given. The groups keep `owner`
+    /// alive, so that the host is not garbage-collected while they are in use.
     #[pyo3(signature = (owner, futures=None))]
     fn wait(
         &self,

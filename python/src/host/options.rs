@@ -12,14 +12,14 @@ use raftcore_host::{FirstStart, Options};
 use super::arguments::{Subject, address, argument, bytes_or_text, number, seconds, wrong_type};
 
 value! {
-    /// Three files in PEM form that encrypt the connections of a host and prove who it is. They are
-    /// read again when they have changed.
+    /// Three PEM files that encrypt and authenticate a host's connections. They are reloaded when
+    /// they change.
     Tls (authority, certificate, key) {
-        /// The certificates of the authority that all hosts trust, and no others.
+        /// The CA certificates that all hosts trust. No other CA is trusted.
         authority: PathBuf,
         /// The certificate of this host, for the name or the IP address in its address.
         certificate: PathBuf,
-        /// Its private key.
+        /// The private key of this host's certificate.
         key: PathBuf,
     }
 }
@@ -31,7 +31,7 @@ impl From<Tls> for raftcore_host::Tls {
     }
 }
 
-/// The first members: whatever `dict` takes.
+/// Converts the argument `members`, which may be anything that `dict()` accepts.
 pub(super) fn members(given: &Bound<'_, PyAny>) -> PyResult<BTreeMap<u64, String>> {
     let py = given.py();
     let members = py.get_type::<PyDict>().call1((given,)).map_err(|cause| {
@@ -59,7 +59,7 @@ fn first_start(name: &str, value: &Bound<'_, PyAny>) -> PyResult<FirstStart> {
     }
 }
 
-/// Changes the options that were given by name.
+/// Sets the options from a dict of keyword arguments.
 pub(super) fn set_options(options: &mut Options, given: &Bound<'_, PyDict>) -> PyResult<()> {
     for (name, value) in given {
         let (name, value) = (name.extract::<&str>()?, &value);

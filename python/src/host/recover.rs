@@ -1,4 +1,4 @@
-//! Recovery of groups that have lost their quorum for good.
+//! Recovery of groups that have permanently lost their quorum.
 
 use std::path::PathBuf;
 
@@ -10,25 +10,25 @@ use super::arguments::{argument, path};
 use super::calls::{raise, wait_for};
 
 value! {
-    /// A group that continues with one member.
+    /// A recovered group, which continues with one member.
     Recovered (group, folder, last) {
-        /// The group.
+        /// The id of the group.
         group: u64,
-        /// The folder of that member.
+        /// The folder of the remaining member.
         folder: PathBuf,
-        /// The last entry that is kept. What came later is lost.
+        /// The index of the last entry that is kept. Later entries are lost.
         last: u64,
     }
 }
 
-/// Lets groups continue that have lost their quorum for good, with the survivors in these folders.
-/// The hosts must be stopped, and those that are lost must never run again.
+/// Recovers groups that have permanently lost their quorum, from the folders of the surviving
+/// hosts. The survivors must be stopped, and the lost hosts must never run again.
 ///
-/// A group that still has a quorum among the folders stays as it is. In each other group, the
-/// intact member with the newest log becomes the only one. What it lacks is lost, even if it was
-/// acknowledged. The other folders give the group up, after each was copied into its subfolder
-/// `set-aside-1`, or the next free number. Open the hosts again, add them with `Group.add_member`,
-/// and then delete those copies. A group that no survivor can continue is left out, and named on
+/// A group that still has a quorum among the folders is unchanged. In each other group, the intact
+/// member with the newest log becomes the only member. Entries that it lacks are lost, even if they
+/// were acknowledged. The other folders drop the group, after each was copied into its subfolder
+/// `set-aside-1`, or the next free number. Reopen the hosts, add them with `Group.add_member`, and
+/// then delete those copies. A group that no survivor can continue is skipped, and named on
 /// standard error.
 ///
 /// Raises StoppedError when a folder has no log or is in use. The call can be repeated.
@@ -44,7 +44,7 @@ pub(crate) fn recover_lost_quorum(folders: &Bound<'_, PyAny>) -> PyResult<Vec<Re
 }
 
 /// Returns a report on the folder of a stopped host, for `recover_survivor` on the other survivors.
-/// It is a few lines of text, and has nothing of the state.
+/// The report is a few lines of text, and contains no application state.
 ///
 /// Raises StoppedError when the folder has no log, or the log is damaged or in use.
 #[pyfunction]
@@ -54,14 +54,15 @@ pub(crate) fn inspect_survivor(folder: &Bound<'_, PyAny>) -> PyResult<String> {
     report.map_err(|error| raise(py, &error, None))
 }
 
-/// As `recover_lost_quorum`, for survivors on several machines. Returns the groups that continue in
-/// this folder.
+/// Like `recover_lost_quorum`, for survivors on several machines. Returns the groups that continue
+/// in this folder.
 ///
-/// Stop all survivors, and call `inspect_survivor` on each. Then call this on each, with the
-/// reports of all of them: all come to the same decision. A survivor without a report counts as
-/// lost. Where a group continues, `Group.add_member` adds the others. The call can be repeated.
+/// Stop all survivors, and call `inspect_survivor` on each. Then call this function on each, with
+/// all reports, so that all reach the same decision. A survivor without a report counts as lost. On
+/// the host where a group continues, add the other hosts with `Group.add_member`. The call can be
+/// repeated.
 ///
-/// Raises UsageError for a report that is cut, changed or outdated, and changes nothing then.
+/// Raises UsageError, and changes nothing, if a report is truncated, modified or outdated.
 #[pyfunction]
 pub(crate) fn recover_survivor(
     folder: &Bound<'_, PyAny>,

@@ -1,8 +1,8 @@
-//! What the handles of a group share with its state machine: the codec, the object that reads look
-//! at, and the exception that stopped it.
+//! The state that a group's handles share with its state machine: the codec, the object that reads
+//! access, and the exception that stopped the state machine.
 //!
-//! No Python object is made or dropped while the lock is held: that can run any code, and release
-//! the interpreter's lock.
+//! No Python object is created or dropped while a lock is held: that can run arbitrary code, and
+//! release the GIL.
 
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Mutex, OnceLock};
@@ -24,9 +24,10 @@ pub(super) struct Shared {
     /// The state machine while the group is open. It may refer to a handle, and the garbage
     /// collector cannot see that cycle.
     object: Mutex<Option<ForkSafe<Py<PyAny>>>>,
-    /// Whether this has a state machine, its codec or its exception.
+    /// Set while this struct references a state machine, its codec or its exception.
     holder: Mutex<Option<Holder>>,
-    /// The group's format version, which says what commands and snapshots may contain.
+    /// The group's format version, which determines the encodings allowed in commands and
+    /// snapshots.
     format_version: AtomicU32,
     /// Whether the host has called a method of the state machine.
     pub(super) is_used: AtomicBool,
@@ -60,12 +61,12 @@ impl Shared {
         self.format_version.store(version, Ordering::Relaxed);
     }
 
-    /// The exception that stopped the state machine, as the cause of another one.
+    /// Returns the exception that stopped the state machine, for use as a `__cause__`.
     pub(super) fn cause(&self, py: Python<'_>) -> Option<PyErr> {
         self.failure.get().map(|failure| PyErr::from_value(failure.bind(py).clone().into_any()))
     }
 
-    /// Runs the function of a read. Its result is encoded before the next command can change it.
+    /// Runs a read function. Its result is encoded before the next command can change the state.
     pub(super) fn read(&self, function: &Py<PyAny>) -> ForkSafe<PyResult<Vec<u8>>> {
         let read = |py: Python<'_>| {
             let object = lock(&self.object).as_ref().map(|object| object.clone_ref(py));

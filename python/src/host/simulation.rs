@@ -43,7 +43,7 @@ impl Tested {
         started.map_err(|error| error.to_string())?
     }
 
-    /// Lets the observer make a text.
+    /// Calls the observer through `ask`, and returns the resulting string as bytes.
     fn text(
         &self,
         ask: impl for<'py> FnOnce(&Bound<'py, PyAny>) -> PyResult<Bound<'py, PyAny>>,
@@ -104,11 +104,11 @@ impl Subject for Tested {
     }
 }
 
-/// The part of `raftcore.testing.Simulation` that is not Python.
+/// The native part of `raftcore.testing.Simulation`.
 #[pyclass(frozen, module = "raftcore._raftcore")]
 pub(crate) struct _Simulation {
     process: u32,
-    /// `None` after `close`. It is locked only on threads that do not have the interpreter.
+    /// `None` after `close`. Only threads that do not hold the GIL lock it.
     native: Arc<Mutex<Option<Native>>>,
 }
 
@@ -135,7 +135,7 @@ impl _Simulation {
     }
 }
 
-/// The exception for what the simulation has found.
+/// Converts a failure of the simulation to a `SimulationFailure`.
 fn found(py: Python<'_>, failure: Failure) -> PyErr {
     let module = py.import("raftcore.testing");
     let arguments = (failure.seed, failure.index, failure.reason);
@@ -158,7 +158,8 @@ impl _Simulation {
         Ok(Self { process: this_process(), native: Arc::new(Mutex::new(Some(native))) })
     }
 
-    /// The group keeps `owner`, so that the simulation is not forgotten while it is used.
+    /// Returns a member's group. It keeps `owner` alive, so that the simulation is not
+    /// garbage-collected while in use.
     fn group(&self, member: &Bound<'_, PyAny>, owner: Py<PyAny>) -> PyResult<Group> {
         let id = arguments::number("member", member)?;
         let (group, shared) = self.call(member.py(), move |native| native.group(id).cloned())?;
@@ -213,7 +214,7 @@ impl Drop for _Simulation {
         if self.process != this_process() {
             std::mem::forget(native);
         } else if !native.try_lock().is_ok_and(|native| native.is_none()) {
-            // Ending waits for a thread that may want the interpreter.
+            // Drop the simulation in another thread: that waits for a thread that may need the GIL.
             let _ = std::thread::Builder::new().spawn(move || drop(native));
         }
     }

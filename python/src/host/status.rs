@@ -1,4 +1,4 @@
-//! What an operator sees: the state of a group, metrics, and events.
+//! The monitoring classes: the status of a group, metrics and events.
 
 use std::hash::{Hash, Hasher};
 use std::time::Duration;
@@ -16,23 +16,25 @@ value! {
         host, member, address, is_voter, lag=None, last_contact=None, is_lost=false,
         never_votes=false, metadata=Vec::new(), health=None
     ) {
-        /// Its host.
+        /// The id of the member's host.
         host: u64,
-        /// Its number in the group, which is never used again.
+        /// The member number, which the group never reuses.
         member: u64,
-        /// Its replicated address.
+        /// The member's address, as stored in the replicated membership.
         address: String,
-        /// Whether it votes; others are catching up.
+        /// Whether the member is a voter. Otherwise it is a learner.
         is_voter: bool,
-        /// On the leader: how many entries it is behind.
+        /// On the leader: how many entries the member is behind.
         lag: Option<u64>,
-        /// How long ago this host last heard from it; None if it never did, and for itself.
+        /// The time since this host last received from the member. None if it never did, and for
+        /// this host itself.
         last_contact: Option<Duration>,
-        /// Whether its host has lost its disk. It does not count until it is added again.
+        /// Whether the member's host has lost its disk. The member does not count until it is added
+        /// again.
         is_lost: bool,
-        /// Whether it was added as a learner, and stays one.
+        /// Whether the member was added with `add_learner`, and so is not promoted automatically.
         never_votes: bool,
-        /// The option `metadata` of its host.
+        /// The option `metadata` of the member's host.
         metadata: Vec<u8>,
         /// On the leader: "healthy", "slow_disk", "behind", "disk_full", "not_running", "down" or
         /// "lost".
@@ -40,41 +42,42 @@ value! {
     }
 }
 value! {
-    /// The state of a group as one host sees it, a tick old at most.
+    /// One host's view of a group, at most one tick old.
     GroupStatus (
         group, host, member, leader, term, commit, applied, last, commands, members,
         waits_for=Many::default(), stopped=None, is_ready=false, is_resting=false,
         machine_version=0, failed_command=None, skipped_commands=Many::default()
     ) {
-        /// The group.
+        /// The id of the group.
         group: u64,
-        /// This host.
+        /// The id of this host.
         host: u64,
-        /// The number of this host as a member of the group; zero before it is one.
+        /// This host's member number in the group, or zero before it is a member.
         member: u64,
-        /// The host that leads.
+        /// The id of the leader's host, or None if it is unknown.
         leader: Option<u64>,
-        /// The term.
+        /// The current term.
         term: u64,
-        /// The last committed entry.
+        /// The index of the last committed entry.
         commit: u64,
-        /// The last entry that the state machine has applied.
+        /// The index of the last entry that the state machine has applied.
         applied: u64,
-        /// The last entry of the log.
+        /// The index of the last entry in the log.
         last: u64,
-        /// How many commands were applied since the group exists.
+        /// The number of commands applied since the group was created.
         commands: u64,
-        /// The members, by their number.
+        /// The members, sorted by member number.
         members: Many<MemberStatus>,
-        /// Before the first start: the founders that have not answered yet.
+        /// Before the group's first start: the founders that have not responded yet.
         waits_for: Many<u64>,
         /// Why this host has stopped in this group, if it has.
         stopped: Option<String>,
-        /// Whether this member sees a leader and has caught up: the answer to a readiness probe.
+        /// Whether this member knows a leader and has caught up. Use it for a readiness probe.
         is_ready: bool,
-        /// Whether the group rests here: it sends and writes nothing until there is work.
+        /// Whether the group is resting on this host: it sends and writes nothing until there is
+        /// work.
         is_resting: bool,
-        /// The version of the state machine that is in force; zero before this host is a member.
+        /// The group's current state machine version, or zero before this host is a member.
         machine_version: u32,
         /// The `at.index` of the command at which this member has stopped.
         failed_command: Option<u64>,
@@ -82,46 +85,48 @@ value! {
         skipped_commands: Many<u64>,
     }
     #[getter]
-    /// Whether this host leads.
+    /// Whether this host is the leader.
     fn is_leader(&self) -> bool {
         self.leader == Some(self.host)
     }
-    /// The status as a JSON object, the same in all languages.
+    /// Returns the status as a JSON object, which has the same format in all languages.
     fn to_json(&self) -> String {
         raftcore_host::Status::from(self.clone()).to_json()
     }
 }
 value! {
-    /// What `Group.verify` has found. All states are equal if `differing` and `silent` are empty.
+    /// The result of `Group.verify`. All states are equal if `differing` and `silent` are empty.
     Verification (index, differing, silent) {
         /// The `at.index` of the last command in the states that were compared.
         index: u64,
-        /// The hosts whose digest is not the most common one; in a tie, all that gave one.
+        /// The hosts whose digest is not the most common one. In a tie, all hosts that returned a
+        /// digest.
         differing: Many<u64>,
-        /// The hosts that gave no digest: they are down, stopped or behind, or failed to make one.
+        /// The hosts that returned no digest: they are down, stopped or behind, or failed to
+        /// compute it.
         silent: Many<u64>,
     }
 }
 value! {
-    /// Something that an operator should know. `str` of it is a line for a log.
+    /// An event for operators. `str(event)` is a log line.
     HostEvent (
         kind, text, group=None, host=None, term=None, voters=Many::default(),
         learners=Many::default()
     ) {
-        /// "leader", "members", "snapshot", "waits", "connected", "disconnected", "warning" or
-        /// "stopped".
+        /// One of "leader", "members", "snapshot", "waits", "connected", "disconnected", "warning"
+        /// and "stopped".
         kind: String,
-        /// What has happened.
+        /// A description of the event.
         text: String,
-        /// The group, unless it is about the whole host.
+        /// The id of the group, or None for an event of the whole host.
         group: Option<u64>,
-        /// The host that leads, or that is connected.
+        /// The id of the new leader's host, or of the host that connected or disconnected.
         host: Option<u64>,
         /// The term of the leader.
         term: Option<u64>,
-        /// The hosts that vote, and before the first start those that have not answered.
+        /// The voting hosts. In a "waits" event, the founders that have not responded.
         voters: Many<u64>,
-        /// The hosts that are catching up.
+        /// The hosts that are learners.
         learners: Many<u64>,
     }
     fn __str__(&self) -> &str {
@@ -129,13 +134,13 @@ value! {
     }
 }
 value! {
-    /// What a host has counted since it was opened, and its present sizes, a tick old at most.
+    /// A host's counters since it was opened, and its current gauges, at most one tick old.
     MetricValues (
         answered, not_accepted, unknown, rejected, connections, log_syncs, log_bytes_written,
         log_unfinished_writes, log_segments, log_bytes_in_memory, is_space_short,
         certificate_days=None, authority_days=None
     ) {
-        /// Calls that were answered with a result.
+        /// Calls that returned a result.
         answered: u64,
         /// Calls that were not accepted.
         not_accepted: u64,
@@ -147,24 +152,25 @@ value! {
         connections: u64,
         /// Batches that the log has written and synced.
         log_syncs: u64,
-        /// What they contained, in bytes.
+        /// Bytes written to the log.
         log_bytes_written: u64,
-        /// Unfinished writes that were cut off when the folder was opened.
+        /// Incomplete writes that were truncated when the folder was opened.
         log_unfinished_writes: u64,
         /// How many log files are in use.
         log_segments: u64,
-        /// How much memory recent entries take in bytes.
+        /// The size of the cache of recent entries, in bytes.
         log_bytes_in_memory: u64,
-        /// Whether only the reserve is left of the disk, so that writes are refused.
+        /// Whether only the reserved space is left on the disk, so that writes are refused.
         is_space_short: bool,
-        /// Days until the certificate in use expires; below zero afterwards. None without TLS.
+        /// Days until this host's certificate expires, negative afterwards. None without TLS.
         certificate_days: Option<Days>,
-        /// The same for the first certificate of the authority that expires.
+        /// Days until the first of the CA certificates expires, negative afterwards. None without
+        /// TLS.
         authority_days: Option<Days>,
     }
 }
 
-/// A float that a frozen value can compare and hash.
+/// A float with `Eq` and `Hash`, which the fields of a value class need.
 #[derive(Clone, Copy, Debug, FromPyObject, IntoPyObject, IntoPyObjectRef)]
 pub(crate) struct Days(f64);
 
@@ -244,7 +250,8 @@ impl From<raftcore_host::Status> for GroupStatus {
     }
 }
 
-/// Makes a struct of the host from ours. It is not exhaustive, so it has no literal.
+/// Copies fields into a `#[non_exhaustive]` struct of the host, which cannot be built with a
+/// literal.
 macro_rules! copied {
     ($from:ident: $($field:ident),*) => {{
         let mut to = Self::default();

@@ -1,7 +1,8 @@
 //! The streams of a snapshot, which the host lends to Python.
 //!
-//! Python uses them on the host's own thread, so `save` and `restore` run where the other methods
-//! do. It may keep the objects, or pass them to other threads: they fail once the loan has ended.
+//! Python uses the streams on the host's own thread, so `save` and `restore` run on the same
+//! threads as the other methods. Python may keep the objects, or pass them to other threads: they
+//! fail once the loan has ended.
 #![allow(unsafe_code, reason = "an object of Python cannot borrow")]
 
 use std::io::{self, Read, Write};
@@ -19,7 +20,7 @@ const CHUNK_BYTES: usize = 1 << 18;
 
 struct Loan<T: ?Sized> {
     process: u32,
-    /// Its holder never waits for the interpreter.
+    /// A thread that holds this lock never waits for the GIL.
     state: Mutex<State<T>>,
 }
 
@@ -43,7 +44,8 @@ impl<T: ?Sized> Drop for End<'_, T> {
 }
 
 impl<T: ?Sized> Loan<T> {
-    /// An error of the stream comes before that of `act`, which it has caused.
+    /// Lends `stream` while `act` runs. An error of the stream takes precedence over the error of
+    /// `act` that it caused.
     ///
     /// # Safety
     /// `stream` is valid, and nothing else uses it, until this returns.
@@ -59,7 +61,7 @@ impl<T: ?Sized> Loan<T> {
         lock(&loan.state).error.take().map_or(result, Err)
     }
 
-    /// Uses the stream without the interpreter's lock.
+    /// Runs `act` on the stream with the GIL released.
     fn with<R: Send>(
         &self,
         py: Python<'_>,
@@ -128,7 +130,7 @@ impl _SnapshotInput {
 
 #[pymethods]
 impl _SnapshotInput {
-    /// The next bytes; none at the end.
+    /// Returns the next chunk, or empty bytes at the end of the stream.
     fn read<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyBytes>> {
         let mut chunk = Vec::with_capacity(CHUNK_BYTES);
         self.0.with(py, |from| from.take(CHUNK_BYTES as u64).read_to_end(&mut chunk))?;

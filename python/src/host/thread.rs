@@ -1,8 +1,8 @@
-//! How a thread of the host enters the interpreter: [`attach`] is the only way.
+//! Attaches host threads to the interpreter. They must all go through [`attach`].
 //!
-//! To make and destroy a thread state can cost more than to apply a batch of commands. So a thread
-//! of the pool keeps its state until the thread ends. The thread of the option `single_thread` does
-//! so on every system, because the values of `threading.local` belong to the state.
+//! Creating and destroying a Python thread state can cost more than applying a batch of commands.
+//! So a pool thread keeps its thread state until it exits. The thread of the option `single_thread`
+//! does so on every platform, because the values of `threading.local` belong to the thread state.
 #![allow(unsafe_code, reason = "PyO3 has no safe functions for thread states")]
 
 use std::cell::{Cell, RefCell};
@@ -19,17 +19,19 @@ use crate::common::enums::interpreter;
 use crate::common::fork::{this_process, wait_for_sections, without_fork};
 use crate::common::parking::ParkAtExit;
 
-/// Only glibc promises to run Rust's thread-local destructors before it clears the pthread key by
-/// which the interpreter finds the thread state. On Windows they hold the loader's lock.
+/// Whether pool threads can keep their thread state. Only glibc promises to run Rust's thread-local
+/// destructors before it clears the pthread key by which the interpreter finds the thread state. On
+/// Windows those destructors run under the loader lock.
 const CAN_KEEP: bool = cfg!(all(target_os = "linux", target_env = "gnu"));
 const PYTHON_3_12: std::ffi::c_ulong = 0x030c_0000;
-/// The id of the main interpreter, which the threads enter.
+/// The id of the main interpreter, to which host threads attach.
 const MAIN: i64 = 0;
 
-/// Whether the interpreter is about to end.
+/// Whether the interpreter is about to shut down.
 static IS_ENDING: AtomicBool = AtomicBool::new(false);
-/// The main interpreter, if a fork has to wait while a thread state is made; else null. Python 3.11
-/// takes a lock for that which the child needs. Later versions reset it, or hold it in the fork.
+/// The main interpreter if forks must wait while a thread state is created, else null. Python 3.11
+/// takes a lock for that, which the child also needs. Later versions reset the lock, or hold it
+/// across the fork.
 static DELAYS_FORKS: AtomicPtr<ffi::PyInterpreterState> = AtomicPtr::new(std::ptr::null_mut());
 
 thread_local! {
@@ -37,7 +39,7 @@ thread_local! {
     static IS_SINGLE: Cell<bool> = const { Cell::new(false) };
 }
 
-/// The life of the thread of the option `single_thread`.
+/// Wraps the main function of the `single_thread` thread, and frees its thread state at the end.
 pub(super) fn run_single(run: &mut dyn FnMut()) {
     IS_SINGLE.set(true);
     run();
@@ -48,21 +50,21 @@ pub(super) fn is_single() -> bool {
     IS_SINGLE.get()
 }
 
-/// Gives the threads of hosts the stack that a new thread of Python would get.
+/// Gives host threads the stack size that a new Python thread would get.
 pub(super) fn adopt_stack_size(py: Python<'_>) -> PyResult<()> {
     if cfg!(target_vendor = "apple") {
-        // The interpreter's own default there.
+        // Python's default stack size on macOS.
         binding::raise_stack_size(16 << 20);
     }
     let stack_size = py.import("_thread")?.getattr("stack_size")?;
-    // Asking also resets it.
+    // Calling `stack_size()` without an argument also resets the size, so set it again.
     let bytes: usize = stack_size.call0()?.extract()?;
     stack_size.call1((bytes,))?;
     binding::raise_stack_size(bytes);
     Ok(())
 }
 
-/// Lets threads attach. An exit handler may open a host after [`_before_exit`].
+/// Allows host threads to attach. An exit handler may open a host after [`_before_exit`].
 pub(super) fn admit_threads(py: Python<'_>) {
     // SAFETY: this thread is attached, and the version is a constant.
     let (state, version) = unsafe { (ffi::PyInterpreterState_Get(), ffi::Py_Version) };
@@ -72,7 +74,7 @@ pub(super) fn admit_threads(py: Python<'_>) {
     IS_ENDING.store(false, Ordering::SeqCst);
 }
 
-/// Keeps the threads of hosts away from the interpreter, which is about to end.
+/// Stops host threads from attaching, because the interpreter is about to shut down.
 #[pyfunction]
 pub(crate) fn _before_exit(py: Python<'_>) -> PyResult<()> {
     if interpreter(py) != MAIN {
@@ -83,18 +85,18 @@ pub(crate) fn _before_exit(py: Python<'_>) -> PyResult<()> {
     let_python_clear_globals(py)
 }
 
-/// Runs Python on this thread, where calls that wait for a host fail meanwhile.
+/// Runs `act` with the GIL on this thread. Calls that would wait for a host fail meanwhile.
 ///
 /// # Errors
-/// The interpreter has ended.
+/// The interpreter has shut down.
 pub(super) fn attach<T>(act: impl FnOnce(Python<'_>) -> T) -> io::Result<T> {
     let ended = || io::Error::other("the Python interpreter has ended");
     let (_inside, _parking) = (enter(), ParkAtExit::new());
-    // SAFETY: any thread may ask.
+    // SAFETY: any thread may call this function, even without the GIL.
     let has_state = unsafe { !ffi::PyGILState_GetThisThreadState().is_null() };
     let is_kept = KEPT.try_with(|kept| kept.borrow().is_some()) == Ok(true);
     if has_state && !is_kept {
-        // The thread is one of the program's, or is attached already.
+        // This thread belongs to the program, or is already attached.
         return Python::try_attach(act).ok_or_else(ended);
     }
     if has_ended() {
@@ -110,34 +112,34 @@ pub(super) fn attach<T>(act: impl FnOnce(Python<'_>) -> T) -> io::Result<T> {
 }
 
 fn has_ended() -> bool {
-    // SAFETY: any thread may ask.
+    // SAFETY: any thread may call this function, even without the GIL.
     IS_ENDING.load(Ordering::SeqCst) || unsafe { ffi::Py_IsInitialized() } == 0
 }
 
-/// Ends a child that a callback has forked and that returns from it. Its only thread would go on as
-/// a thread of the host, and wait for the others.
+/// Exits a child process that was forked in a callback and has returned from it. Its only thread
+/// would otherwise continue as a host thread, and wait forever for the other threads.
 fn end_child() {
-    // SAFETY: it ends the process without running any of its code.
+    // SAFETY: `_exit` terminates the process without running any more of its code.
     #[cfg(unix)]
     unsafe {
         libc::_exit(1)
     }
 }
 
-/// A thread state that this thread has made and is attached with.
+/// A Python thread state that this thread has created and attached.
 struct NewState;
 
 impl NewState {
-    /// `None` if the interpreter has ended.
+    /// Returns `None` if the interpreter has shut down.
     fn attach() -> Option<Self> {
         let interpreter = DELAYS_FORKS.load(Ordering::SeqCst);
         if interpreter.is_null() {
-            // SAFETY: the caller has seen that the interpreter runs.
+            // SAFETY: the caller has checked that the interpreter is running.
             unsafe { ffi::PyGILState_Ensure() };
             return Some(Self);
         }
-        // `PyGILState_Ensure` would wait inside the section for the lock of the thread that forks.
-        // SAFETY: the interpreter runs, and this call needs no attached thread.
+        // `PyGILState_Ensure` would wait inside the critical section for the GIL, which the forking
+        // thread holds. SAFETY: the interpreter is running, and this call needs no attached thread.
         let make = || (!has_ended()).then(|| unsafe { ffi::PyThreadState_New(interpreter) });
         let state = without_fork(make);
         let state = state.filter(|state| !state.is_null())?;
@@ -155,21 +157,21 @@ impl Drop for NewState {
             *kept.borrow_mut() = Some(Kept(unsafe { ffi::PyEval_SaveThread() }));
         };
         if !((is_single() || CAN_KEEP && is_of_pool()) && KEPT.try_with(keep).is_ok()) {
-            // SAFETY: this thread is attached with the state that it has made.
+            // SAFETY: this thread is attached with the thread state that it created.
             unsafe { delete_state() };
         }
     }
 }
 
-/// The thread state of a thread of the host, between its calls.
+/// The Python thread state of a host thread, kept between callbacks.
 struct Kept(*mut ffi::PyThreadState);
 
 impl Drop for Kept {
     fn drop(&mut self) {
-        // An interpreter that ends frees all thread states itself.
+        // At shutdown the interpreter frees all thread states itself.
         if !has_ended() {
             let _parking = ParkAtExit::new();
-            // SAFETY: this is the thread of this state, and it is not attached because it ends.
+            // SAFETY: this thread owns the thread state, and is not attached because it is exiting.
             unsafe {
                 ffi::PyEval_RestoreThread(self.0);
                 delete_state();
@@ -183,6 +185,6 @@ impl Drop for Kept {
 /// # Safety
 /// The thread must be attached with a state from [`NewState::attach`], outside of all calls.
 unsafe fn delete_state() {
-    // SAFETY: the caller's promise.
+    // SAFETY: the caller guarantees that this thread is attached with its own thread state.
     unsafe { ffi::PyGILState_Release(ffi::PyGILState_STATE::PyGILState_UNLOCKED) };
 }

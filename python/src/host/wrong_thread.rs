@@ -1,4 +1,4 @@
-//! The advice for an exception which says that an object was used in the wrong thread.
+//! Adds advice to exceptions that report the use of an object in the wrong thread.
 
 use pyo3::exceptions::PyAttributeError;
 use pyo3::prelude::*;
@@ -7,8 +7,8 @@ const ADVICE: &str = "The host calls a state machine in threads of its own. If a
     to its thread, pass single_thread=True to Host, and make the object at its first use, not in \
     __init__. The function that `freeze` returns always runs in another thread";
 
-/// Libraries have no common class for it. These are the words of sqlite3, APSW, greenlet, tkinter,
-/// PyO3 and others.
+/// Libraries share no exception class for this error. These phrases come from the messages of
+/// sqlite3, APSW, greenlet, tkinter, PyO3 and others.
 const PHRASES: [&str; 6] = [
     "same thread",
     "different thread",
@@ -17,10 +17,10 @@ const PHRASES: [&str; 6] = [
     "two threads",
     "different apartment",
 ];
-/// Limit for the causes that are followed. They may form a cycle.
+/// The maximum length of the `__cause__` chain to follow. The chain may be cyclic.
 const MAX_CAUSES: usize = 8;
 
-/// Adds the advice to such an exception as a note, and returns it.
+/// If the exception is about the wrong thread, adds the advice as a note and returns the advice.
 pub(super) fn advise(py: Python<'_>, error: &PyErr) -> Option<&'static str> {
     let causes = std::iter::successors(Some(error.clone_ref(py)), |it| it.cause(py));
     causes.take(MAX_CAUSES).find(|it| is_about_thread(py, it))?;
@@ -28,7 +28,7 @@ pub(super) fn advise(py: Python<'_>, error: &PyErr) -> Option<&'static str> {
     Some(ADVICE)
 }
 
-/// The text of an exception, with the advice if it needs that.
+/// Returns an exception's message, plus the advice if it is about the wrong thread.
 pub(super) fn describe(py: Python<'_>, error: &PyErr) -> String {
     advise(py, error).map_or_else(|| error.to_string(), |advice| format!("{error} ({advice})"))
 }

@@ -1,8 +1,8 @@
-//! Plain values as bytes: commands, results and snapshots of the host. Decoding never runs code
-//! that the sender chooses.
+//! The encoding of the host's commands, results and snapshots ("plain values"). Decoding never runs
+//! code that the sender chooses.
 //!
-//! `bytes` stay as they are, so that state machines in other languages read them. Every other value
-//! is [`MARK`] and then its MessagePack form, with extension types for what only Python has.
+//! `bytes` are stored unchanged, so that state machines in other languages can read them. Every
+//! other value is [`MARK`] followed by MessagePack, with extension types for Python-only types.
 //!
 //! The codec of a state machine turns other values into plain ones, which are written as `TYPED`.
 //!
@@ -29,9 +29,9 @@ use crate::common::parking::ParkAtExit;
 const ALL_FORMS_SINCE: u32 = 2;
 
 thread_local! {
-    /// The format version of the group whose state machine this thread runs. It belongs to the
-    /// thread because a program may save a copy of its state machine, or wrap the file. Outside of
-    /// a host the newest form is written.
+    /// The format version of the group whose state machine this thread is running. It is
+    /// thread-local, because a program may save a copy of its state machine, or wrap the file.
+    /// Outside a host, the newest format is written.
     static FORMAT_VERSION: Cell<u32> = const { Cell::new(u32::MAX) };
 }
 
@@ -43,7 +43,7 @@ pub(super) fn with_format_version<T>(version: u32, act: impl FnOnce() -> T) -> T
     result
 }
 
-/// The bytes of a `bytes` object that needs no encoding.
+/// Returns the contents of a `bytes` object that can be stored unchanged.
 fn raw<'a>(value: &'a Bound<'_, PyAny>) -> Option<&'a [u8]> {
     let bytes = value.cast_exact::<PyBytes>().ok()?.as_bytes();
     (!bytes.starts_with(MARK)).then_some(bytes)
@@ -75,14 +75,14 @@ impl Values {
     /// Encodes a result. A container that occurs twice is written twice.
     ///
     /// # Errors
-    /// `TypeError` with the path to what is neither plain nor known to the codec, `ValueError` for
-    /// what is too deep or too long.
+    /// `TypeError` with the path to a value that is neither plain nor known to the codec,
+    /// `ValueError` for a value that is too deep or too long.
     pub(crate) fn encode(&self, value: &Bound<'_, PyAny>) -> PyResult<Vec<u8>> {
         self.encode_as(Sharing::Ignore, value)
     }
 
-    /// As [`encode`](Self::encode). The order of a set does not change the bytes, so that a request
-    /// can be repeated by another process.
+    /// Like [`encode`](Self::encode), but sorts sets, so that a retry from another process has the
+    /// same bytes.
     pub(crate) fn encode_command(&self, value: &Bound<'_, PyAny>) -> PyResult<Vec<u8>> {
         self.encode_as(Sharing::IgnoreAndSortSets, value)
     }
@@ -95,14 +95,14 @@ impl Values {
         }
     }
 
-    /// Encodes the result of a command that is applied already: what cannot be encoded is an
-    /// exception for the caller, and not a failure of the state machine.
+    /// Encodes the result of an applied command. A result that cannot be encoded becomes an
+    /// exception for the caller, and does not stop the state machine.
     pub(crate) fn encode_or_explain(&self, value: &Bound<'_, PyAny>) -> Vec<u8> {
         self.encode(value).unwrap_or_else(explain)
     }
 
-    /// Encodes the reason of a rejection. Text stays as it is, as in other languages, so `bytes`
-    /// that look like text are marked.
+    /// Encodes the reason of a rejection. A `str` is stored as bare UTF-8, as in other languages,
+    /// so `bytes` that are valid UTF-8 get the prefix `MARK`.
     pub(crate) fn encode_rejection(&self, reason: &Bound<'_, PyAny>) -> Vec<u8> {
         let text = reason.cast_exact::<PyString>().ok().and_then(|text| text.to_str().ok());
         match (text, raw(reason)) {
@@ -114,21 +114,21 @@ impl Values {
         }
     }
 
-    /// Decodes what [`encode`](Self::encode) made. Bytes without the mark, such as those of a state
-    /// machine in another language, are returned as they are.
+    /// Reverses [`encode`](Self::encode). Bytes without the prefix `MARK`, such as those from a
+    /// state machine in another language, are returned unchanged.
     pub(crate) fn decode<'py>(&self, py: Python<'py>, data: &[u8]) -> Value<'py> {
         Reader::new(py, Forms::MessagePack, self.codec(py)).whole(data)
     }
 
-    /// Decodes what [`encode_or_explain`](Self::encode_or_explain) made.
+    /// Reverses [`encode_or_explain`](Self::encode_or_explain).
     ///
     /// # Errors
-    /// `TypeError` for what could not be encoded.
+    /// `TypeError` if the result could not be encoded.
     pub(crate) fn decode_result<'py>(&self, py: Python<'py>, data: &[u8]) -> Value<'py> {
         self.decode_answer(py, data, "applied")
     }
 
-    /// Decodes what [`encode_rejection`](Self::encode_rejection) made, or the rejection of a state
+    /// Reverses [`encode_rejection`](Self::encode_rejection), or decodes the rejection of a state
     /// machine in another language.
     pub(crate) fn decode_rejection<'py>(&self, py: Python<'py>, data: &[u8]) -> Value<'py> {
         match std::str::from_utf8(data) {
@@ -137,7 +137,7 @@ impl Values {
         }
     }
 
-    /// `outcome` is what has happened to the command.
+    /// `outcome` is "applied" or "rejected", for the error message.
     fn decode_answer<'py>(&self, py: Python<'py>, data: &[u8], outcome: &str) -> Value<'py> {
         if let Some(reason) = data.strip_prefix(UNPLAIN) {
             let reason = String::from_utf8_lossy(reason);
@@ -149,7 +149,8 @@ impl Values {
     /// Decodes a command.
     ///
     /// # Errors
-    /// `DecodeError` for what every member refuses. Any other error may be this member's alone.
+    /// `DecodeError` for malformed bytes, which every member rejects. Any other error may occur
+    /// only on this member.
     pub(crate) fn decode_command<'py>(
         &self,
         py: Python<'py>,
@@ -164,20 +165,20 @@ fn explain(error: PyErr) -> Vec<u8> {
     [UNPLAIN, error.to_string().as_bytes()].concat()
 }
 
-/// A member must refuse exactly the commands that the others refuse, and that it refused itself
-/// before an upgrade, so the format version decides.
+/// Returns the encodings allowed in commands. They depend on the group's format version, because
+/// all members must reject the same commands, also when they replay the log after an upgrade.
 const fn command_forms(format_version: u32) -> Forms {
     if format_version >= ALL_FORMS_SINCE { Forms::MessagePack } else { Forms::Version1 }
 }
 
-/// A value as bytes: `bytes` as they are, other plain values in MessagePack.
+/// Encodes a value: `bytes` unchanged, other plain values as MessagePack.
 #[pyfunction]
 pub(crate) fn _encode<'py>(value: &Bound<'py, PyAny>) -> PyResult<Bound<'py, PyBytes>> {
     Ok(PyBytes::new(value.py(), &Values::default().encode(value)?))
 }
 
-/// A state as bytes, with its shared containers if the format version allows that or there is a
-/// codec. Also returns the first container that had to be written twice, or None.
+/// Encodes a state. Shared containers stay shared if the format version allows it or there is a
+/// codec. Also returns the first container that had to be duplicated, or None.
 #[pyfunction]
 #[pyo3(signature = (state, format_version=None, codec=None))]
 pub(crate) fn _encode_state<'py>(
@@ -196,8 +197,8 @@ pub(crate) fn _encode_state<'py>(
     Ok((PyBytes::new(state.py(), &bytes).into_any(), writer.first_copied))
 }
 
-/// The value that `_encode` or `_encode_state` was given. With a format version it is read as a
-/// command of such a group.
+/// Reverses `_encode` or `_encode_state`. With a format version, `data` is decoded as a command of
+/// a group with that version.
 #[pyfunction]
 #[pyo3(signature = (data, format_version=None, codec=None))]
 pub(crate) fn _decode<'py>(

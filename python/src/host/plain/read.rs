@@ -1,4 +1,4 @@
-//! From MessagePack to plain values. The bytes may come from anywhere: no length is trusted.
+//! Decodes MessagePack to plain values. The input is untrusted, including all lengths.
 
 use pyo3::IntoPyObjectExt;
 use pyo3::exceptions::PyTypeError;
@@ -14,11 +14,11 @@ use crate::common::errors::malformed;
 
 pub(super) type Value<'py> = PyResult<Bound<'py, PyAny>>;
 
-/// Where a value stands.
+/// The position of a value within its enclosing containers.
 #[derive(Clone, Copy)]
 struct Place {
     depth: u32,
-    /// Whether it is part of a key of a dict or of a member of a set, and so must have a hash.
+    /// Whether the value is part of a dict key or a set item, and so must be hashable.
     is_key: bool,
 }
 
@@ -32,15 +32,15 @@ impl Place {
     }
 }
 
-/// What a reader accepts.
+/// The encodings that a reader accepts.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Forms {
     /// Exactly what hosts of format version 1 accept: no extension type of fixed length, no
     /// timestamp, and no array as a key.
     Version1,
-    /// All MessagePack that has a plain value.
+    /// All MessagePack that maps to a plain value.
     MessagePack,
-    /// References as well.
+    /// Like `MessagePack`, plus back-references to shared containers.
     Snapshot,
 }
 
@@ -48,7 +48,7 @@ pub(super) struct Reader<'py> {
     py: Python<'py>,
     forms: Forms,
     codec: Codec<'py>,
-    /// In a snapshot: the lists, dicts, sets and typed values that have begun.
+    /// In a snapshot: the lists, dicts, sets and typed values seen so far, for back-references.
     containers: Vec<Bound<'py, PyAny>>,
 }
 
@@ -57,7 +57,8 @@ impl<'py> Reader<'py> {
         Self { py, forms, codec, containers: Vec::new() }
     }
 
-    /// The one value after the mark, or the bytes themselves if they have no mark.
+    /// Decodes the single value after the prefix `MARK`. Bytes without the prefix are returned
+    /// unchanged.
     pub(super) fn whole(mut self, data: &[u8]) -> Value<'py> {
         let Some(mut from) = data.strip_prefix(MARK) else {
             return Ok(PyBytes::new(self.py, data).into_any());
@@ -71,7 +72,7 @@ impl<'py> Reader<'py> {
             return Err(malformed(format!("a value is nested more than {MAX_DEPTH} deep")));
         }
         let py = self.py;
-        // The functions of `rmp` read the marker themselves, so they fail only at the end.
+        // The functions of `rmp` re-read the marker byte, so they fail only on truncated input.
         match Marker::from_u8(*from.first().ok_or_else(|| cut_off(()))?) {
             Marker::Null => {
                 decode::read_nil(from).map(|()| py.None().into_bound(py)).map_err(cut_off)
@@ -117,14 +118,14 @@ impl<'py> Reader<'py> {
         Ok(())
     }
 
-    /// Notes a container before its items are read: they may refer to it.
+    /// Registers a container before its items are read, because they may refer to it.
     fn begin(&mut self, container: &Bound<'py, PyAny>) {
         if self.forms == Forms::Snapshot {
             self.containers.push(container.clone());
         }
     }
 
-    /// A list. Other libraries also use arrays as keys, which become tuples.
+    /// Reads an array as a list. Other libraries also use arrays as keys, which become tuples.
     fn array(&mut self, from: &mut &[u8], place: Place) -> Value<'py> {
         let list = PyList::empty(self.py);
         self.begin(&list);
@@ -188,8 +189,8 @@ impl<'py> Reader<'py> {
         }
     }
 
-    /// Another program may be able to decode what this one cannot, so the caller must not report
-    /// an error as malformed input.
+    /// Reads a typed value. Another program may be able to decode a value that this one cannot, so
+    /// a failure must not be reported as malformed input.
     fn typed(&mut self, mut contents: &[u8], place: Place) -> Value<'py> {
         let no_codec = || PyTypeError::new_err("the state machine has no codec");
         let codec = self.codec.as_ref().ok_or_else(no_codec)?;
@@ -232,7 +233,7 @@ fn take<'a>(from: &mut &'a [u8], len: u32) -> PyResult<&'a [u8]> {
     from.split_off(..len as usize).ok_or_else(|| cut_off(()))
 }
 
-/// A timestamp in one of its three forms, in the unit of `At.time`.
+/// Converts any of MessagePack's three timestamp formats to seconds, the unit of `At.time`.
 fn seconds_since_1970(contents: &[u8]) -> PyResult<f64> {
     let bits = contents.iter().fold(0_u128, |bits, byte| bits << 8 | u128::from(*byte));
     let (seconds, nanoseconds) = match contents.len() {

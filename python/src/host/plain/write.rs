@@ -1,4 +1,4 @@
-//! From plain values to MessagePack.
+//! Encodes plain values as MessagePack.
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
@@ -15,26 +15,26 @@ use rmp::encode::{self, ValueWriteError};
 
 use super::format::{BIG_INT, Codec, FROZEN_SET, MARK, MAX_DEPTH, REFERENCE, SET, TUPLE, TYPED};
 
-/// What becomes of a list, dict, set or typed value that occurs again. Tuples and frozensets cannot
-/// change, so copies of them behave as the original does.
+/// How to write a list, dict, set or typed value that occurs more than once. Tuples and frozensets
+/// are immutable, so they can always be copied.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Sharing {
-    /// It is written again.
+    /// Write a copy.
     Ignore,
-    /// It is written again, and the items of a set are written in the order of their bytes.
+    /// Write a copy, and sort the items of each set by their encoded bytes.
     IgnoreAndSortSets,
-    /// It is written again, and the first one is noted.
+    /// Write a copy, and record the first copied container.
     Notice,
-    /// A reference is written. That also covers a container that contains itself.
+    /// Write a back-reference. This also supports a container that contains itself.
     Keep,
 }
 
 pub(super) struct Writer<'py> {
     sharing: Sharing,
     codec: Codec<'py>,
-    /// After an error: the steps to the value that caused it, the last one first.
+    /// After an error: the path to the failing value, innermost step first.
     path: Vec<String>,
-    /// The numbers of the containers that have begun, by their address.
+    /// The numbers of the containers seen so far, by object address.
     numbers: HashMap<usize, u64>,
     /// With [`Sharing::Notice`]: the first container that was written twice.
     pub(super) first_copied: Option<Bound<'py, PyAny>>,
@@ -45,7 +45,7 @@ impl<'py> Writer<'py> {
         Self { sharing, codec, path: Vec::new(), numbers: HashMap::new(), first_copied: None }
     }
 
-    /// The mark and the value.
+    /// Encodes the prefix `MARK`, followed by the value.
     pub(super) fn marked(&mut self, value: &Bound<'py, PyAny>) -> PyResult<Vec<u8>> {
         let mut out = MARK.to_vec();
         self.value(value, &mut out, 0).map_err(|error| self.with_path(value.py(), error))?;
@@ -58,7 +58,7 @@ impl<'py> Writer<'py> {
         }
         let path: String = self.path.iter().rev().map(String::as_str).collect();
         if !error.is_instance_of::<PyTypeError>(py) {
-            // Other classes, such as UnicodeEncodeError, cannot be made from a message.
+            // Other classes, such as UnicodeEncodeError, cannot be constructed from a message.
             let _ = error.add_note(py, format!("in value{path}"));
             return error;
         }
@@ -67,7 +67,7 @@ impl<'py> Writer<'py> {
         located
     }
 
-    /// Writes an item of a container. `step` names it, for an error.
+    /// Writes an item of a container. `step` names the item in an error's path.
     fn item(
         &mut self,
         item: &Bound<'py, PyAny>,
@@ -108,7 +108,8 @@ impl<'py> Writer<'py> {
         Ok(())
     }
 
-    /// Counts a list, dict, set or typed value. Returns its number if a reference stands for it.
+    /// Registers a list, dict, set or typed value. Returns its number if it must be written as a
+    /// back-reference.
     fn earlier(&mut self, value: &Bound<'py, PyAny>) -> Option<u64> {
         let can_change = || {
             !value.is_exact_instance_of::<PyTuple>() && !value.is_exact_instance_of::<PyFrozenSet>()
@@ -202,7 +203,7 @@ fn written<T>(result: Result<T, ValueWriteError>) -> PyResult<()> {
     Ok(result.map(drop).map_err(io::Error::from)?)
 }
 
-/// A length, for which MessagePack has 32 bits.
+/// Converts a length to MessagePack's 32 bits.
 fn length(len: usize) -> PyResult<u32> {
     len.try_into().map_err(|_| {
         PyValueError::new_err(format!(
