@@ -1,11 +1,11 @@
 """Replicated programs, on a Raft core that is wire-compatible with etcd's raft.
 
-`Host` makes a replicated service of a `StateMachine`: it has the log on disk and the network.
+`Host` turns a `StateMachine` into a replicated service, with a log on disk and a network layer.
 `raftcore.aio.Host` is the same for asyncio.
 
-Below it, `RawNode` decides and does no I/O: tell it what happens, and do what its `Ready` says.
-`raftcore.aio.Node` and `raftcore.threading.Node` drive one for you; `raftcore.testing` simulates
-whole clusters.
+`RawNode` is the Raft core without I/O: feed it ticks and messages, and process each `Ready`.
+`raftcore.aio.Node` and `raftcore.threading.Node` drive a RawNode for you; `raftcore.testing`
+simulates whole clusters.
 """
 
 from collections.abc import Sequence
@@ -198,7 +198,7 @@ __all__ = [
 
 
 def _settle() -> None:
-    # What a traceback shows is where users import it from. The native classes say so themselves.
+    # Tracebacks and pickles name the public module. The native classes already do.
     for name in __all__:
         thing = globals().get(name)
         if isinstance(thing, type) and thing.__module__ != "raftcore":
@@ -210,7 +210,8 @@ _settle()
 
 
 def __getattr__(name: str) -> object:
-    # typing takes longer to import than everything else here, and most programs do without.
+    # These names are imported lazily: their modules are slow to import, and most programs need
+    # none.
     if name == "Storage":
         from ._core.storage import Storage  # noqa: PLC0415
 

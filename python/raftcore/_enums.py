@@ -1,4 +1,4 @@
-"""The enumerations of the core. Their members are in the order of their numbers."""
+"""The enums of the core. Their members are listed in the order of their values."""
 
 from enum import IntEnum
 
@@ -13,7 +13,7 @@ class Role(IntEnum):
 
 
 class EntryKind(IntEnum):
-    """What the data of an entry is."""
+    """Whether an entry holds a payload or a membership change."""
 
     NORMAL = 0
     CONF_CHANGE = 1
@@ -21,7 +21,7 @@ class EntryKind(IntEnum):
 
 
 class MessageKind(IntEnum):
-    """The kinds of message by their number on the wire."""
+    """The type of a message. The values are those of the wire format."""
 
     HUP = 0
     BEAT = 1
@@ -50,7 +50,7 @@ class MessageKind(IntEnum):
 
 
 class ConfChangeKind(IntEnum):
-    """What a membership change does with a member."""
+    """The operation of a membership change."""
 
     ADD_VOTER = 0
     REMOVE = 1
@@ -59,7 +59,7 @@ class ConfChangeKind(IntEnum):
 
 
 class ConfChangeTransition(IntEnum):
-    """How a change of several members is carried out."""
+    """Whether a ConfChangeV2 uses a joint configuration, and how that is left."""
 
     AUTO = 0
     JOINT_IMPLICIT = 1
@@ -67,7 +67,7 @@ class ConfChangeTransition(IntEnum):
 
 
 class ReadOnly(IntEnum):
-    """How reads are confirmed. SAFE holds whatever the clocks do."""
+    """How a leader confirms linearizable reads. SAFE does not depend on clocks."""
 
     SAFE = 0
     LEASE_BASED = 1
@@ -75,7 +75,7 @@ class ReadOnly(IntEnum):
 
 
 class ProgressState(IntEnum):
-    """How a leader sends to a member."""
+    """The state of a leader's replication to one member."""
 
     PROBE = 0
     REPLICATE = 1
@@ -83,7 +83,7 @@ class ProgressState(IntEnum):
 
 
 class SnapshotStatus(IntEnum):
-    """What became of a snapshot that was to be delivered."""
+    """The outcome of sending a snapshot."""
 
     FINISHED = 0
     FAILED = 1
@@ -91,7 +91,7 @@ class SnapshotStatus(IntEnum):
 
 
 class DropReason(IntEnum):
-    """Why a proposal or a read was not taken. Nothing was appended or sent."""
+    """Why a proposal or a read was dropped. Nothing was appended or sent."""
 
     NO_LEADER = 0
     TRANSFERRING = 1
@@ -110,20 +110,20 @@ class ConfChangeRefusal(IntEnum):
 
 
 class FolderErrorReason(IntEnum):
-    """Why a call on a DurableStorage or its folder failed, and so what to do about it."""
+    """Why a call on a DurableStorage or its folder failed."""
 
-    # The operating system refused a call. Nothing was changed.
+    # A system call failed. Nothing was changed.
     IO = 0
-    # A write or a sync failed, so it is unknown what the disk has. Correct the cause, for example
-    # free some space, and open the folder again: it has everything that was confirmed.
+    # A write or a sync failed, so the state of the disk is unknown. Correct the cause, for example
+    # free some space, and reopen the folder: it still has every confirmed write.
     STOPPED = 1
     # The disk is full, and nothing was written. Free some space and call again.
     FULL = 2
-    # Stored data is not what was written. Replace this member. Restore a backup only if the group
-    # has no other member.
+    # Stored data is corrupt. Replace this member. Restore a backup only if the group has no other
+    # member.
     DAMAGED = 3
     MISSING_FILE = 4
-    # Another process, or another StorageFolder of this one, has the folder open.
+    # Another process, or another StorageFolder in this process, has the folder open.
     LOCKED = 5
     # The folder belongs to another program.
     FOREIGN_FOLDER = 6
@@ -132,12 +132,12 @@ class FolderErrorReason(IntEnum):
     READ_ONLY = 8
     UNKNOWN_GROUP = 9
     GROUP_EXISTS = 10
-    # A newer snapshot took its place, or it was never stored here.
+    # The snapshot was replaced by a newer one, or was never stored in this folder.
     UNKNOWN_SNAPSHOT = 11
 
 
 class RefusalReason(IntEnum):
-    """What is wrong with a message from a peer."""
+    """Why a message from a peer was refused."""
 
     MALFORMED = 0
     LOCAL_KIND = 1

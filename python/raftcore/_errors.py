@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from ._enums import ConfChangeRefusal, DropReason, FolderErrorReason, RefusalReason
 
-# typing takes longer to import than everything else here.
+# Do not import `typing` at run time: it is slow to import.
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -16,15 +16,15 @@ class RaftError(Exception):
 
 
 class ConfigError(RaftError, ValueError):
-    """A configuration that is impossible, or that contradicts what is stored."""
+    """A configuration is invalid, or contradicts the stored state."""
 
 
 class DecodeError(RaftError, ValueError):
-    """Bytes that cannot be decoded: drop them and check who sent them."""
+    """Bytes cannot be decoded. Drop them, and check their sender."""
 
 
 class InvalidMessage(RaftError):
-    """An invalid message from a peer: drop it and go on."""
+    """A peer sent an invalid message. Drop it and continue."""
 
     def __init__(self, reason: RefusalReason, text: str) -> None:
         super().__init__(reason, text)
@@ -36,7 +36,7 @@ class InvalidMessage(RaftError):
 
 
 class NotLeader(RaftError):
-    """This node does not lead. Ask the one that does."""
+    """This node is not the leader. `leader_id` is the leader, or None if it is unknown."""
 
     def __init__(self, leader_id: int | None = None) -> None:
         super().__init__(leader_id)
@@ -61,7 +61,7 @@ class ProposalDropped(RaftError):
 
 
 class ConfChangeRefused(RaftError):
-    """A membership change that is invalid, or not possible in the present configuration."""
+    """A membership change is invalid, or not allowed in the current configuration."""
 
     def __init__(self, reason: ConfChangeRefusal, text: str) -> None:
         super().__init__(reason, text)
@@ -75,7 +75,7 @@ class ConfChangeRefused(RaftError):
 class StorageError(RaftError):
     """The storage failed and nothing was changed: fix the cause and call again.
 
-    The exception that your own storage raised is the `__cause__`.
+    If your own storage raised an exception, that is the `__cause__`.
     """
 
 
@@ -88,18 +88,18 @@ class Unavailable(StorageError):
 
 
 class SnapshotTemporarilyUnavailable(StorageError):
-    """A snapshot is being made: call again later."""
+    """A snapshot is being created: call again later."""
 
 
 class SnapshotOutOfDate(StorageError):
-    """The snapshot offered is older than what is stored."""
+    """The given snapshot is older than the stored one."""
 
 
 class FolderError(StorageError):
-    """A DurableStorage or its folder failed; `reason` says what to do.
+    """A DurableStorage or its folder failed; `reason` tells why.
 
-    `file`, `offset` and `group` say where, as far as that is known. If the operating system refused
-    a call, the `__cause__` is an OSError.
+    `file`, `offset` and `group` locate the error, where known. If a system call failed, the
+    `__cause__` is an OSError.
     """
 
     def __init__(
@@ -122,38 +122,39 @@ class FolderError(StorageError):
 
 
 class UsageError(RaftError):
-    """The call was wrong: a bug in the calling program.
+    """The API was misused, which is a bug in the calling program.
 
-    `is_request_id_reused` says that the id of `propose_once` was used for another command.
+    `is_request_id_reused` is True if a request id of `propose_once` was reused for a different
+    command.
     """
 
     is_request_id_reused: bool = False
 
 
 class ReadyOrderError(UsageError):
-    """Ready, advance or a storage response was called out of order."""
+    """`ready`, `advance` or `storage_response` was called out of order."""
 
 
 class ReentryError(UsageError):
-    """A call on a node from within another call on it, such as from its storage."""
+    """A callback, such as a storage or state machine method, made a call that would deadlock."""
 
 
 class ClosedError(UsageError):
-    """The node is closed."""
+    """The node, storage, host or simulation is closed."""
 
 
 class ForkedError(UsageError):
-    """The node was made before a fork and belongs to the parent process."""
+    """The object was created before a fork, and belongs to the parent process."""
 
 
 class FaultedError(RaftError):
-    """The node has stopped permanently. Its stored state is intact: make a new node from it."""
+    """The node has stopped permanently. Its stored state is intact: create a new node from it."""
 
 
 class NotAccepted(RaftError):
-    """A call on a host was not accepted: nothing happened and nothing will. Repeat it.
+    """A host did not accept a call, so the call had no effect and never will. It is safe to retry.
 
-    `silent` has the hosts that should have answered and did not, where that was the reason.
+    If unresponsive hosts were the reason, `silent` lists them.
     """
 
     def __init__(self, text: str = "", silent: Iterable[int] = ()) -> None:
@@ -162,10 +163,10 @@ class NotAccepted(RaftError):
 
 
 class OutcomeUnknown(RaftError):
-    """A proposal may have been committed, may be committed later, or never.
+    """A proposal may or may not be committed, now or later.
 
-    From a host, `silent` has the hosts that should have answered and did not; in a session,
-    `number` is that of the command, for `Session.repeat`.
+    When a host raises it, `silent` lists the hosts that did not respond. In a session, `number` is
+    the command's number, for `Session.repeat`.
     """
 
     def __init__(self, text: str = "", silent: Iterable[int] = ()) -> None:
@@ -175,10 +176,10 @@ class OutcomeUnknown(RaftError):
 
 
 class Rejected(RaftError):
-    """The state machine refused a command before it changed anything.
+    """The state machine rejected a command without changing its state.
 
-    Raise it in `StateMachine.apply`. The caller of `propose` gets it with the same `reason`, a text
-    or another plain value.
+    Raise it in `StateMachine.apply`. The caller of `propose` gets it with the same `reason`, which
+    is a string or another plain value.
     """
 
     def __init__(self, reason: Any = "") -> None:
@@ -187,7 +188,7 @@ class Rejected(RaftError):
 
 
 class TransferFailed(RaftError):
-    """Leadership was not transferred to the member that was to lead."""
+    """Leadership was not transferred to the member `to`."""
 
     def __init__(self, to: int, text: str) -> None:
         super().__init__(to, text)
@@ -199,4 +200,5 @@ class TransferFailed(RaftError):
 
 
 class StoppedError(RaftError):
-    """The node or host has stopped, or cannot start; the `__cause__` says why if it failed."""
+    """The node or host has stopped, or cannot start. After a failure, `__cause__` has the
+    reason."""

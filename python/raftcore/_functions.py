@@ -9,21 +9,22 @@ _CO_ASYNC_GENERATOR = 0x200
 
 
 def check_not_async(name: str, function: object, cure: str = "use `def`") -> None:
-    """Refuse a coroutine function where a thread calls it: its body would never run."""
+    """Raise TypeError for an `async def` function: called from a thread, its body would never
+    run."""
     if _has_flag(function, _CO_COROUTINE):
         raise TypeError(f"{name} runs in a thread, so it cannot be `async def`: {cure}")
 
 
 def check_not_generator(name: str, function: object) -> None:
-    """Refuse a generator function: its body would never run."""
+    """Raise TypeError for a generator function: its body would never run."""
     is_awaitable = _has_flag(function, _CO_ITERABLE_COROUTINE)
     if _has_flag(function, _CO_GENERATOR | _CO_ASYNC_GENERATOR) and not is_awaitable:
         raise TypeError(f"{name} contains `yield`, so a call does not run it: use `return`")
 
 
 def _has_flag(function: object, flags: int) -> bool:
-    # Not inspect.iscoroutinefunction: that module is slow to import, and a program that has dropped
-    # its privileges may no longer be able to.
+    # Avoid `inspect`: it is slow to import, and the import may fail after a program has dropped its
+    # privileges.
     function = getattr(function, "func", function)  # Of a functools.partial.
     codes = (getattr(it, "__code__", None) for it in (function, type(function).__call__))
     return any(isinstance(code, CodeType) and code.co_flags & flags for code in codes)

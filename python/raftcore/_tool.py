@@ -1,4 +1,4 @@
-"""The command `raftcore`, which is part of the native module."""
+"""The entry point of the command `raftcore`, which the native module implements."""
 
 import signal
 import sys

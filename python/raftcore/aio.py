@@ -1,6 +1,7 @@
-"""A node for asyncio: it ticks, persists, sends and applies, and returns results to callers.
+"""The host and a driver of the core, for asyncio.
 
-The protocol is in `RawNode`; this module only drives one. Use it as
+`Host` is the asyncio version of `raftcore.Host`. `Node` drives a `RawNode`: it ticks, persists,
+sends and applies, and returns results to callers. Use it as
 
     async with Node(config, storage=..., transport=..., apply=...) as node:
         result = await node.propose(b"...")
@@ -87,13 +88,13 @@ for _public in (Group, Host, Session, Storage):
 
 _log = logging.getLogger("raftcore")
 
-# How long calls wait for what may never happen, in election timeouts and in seconds.
+# Timeouts for events that may never happen, in election timeouts or in seconds.
 _RETRY_ELECTIONS = 2
 _TRANSFER_ELECTIONS = 3
 _LIMIT_ELECTIONS = 10
 _CLOSE_SECONDS = 60.0
 
-# A transport that keeps failing is reported once for each member in so many election timeouts.
+# A failing transport is logged once for each member within this many election timeouts.
 _WARNING_ELECTIONS = 60
 
 Apply = Callable[[Entry], Any]
@@ -107,8 +108,8 @@ class Transport(Protocol):
     def send(self, to: int, messages: Sequence[bytes]) -> None:
         """Send messages to a member, in order, without waiting. They may get lost.
 
-        After an exception they count as lost, and the node logs a warning and goes on. A call for a
-        new member can come before the program has seen its `MembersChanged`.
+        If it raises, the messages count as lost, and the node logs a warning and continues. It can
+        be called for a new member before the program has seen the `MembersChanged` event.
         """
         ...
 
@@ -122,16 +123,16 @@ class SnapshotTransport(Transport, Protocol):
     def send_snapshot(self, to: int, message: Message) -> None:
         """Begin to send a snapshot to a member, without waiting.
 
-        `DurableStorage.open_snapshot(message.snapshot)` has its contents. Call
-        `Node.report_snapshot` when it was delivered or has failed. After an exception the node
-        reports the failure itself, and logs a warning.
+        `DurableStorage.open_snapshot(message.snapshot)` returns the contents. Call
+        `Node.report_snapshot` when the transfer has finished or failed. If this method raises, the
+        node reports the failure itself, and logs a warning.
         """
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class LeaderChanged:
-    """Another member leads, or no leader is known (None)."""
+    """The leader has changed. `leader` is None if no leader is known."""
 
     leader: int | None
     term: int
@@ -139,7 +140,7 @@ class LeaderChanged:
 
 @dataclass(frozen=True, slots=True)
 class RoleChanged:
-    """This node has another role."""
+    """This node's role has changed."""
 
     role: Role
     term: int
@@ -184,24 +185,25 @@ class _Waiter:
     def fail(self, error: BaseException) -> None:
         if not self.future.done():
             self.future.set_exception(error)
-            # A caller that stopped waiting is not reported by the event loop.
+            # Mark the exception as retrieved, so that asyncio does not log it if the caller has
+            # left.
             self.future.exception()
 
 
 class Node:
-    """One member of a group, driven by the running loop.
+    """One member of a group, driven by the running event loop.
 
-    `storage` keeps the log: a DurableStorage on disk, a MemoryStorage until the process ends.
-    `transport` carries messages. `apply(entry)` is called for each committed payload in order and
+    `storage` keeps the log: a DurableStorage on disk, a MemoryStorage until the process exits.
+    `transport` sends messages. `apply(entry)` is called for each committed payload in order, and
     may be a coroutine function; `propose` returns its result. `restore(snapshot)` replaces the
-    application's state with that of a snapshot. Without `apply`, your program drives the node with
+    application's state with the snapshot's. Without `apply`, your program drives the node with
     `async for ready in node`.
 
-    `apply` and `restore` must not wait for the node: the node waits for them. A call that would
-    have to wait raises ReentryError there; `wait_for_leader` returns a leader that is known.
+    `apply` and `restore` must not wait for the node, which would deadlock: such a call raises
+    ReentryError. `wait_for_leader` is allowed there if a leader is already known.
 
     `recover_lost_quorum` makes this node the only member of its group when it starts, after the
-    quorum was lost for good: see `RawNode.recover_lost_quorum`.
+    quorum was lost permanently: see `RawNode.recover_lost_quorum`.
     """
 
     def __init__(
@@ -307,12 +309,12 @@ class Node:
             self._runner.cancel()
             pending.add(self._runner)
         if (storage_call := self._log.pending_call) is not None:
-            # The write is finished first, so that the storage can be opened again.
+            # Wait for the pending write, so that the storage can be reopened.
             pending.add(asyncio.wrap_future(storage_call))
         if pending:
             done, pending = await asyncio.wait(pending, timeout=_CLOSE_SECONDS)
             for future in done:
-                # A write that fails now was acknowledged to nobody.
+                # Ignore the error: a write that fails now was never acknowledged.
                 _ = future.cancelled() or future.exception()
         self._log.stop_thread()
         if self._raw is not None:
@@ -321,7 +323,7 @@ class Node:
             text = "the storage, apply or restore did not return"
             raise StoppedError(f"{text} within {_CLOSE_SECONDS:g} seconds")
 
-    # Calls of the application.
+    # The public API.
 
     @property
     def id(self) -> int:
@@ -340,12 +342,12 @@ class Node:
 
     @property
     def leader(self) -> int | None:
-        """The leader that this node knows."""
+        """The current leader, or None if it is unknown."""
         return self._open().soft_state().leader
 
     @property
     def is_leader(self) -> bool:
-        """Whether this node leads."""
+        """Whether this node is the leader."""
         return self._open().soft_state().role is Role.LEADER
 
     def status(self) -> Status:
@@ -357,11 +359,11 @@ class Node:
         return self._open()
 
     def wake(self) -> None:
-        """Make the node process what was done to `raw()`."""
+        """Wake the driver loop after a direct call on `raw()`."""
         self._wake.set()
 
     def step(self, message: Buffer | Message) -> None:
-        """Take a message from a peer. Raises as `RawNode.step` does."""
+        """Process a message from a peer. Raises the same exceptions as `RawNode.step`."""
         self._open().step(message)
         self._wake.set()
 
@@ -373,24 +375,24 @@ class Node:
     async def propose(self, data: Buffer) -> Any:
         """Propose a payload on the leader, wait until it is applied here, return apply's result.
 
-        Raises NotLeader on other nodes, ProposalDropped when it was not accepted, and
-        OutcomeUnknown when leadership was lost before the entry was applied, or the storage hangs:
-        it is never proposed a second time. Cancelling stops the waiting, not the proposal. A
-        leader with `check_quorum` off waits for its majority without a limit. Raises FolderError
-        while a DurableStorage has only its reserve left; nothing was proposed then.
+        Raises NotLeader on other nodes, and ProposalDropped if the proposal was not accepted.
+        Raises OutcomeUnknown if leadership was lost before the entry was applied, or if the storage
+        hangs; the node never retries a proposal. Cancelling stops the wait, not the proposal. With
+        `check_quorum` off, a leader waits for a majority indefinitely. Raises FolderError, and
+        proposes nothing, while a DurableStorage has only its reserved space left.
         """
         return await self._expect(self._open_to_propose().propose(data))
 
     async def propose_many(self, payloads: Iterable[Buffer]) -> list[Any]:
-        """Propose payloads as one batch and return apply's results, as `propose`."""
+        """Propose payloads as one batch, and return the results of `apply`. See `propose`."""
         span = self._open_to_propose().propose_many(payloads)
-        # Register all of them before the loop runs again: the entries may be applied at once.
+        # Register all waiters before yielding to the loop: the entries may be applied immediately.
         return await asyncio.gather(*[self._expect(position) for position in span])
 
     async def change_members(self, change: ConfChange | ConfChangeV2) -> ConfState:
         """Propose a membership change on the leader and wait until it is applied here.
 
-        Raises as `propose`, and ConfChangeRefused.
+        Raises the same exceptions as `propose`, and ConfChangeRefused.
         """
         position = self._open_to_wait().propose_conf_change(change)
         applied: AppliedConfChange = await self._expect(position)
@@ -413,8 +415,8 @@ class Node:
     async def transfer_leader(self, to: int) -> None:
         """Transfer leadership and wait until this node follows the new leader.
 
-        Raises TransferFailed when the leader gives the transfer up, which it does after an election
-        timeout, or when `to` does not lead within three election timeouts.
+        Raises TransferFailed if the leader aborts the transfer, which it does after an election
+        timeout, or if `to` is not the leader within three election timeouts.
         """
         raw = self._open() if self.leader == to else self._open_to_wait()
         raw.transfer_leader(to)
@@ -433,7 +435,7 @@ class Node:
     async def read_index(self) -> int:
         """Wait until a read of the local state is linearizable; return the index it reflects.
 
-        It asks again while nobody leads or the answer was lost: use asyncio.timeout for a limit.
+        It retries indefinitely while there is no leader or no response: use `asyncio.timeout`.
         """
         self._open_to_wait()
         read: asyncio.Future[int] = asyncio.get_running_loop().create_future()
@@ -459,11 +461,11 @@ class Node:
             self._subscribers.discard(queue)
 
     def compact(self, index: int, data: Buffer, keep: int = 0) -> Snapshot:
-        """Store a snapshot of the state as of `index` and drop the log up to `keep` before it.
+        """Store a snapshot of the state at `index`, and drop the log up to `index - keep`.
 
-        It does not call a storage of your own, which has to compact itself: see `Storage.load`. A
-        DurableStorage writes the snapshot to the disk meanwhile, so a large state is better written
-        in another thread, with `DurableStorage.write_snapshot`.
+        Your own `Storage` is not called, and has to compact itself: see `Storage.load`. With a
+        DurableStorage this call blocks while the snapshot is written, so write a large state in
+        another thread, with `DurableStorage.write_snapshot`.
         """
         snapshot = self._log.create_snapshot(index, data, self.status().conf_state)
         if index - keep >= self.storage.first_index():
@@ -471,7 +473,7 @@ class Node:
         return snapshot
 
     async def __aiter__(self) -> AsyncIterator[Ready]:
-        """Iterate over the Readies. Asking for the next one advances the last one."""
+        """Iterate over the Readies. Requesting the next Ready advances the previous one."""
         raw = self._open()
         while True:
             ready = self._outstanding or await self._log.next_ready(raw)
@@ -498,8 +500,8 @@ class Node:
             if not (self._is_closed and is_end):
                 self._fail(error)
             task = asyncio.current_task()
-            # An `apply` may raise CancelledError because a task that it awaited was cancelled. That
-            # is a failure like any other; a cancellation of this task has to go on.
+            # `apply` may raise CancelledError because a task that it awaited was cancelled, which
+            # is an ordinary failure. Only a cancellation of this task must propagate.
             is_cancelled = isinstance(error, asyncio.CancelledError) and task and task.cancelling()
             if is_cancelled or isinstance(error, KeyboardInterrupt | SystemExit):
                 raise
@@ -530,7 +532,7 @@ class Node:
                 self._emit(MembersChanged(applied.conf_state, change, entry.index))
             elif entry.data and self._apply is not None:
                 self._results[entry.index] = await self._call(self._apply, entry)
-            # Now, not at the end of the Ready: a snapshot may be taken while `apply` waits.
+            # Update the index after each entry: a snapshot may be taken while `apply` is suspended.
             self._applied = entry.index
 
     async def _send(self, ready: Ready, *, after_sync: bool) -> None:
@@ -558,15 +560,16 @@ class Node:
         for to, batch in batches.items():
             is_sent = self._try_send(self._transport.send, to, batch)
             if to in with_snapshot:
-                # Whether or not it arrives: the next heartbeat response says what the member has.
+                # Delivery is not confirmed, but the next heartbeat response reveals the member's
+                # log.
                 status = SnapshotStatus.FINISHED if is_sent else SnapshotStatus.FAILED
                 self._open().report_snapshot(to, status)
 
     def _try_send(self, send: Callable[[int, Any], None], to: int, what: object) -> bool:
-        """Call the transport, and return False if it raises. Raft repeats what is lost."""
+        """Call the transport, and return False if it raises. Raft resends lost messages."""
         try:
             send(to, what)
-        # The call does not wait, so a CancelledError is the transport's, not that of this task.
+        # `send` is synchronous, so a CancelledError comes from the transport, not from this task.
         except (Exception, asyncio.CancelledError) as error:
             if to not in self._warned:
                 self._warned.add(to)
@@ -597,7 +600,7 @@ class Node:
             self._check_leadership(ready)
 
     def _check_leadership(self, ready: Ready) -> None:
-        """Fail the proposals of a leadership that has ended: their outcome is unknown."""
+        """After a change of role or term, fail pending proposals with OutcomeUnknown."""
         status = self._open().status()
         if (status.role, status.term) != self._checked:
             self._checked = status.role, status.term
@@ -626,7 +629,7 @@ class Node:
         return self._raw
 
     def _open_to_wait(self) -> RawNode:
-        """As `_open`, for a call that waits: refuses where the waiting could never end."""
+        """Like `_open`, for a call that waits. Raises if the wait would deadlock."""
         raw = self._open()
         if asyncio.get_running_loop() is not self._loop:
             raise UsageError("this node runs in another event loop")
@@ -635,7 +638,7 @@ class Node:
         return raw
 
     def _open_to_propose(self) -> RawNode:
-        """As `_open_to_wait`, for a call that makes the log grow."""
+        """Like `_open_to_wait`, for a proposal. Raises if the disk is almost full."""
         raw = self._open_to_wait()
         if self._log.is_space_short and self.is_leader:
             text = f"{self._log.read!r}: the disk is almost full: nothing was proposed"
@@ -649,7 +652,7 @@ class Node:
         return future
 
     def _request_read(self, context: bytes) -> None:
-        # Without a leader the request is dropped, and repeated as soon as there is one.
+        # Without a leader the request is dropped. It is retried when a leader is known.
         with contextlib.suppress(ProposalDropped):
             self._open().read_index(context)
         self._wake.set()
@@ -674,7 +677,7 @@ class Node:
             self._expire_calls()
             is_idle = not self._raw.has_ready()
         except Exception:
-            # The driver loop meets the same error and stops the node.
+            # The driver loop will hit the same error and stop the node.
             _log.exception("node %d: a tick failed", self.id)
             is_idle = False
         if not is_idle:
@@ -712,7 +715,7 @@ class Node:
 
 
 class LocalNetwork:
-    """Delivers messages between nodes of one process, for tests and first steps."""
+    """An in-process network between nodes, for tests and experiments."""
 
     def __init__(self) -> None:
         self._nodes: dict[int, Node] = {}
@@ -729,7 +732,8 @@ class LocalNetwork:
         return _LocalTransport(self, sender)
 
     def isolate(self, *members: int) -> None:
-        """Cut these members off from all others. Without arguments, nobody is cut off."""
+        """Isolate these members from all others. Call it without arguments to reconnect all
+        members."""
         self._cut = set(members)
 
     def _post(self, sender: int, to: int, messages: Sequence[bytes]) -> None:

@@ -19,38 +19,39 @@ from ._host.typed.unvalidated import accepted
 
 __all__ = ["MsgspecCodec"]
 
-# A stored value is a list, whose end is left out if it is empty:
+# A stored value is a list with these items. Empty trailing items are omitted.
 #
 #   0. the name of its class
-#   1. its annotated form, without the fields that have their defaults
-#   2. the fields that its pydantic models have not set
-#   3. the defaults
-#   4. its exact form, if the annotated form would lose something, or run the program's code
+#   1. its annotated form, without the fields that equal their defaults
+#   2. the unset fields of its pydantic models
+#   3. the omitted defaults
+#   4. its exact form, if the annotated form would lose data or run the program's code
 #
-# The release a6b41e6 reads the first three. If they would give it another value, it gets this name,
-# and stops with "the class ... is not among those given".
+# Release 0.1.2 reads only the first three items. If those would decode to a different value, this
+# string replaces the class name, so that 0.1.2 stops with "the class ... is not among those given".
+# The string is stored data, and must not change.
 _ONLY_EXACT = "that only a later release of raftcore reads"
 
 
 class MsgspecCodec(Codec):
     """Stores a value as the name of its class and its fields.
 
-    It knows datetime, date, time, timedelta, Decimal and UUID, the given classes, and the classes
-    in their fields: dataclasses, enums, named tuples, msgspec Structs and pydantic models. It never
-    makes an object of another class.
+    It supports datetime, date, time, timedelta, Decimal and UUID, the given classes, and the
+    classes in their fields: dataclasses, enums, named tuples, msgspec Structs and pydantic models.
+    It never instantiates any other class.
 
-    A value comes back identical, or is refused. Annotations and validators check a command once,
-    when it is proposed.
+    A value either decodes to an identical one, or raises TypeError when it is encoded. Annotations
+    and validators check a command once, when it is proposed.
 
-    A class is stored under its `__name__`. Pass it by keyword to choose the name, for example the
-    one that it had before it was renamed.
+    A class is stored under its `__name__`. Pass it by keyword to choose the stored name, for
+    example to keep the old name after a rename.
     """
 
     def __init__(self, *classes: type, **named: type) -> None:
         self._classes = Classes(classes, named)
 
     def encode(self, value: Any) -> Any:
-        """Return a plain value from which `decode` makes an identical one."""
+        """Return a plain value that `decode` converts back to an identical value."""
         if value.__class__ is WholeState:
             return self._only_exact(value.state)
         name = self._classes.names.get(value.__class__)
@@ -106,7 +107,8 @@ class MsgspecCodec(Codec):
             nodes = exact.write(value, self._classes, keeps_sharing=not is_command)
             return [*start, None, nodes]
         except Exception:
-            # The program's own validators may be able to make what the codec cannot.
+            # The program's validators may be able to rebuild parts that the exact form cannot
+            # store.
             with suppress(Exception):
                 again = self._validated(name, whole, unset)
                 if is_identical(value, again, keeps_sharing=not is_command):
@@ -119,7 +121,8 @@ class MsgspecCodec(Codec):
         return value
 
     def decode(self, plain: Any) -> Any:
-        """Return the value. An unknown class is an error, and so is an unknown field in use."""
+        """Reverse `encode`. Raises for an unknown class, or an unknown field with a non-default
+        value."""
         items: list[Any] = [*plain, None, None, None]
         name, fields, unset, defaults, nodes = items[:5]
         if nodes is not None:
@@ -129,7 +132,7 @@ class MsgspecCodec(Codec):
         kept = annotated.to_plain(value)
         if kept != whole:
             counts = annotated.count_paths(kept)
-            # msgspec ignores unknown fields. A member that did so would diverge from newer ones.
+            # msgspec ignores unknown fields, which would make this member diverge from newer ones.
             if lost := annotated.count_paths(whole, defaults) - counts:
                 path = next(iter(lost))
                 raise TypeError(f"the class {name} of this program has no field `${path}`")
@@ -146,7 +149,7 @@ class MsgspecCodec(Codec):
         return kind.encode is MsgspecCodec.encode and kind.decode is MsgspecCodec.decode
 
     def _as_digested(self, value: object) -> object:
-        # Members of all releases must get the same digest, so the exact form does not count.
+        # Digests must be equal across releases, so they ignore the exact form.
         if self._checks_itself():
             if value.__class__ in self._classes.names:
                 with suppress(Exception):

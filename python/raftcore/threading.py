@@ -1,7 +1,7 @@
-"""The node of `raftcore.aio` for programs with threads: its event loop runs in a thread of its own.
+"""`raftcore.aio.Node` for threaded programs. Its event loop runs in a dedicated thread.
 
-Calls that wait there return a `concurrent.futures.Future` here. `apply` and `restore` are called
-in the node's thread and must not wait for the node.
+The coroutine methods of `aio.Node` return a `concurrent.futures.Future` here. `apply` and `restore`
+are called in the node's thread, and must not wait for the node.
 """
 
 from __future__ import annotations
@@ -45,12 +45,12 @@ _Result = TypeVar("_Result")
 
 _FORKED = "this node was started before a fork and runs in the parent process"
 
-# The node itself gives up closing after `aio._CLOSE_SECONDS`.
+# This exceeds `aio._CLOSE_SECONDS`, after which the node's own `close` times out.
 _JOIN_SECONDS = 90.0
 
 
 class _Future(Future[_Result]):
-    """The result of a call on the node. Where waiting for it could never end, `result` raises."""
+    """The future of a call on the node. `result` raises instead of deadlocking."""
 
     def __init__(self, node: Node) -> None:
         super().__init__()
@@ -93,15 +93,15 @@ class _Future(Future[_Result]):
 
 
 class Node:
-    """One member of a group, driven by a thread of its own: see `raftcore.aio.Node`.
+    """One member of a group, driven by a dedicated thread: see `raftcore.aio.Node`.
 
     `transport.send` is called in that thread and must not block; if it raises, the messages are
-    lost and a warning is logged. `step` may be called in any thread. When `max_pending` calls have
-    no result yet, the next one waits until one of them ends; after ten election timeouts its future
-    raises ProposalDropped.
+    lost and a warning is logged. `step` may be called in any thread. While `max_pending` calls are
+    pending, a new call blocks until one completes; after ten election timeouts its future raises
+    ProposalDropped.
 
-    A founder bootstraps its empty storage before it makes this node: it calls `bootstrap` on a
-    RawNode, persists that node's first Ready, and closes it.
+    To found a group, bootstrap the empty storage before creating this node: call `bootstrap` on a
+    RawNode, persist its first Ready, and close it.
     """
 
     def __init__(
@@ -136,7 +136,7 @@ class Node:
         self._stop: asyncio.Event | None = None
         self._thread: threading.Thread | None = None
         self._end: Future[None] = Future()
-        # Guards what follows, and is notified when a call ends.
+        # Guards the fields below, and is notified when a call completes.
         self._calls = threading.Condition()
         self._is_closed = False
         self._pending: set[_Future[Any]] = set()
@@ -157,7 +157,7 @@ class Node:
         return self
 
     def close(self) -> None:
-        """Stop the node and wait for it; raises StoppedError if it had failed before.
+        """Stop the node and wait for its thread. Raises StoppedError if the node had failed.
 
         Pending calls raise StoppedError. In a forked child this does nothing: the node runs in the
         parent process.
@@ -187,7 +187,7 @@ class Node:
         self.close()
 
     def step(self, message: Buffer | Message) -> None:
-        """Take a message from a peer. Raises as `RawNode.step` does."""
+        """Process a message from a peer. Raises the same exceptions as `RawNode.step`."""
         node = self._running()
         node.raw().step(message)
         self._call_soon(node.wake)
@@ -210,7 +210,7 @@ class Node:
     def read_index(self) -> Future[int]:
         """Wait until a read of the local state is linearizable; the future has its index.
 
-        It waits for a leader without a limit: cancel the future when you stop waiting for it.
+        It waits indefinitely for a leader, so cancel the future if you stop waiting for it.
         """
         return self._submit(aio.Node.read_index)
 
@@ -242,17 +242,17 @@ class Node:
         try:
             return future.result(timeout)
         finally:
-            # A call that nobody waits for any more must not count against `max_pending`.
+            # An abandoned call must not count against `max_pending`.
             future.cancel()
 
     @property
     def leader(self) -> int | None:
-        """The leader that this node knows."""
+        """The current leader, or None if it is unknown."""
         return self._running().leader
 
     @property
     def is_leader(self) -> bool:
-        """Whether this node leads."""
+        """Whether this node is the leader."""
         return self._running().is_leader
 
     def status(self) -> Status:
@@ -265,14 +265,14 @@ class Node:
         return self._node
 
     def _check_caller(self) -> None:
-        """Refuse to wait for the node where that could never end."""
+        """Raise an exception if waiting for the node would deadlock."""
         if self._process != os.getpid():
             raise ForkedError(_FORKED)
         if threading.current_thread() is self._thread:
             raise ReentryError("apply and restore cannot wait for the node: it waits for them")
 
     def _call_soon(self, call: Callable[[], object]) -> None:
-        # The loop is closed when the node has stopped: then there is nothing to do.
+        # If the node has stopped, its loop is closed and there is nothing to do.
         if self._loop is not None:
             with contextlib.suppress(RuntimeError):
                 self._loop.call_soon_threadsafe(call)
@@ -324,7 +324,7 @@ class Node:
             if future.cancelled():
                 future.task.cancel()
 
-    # In the node's thread.
+    # These methods run in the node's thread.
 
     def _run(self, started: Future[None]) -> None:
         try:

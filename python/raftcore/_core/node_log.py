@@ -1,4 +1,4 @@
-"""The log of a node for asyncio, and the thread beside the event loop that waits for its disk."""
+"""The log of an `aio.Node`, and the worker thread that does its disk I/O."""
 
 from __future__ import annotations
 
@@ -33,13 +33,14 @@ _FULL_DISK_SECONDS = 1.0
 
 @runtime_checkable
 class Storage(Protocol):
-    """A log of your own. Called in one thread beside the loop, one call at a time.
+    """Your own log for `aio.Node`. One worker thread calls its methods, one at a time.
 
-    Most programs need none: a DurableStorage keeps the log on disk, a MemoryStorage in memory.
+    Most programs do not need this: a DurableStorage keeps the log on disk, a MemoryStorage in
+    memory.
     """
 
     def load(self) -> MemoryStorage:
-        """Return what is stored. Called once, before the node starts.
+        """Return the stored log as a MemoryStorage. Called once, before the node starts.
 
         `Node.compact` changes only the returned MemoryStorage. Keep it, and in `persist` store its
         snapshot when that is newer than yours: otherwise your log grows without a limit.
@@ -49,7 +50,7 @@ class Storage(Protocol):
     def persist(self, ready: Ready) -> None:
         """Write `ready.snapshot`, `ready.entries` and `ready.hard_state`, atomically.
 
-        When `ready.must_sync`, they must be on the disk on return. An exception stops the node.
+        If `ready.must_sync` is set, sync before returning. An exception stops the node.
         """
         ...
 
@@ -65,9 +66,10 @@ def _is_retryable(error: FolderError) -> bool:
 
 
 class NodeLog:
-    """The log of one node: in memory, on disk, or in memory beside a storage of the program.
+    """The log of one node: in memory, on disk, or in memory and mirrored to the program's
+    `Storage`.
 
-    All calls that may wait for a disk run in one thread, one after the other.
+    All calls that may wait for a disk run sequentially in one worker thread.
     """
 
     def __init__(self, config: Config, storage: Storage | MemoryStorage | DurableStorage) -> None:
@@ -80,27 +82,29 @@ class NodeLog:
             self._own = storage
         self._folder = storage.folder if isinstance(storage, DurableStorage) else None
         self._thread = ThreadPoolExecutor(1, f"raftcore-{config.id}")
-        # The call that the thread runs, and the tick at which it began. A write that waits for
-        # space is one call, however often it is tried.
+        # The worker's current call, and the tick at which it began. A write that waits for disk
+        # space counts as one call across its retries.
         self._call: Future[Any] | None = None
         self._waits_for_space = False
         self._began = 0
         self._now = 0
-        # The applied index at the start, and each later change with the membership before it.
+        # The applied index at startup, and each later membership change with the membership before
+        # it.
         self._started_at = 0
         self._changes: list[tuple[int, ConfState]] = []
 
     @property
     def read(self) -> MemoryStorage | DurableStorage:
-        """What the node reads."""
+        """The storage that the node reads from."""
         if self._read is None:
             raise StoppedError("the node is not started")
         return self._read
 
     async def open(self, *, restores: bool, recover_lost_quorum: bool) -> tuple[RawNode, Snapshot]:
-        """Make a node from what is stored, and return it with the stored snapshot.
+        """Create a node from the stored state, and return it with the stored snapshot.
 
-        `restores`: the application is restored from it, and gets only the entries that follow.
+        With `restores`, the application is restored from that snapshot, and gets only later
+        entries.
         """
         if self._own is not None:
             self._read = await self._in_thread(self._own.load)
@@ -118,7 +122,7 @@ class NodeLog:
         return await self._in_thread(make) if self._folder is not None else make()
 
     async def next_ready(self, raw: RawNode) -> Ready | None:
-        """Take the node's next Ready, after reading what it needs from the disk."""
+        """Return the node's next Ready, after reading any entries that it needs from the disk."""
         while True:
             if raw.needs_fetch():
                 await self._in_thread(raw.fetch)
@@ -127,7 +131,7 @@ class NodeLog:
                 return ready
 
     async def persist(self, ready: Ready) -> None:
-        """Write what a Ready wants persisted. Without space or descriptors, wait and retry."""
+        """Persist a Ready. Wait and retry while disk space or file descriptors are exhausted."""
         if self._own is not None:
             await self._in_thread(self._own.persist, ready)
         log, folder = self.read, self._folder
@@ -164,7 +168,8 @@ class NodeLog:
         self._changes.append((index, before))
 
     def create_snapshot(self, index: int, data: Buffer, present: ConfState) -> Snapshot:
-        """Store a snapshot with the membership after `index`, which need not be the present one."""
+        """Store a snapshot with the membership at `index`, which may differ from the current
+        one."""
         later = [change for change in self._changes if change[0] > index]
         snapshot = self.read.create_snapshot(index, data, later[0][1] if later else present)
         self._changes = later
@@ -200,23 +205,23 @@ class NodeLog:
         return self._folder is not None and self._folder.is_space_short
 
     def tick(self, limit_ticks: int) -> bool:
-        """Return whether the present call has taken longer than the limit."""
+        """Count a tick, and return whether the worker's current call has exceeded the limit."""
         self._now += 1
         if self._waits_for_space or self.pending_call is not None:
             return self._now - self._began >= limit_ticks
         is_due = self._now % self._config.election_timeout_ticks == 0
         if is_due and self._folder is not None and self.is_space_short:
-            # A sync finds out whether there is space again.
+            # A sync rechecks the free disk space.
             self._submit(self._folder.sync)
         return False
 
     @property
     def pending_call(self) -> Future[Any] | None:
-        """The call that the thread has not finished yet."""
+        """The worker thread's unfinished call, if any."""
         return None if self._call is None or self._call.done() else self._call
 
     def stop_thread(self) -> None:
-        """Let the thread end after its present call."""
+        """Let the worker thread exit after its current call."""
         self._thread.shutdown(wait=False)
 
     def _submit(self, call: Callable[..., Any], *arguments: object) -> Future[Any]:
@@ -226,5 +231,5 @@ class NodeLog:
         return self._call
 
     async def _in_thread(self, call: Callable[..., Any], *arguments: object) -> Any:
-        """Run a call in the thread. Cancelling stops the waiting, not the call."""
+        """Run a call in the worker thread. Cancelling stops the wait, not the call."""
         return await asyncio.wrap_future(self._submit(call, *arguments))

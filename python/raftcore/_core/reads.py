@@ -1,7 +1,7 @@
-"""Linearizable reads that wait for an answer, in batches.
+"""Batches the linearizable reads of an `aio.Node`.
 
-Asking the leader costs a round of messages. One read request therefore serves all reads that
-began before it, and while it is under way the reads that begin wait for the next one.
+Each ReadIndex request costs a round of messages. One request therefore serves all reads that began
+before it. Reads that begin while a request is in flight wait for the next request.
 """
 
 from __future__ import annotations
@@ -20,32 +20,33 @@ Batch = list[asyncio.Future[int]]
 class Reads:
     """The pending reads of one node. Times are counted in the node's ticks.
 
-    `send(context)` sends a read request; it may get lost. A request without an answer is repeated
-    after `retry_ticks`. An answer that comes late still counts for every read before its request.
+    `send(context)` sends a read request, which may get lost. A request without a response is
+    retried after `retry_ticks`. A late response still serves every read that began before its
+    request.
     """
 
     def __init__(self, send: Callable[[bytes], None], retry_ticks: int) -> None:
         self._send = send
         self._retry_ticks = retry_ticks
-        # Answers to an earlier run of this node may still arrive, so its contexts must differ.
+        # Responses from before a restart may still arrive, so contexts get a random prefix.
         self._prefix = secrets.token_bytes(16)
         self._last_request = 0
         self._last_request_tick = 0
         self._now = 0
         self._new: Batch = []
-        # (number of the request, reads), by rising number.
+        # Reads that wait for a response, as (request number, reads), in ascending order.
         self._requested: deque[tuple[int, Batch]] = deque()
-        # (index to apply first, reads)
+        # Confirmed reads that wait for their index to be applied, as (index, reads).
         self._confirmed: list[tuple[int, Batch]] = []
 
     def add(self, read: asyncio.Future[int]) -> None:
-        """Begin a read. Its result is the index at which the local state answers it."""
+        """Add a read. Its future resolves to the read index once that index is applied."""
         self._new.append(read)
         if not self._requested:
             self.request()
 
     def request(self) -> None:
-        """Send a read request for all reads that have no answer."""
+        """Send a read request for all unconfirmed reads."""
         self._last_request += 1
         self._last_request_tick = self._now
         if self._new:
@@ -59,7 +60,7 @@ class Reads:
             self.request()
 
     def confirm(self, context: bytes, index: int) -> None:
-        """Take the leader's answer to a read request."""
+        """Handle the leader's response to a read request."""
         number = int.from_bytes(context[16:], "big")
         if context[:16] != self._prefix or number > self._last_request:
             return
@@ -69,7 +70,7 @@ class Reads:
             self.request()
 
     def applied(self, index: int) -> None:
-        """Finish the reads for which the local state is new enough."""
+        """Complete the reads whose read index is now applied."""
         pending: list[tuple[int, Batch]] = []
         for needed, reads in self._confirmed:
             if needed > index:
@@ -81,11 +82,11 @@ class Reads:
         self._confirmed = pending
 
     def tick(self) -> None:
-        """Repeat a lost request, as long as a caller waits for its answer."""
+        """Retry a request that timed out, if a caller still waits for it."""
         self._now += 1
         if not self._requested or self._now - self._last_request_tick < self._retry_ticks:
             return
-        # Reads wait without a limit, so those that were cancelled must not pile up.
+        # Reads have no timeout, so drop the cancelled ones to keep them from piling up.
         batches = ((number, _waiting(reads)) for number, reads in self._requested)
         self._requested = deque(batch for batch in batches if batch[1])
         self._new = _waiting(self._new)
@@ -112,5 +113,6 @@ def _fail(reads: Batch, error: Callable[[], Exception]) -> None:
     for read in reads:
         if not read.done():
             read.set_exception(error())
-            # A caller that stopped waiting is not reported by the event loop.
+            # Mark the exception as retrieved, so that asyncio does not log it if the caller has
+            # left.
             read.exception()

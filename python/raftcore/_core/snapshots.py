@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import io
 
-# typing takes longer to import than everything else here.
+# Do not import `typing` at run time: it is slow to import.
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from types import TracebackType
@@ -15,11 +15,11 @@ if TYPE_CHECKING:
 
 
 class SnapshotWriter(io.BufferedIOBase):
-    """A snapshot that is being written: `DurableStorage.write_snapshot` makes it.
+    """A file object for writing a snapshot, returned by `DurableStorage.write_snapshot`.
 
-    Closing it makes the file durable; then `snapshot` refers to it. An exception in a `with`
-    statement removes the file instead. Until the snapshot is stored or adopted, a restart removes
-    it, too.
+    Closing it makes the file durable, and `snapshot` then refers to the file. An exception in a
+    `with` statement deletes the file instead. A restart also deletes the file, unless the snapshot
+    was stored or installed.
     """
 
     name = "<snapshot>"  # io.TextIOWrapper shows it
@@ -31,13 +31,13 @@ class SnapshotWriter(io.BufferedIOBase):
 
     @property
     def snapshot(self) -> Snapshot:
-        """The snapshot, whose data is a reference to the file. It exists when that is closed."""
+        """The finished snapshot, whose data is a reference to the file. Available after `close`."""
         if self._snapshot is None:
             raise ValueError("the snapshot is not finished: close its file first")
         return self._snapshot
 
     def writable(self) -> bool:
-        """Return True."""
+        """Return True: the file is writable."""
         return True
 
     def write(self, data: Buffer, /) -> int:
@@ -70,12 +70,12 @@ class SnapshotWriter(io.BufferedIOBase):
             self.abandon()
 
     def __del__(self) -> None:
-        # An io object closes itself here, but this one was given up.
+        # `IOBase.__del__` would call `close`, which would finish an incomplete snapshot.
         self.abandon()
 
 
 class SnapshotContents(io.RawIOBase):
-    """What an `io.BufferedReader` reads a stored snapshot from."""
+    """The raw stream of a stored snapshot, for an `io.BufferedReader`."""
 
     def __init__(self, native: _SnapshotReader) -> None:
         super().__init__()
@@ -83,15 +83,15 @@ class SnapshotContents(io.RawIOBase):
         self._offset = 0
 
     def readable(self) -> bool:
-        """Return True."""
+        """Return True: the file is readable."""
         return True
 
     def seekable(self) -> bool:
-        """Return True."""
+        """Return True: the file is seekable."""
         return True
 
     def readinto(self, buffer: Buffer, /) -> int:
-        """Read into the buffer. Returns how many bytes: 0 at the end. Raises FolderError."""
+        """Read into the buffer, and return the byte count: 0 at the end. Raises FolderError."""
         if self.closed:
             raise ValueError("read of a closed file")
         out = memoryview(buffer).cast("B")
@@ -101,7 +101,7 @@ class SnapshotContents(io.RawIOBase):
         return len(data)
 
     def seek(self, offset: int, whence: int = io.SEEK_SET, /) -> int:
-        """Go on at this offset, for example where a connection broke."""
+        """Move to this offset, for example to resume a broken transfer."""
         if self.closed:
             raise ValueError("seek of a closed file")
         start = {io.SEEK_SET: 0, io.SEEK_CUR: self._offset, io.SEEK_END: self._native.bytes}
@@ -113,7 +113,7 @@ class SnapshotContents(io.RawIOBase):
         return self._offset
 
     def close(self) -> None:
-        """Close the file. A snapshot that was replaced takes space on the disk until then."""
+        """Close the file. A replaced snapshot keeps its disk space until its readers are closed."""
         if not self.closed:
             super().close()
             del self._native

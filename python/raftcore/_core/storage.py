@@ -1,4 +1,4 @@
-"""What an application may write itself."""
+"""The `Storage` protocol, for applications that implement their own storage for a RawNode."""
 
 from collections.abc import Iterable
 from typing import Protocol, runtime_checkable
@@ -8,23 +8,22 @@ from .._raftcore import ConfState, Entry, HardState, Snapshot
 
 @runtime_checkable
 class Storage(Protocol):
-    """The stored part of a node's log, as the node reads it. The node never writes.
+    """The interface through which a node reads its stored log. The node never writes to it.
 
-    Answers come from what is durable, and change only when the application appended what a Ready
-    asked for, or compacted. An exception from here reaches the caller of the node as the
-    `__cause__` of a StorageError and leaves the node as it was; Compacted, Unavailable and
-    SnapshotTemporarilyUnavailable are answers that the node knows how to live with. A method must
-    not call the node that asks it.
+    Results must come from durable data, and may change only when the application persists a Ready
+    or compacts. An exception from a method leaves the node unchanged, and reaches the node's caller
+    as the `__cause__` of a StorageError. The node itself handles Compacted, Unavailable and
+    SnapshotTemporarilyUnavailable. A method must not call back into the node.
 
-    `raftcore.testing.check_storage` tests one of your own.
+    `raftcore.testing.check_storage` tests your implementation.
     """
 
     def initial_state(self) -> tuple[HardState, ConfState]:
-        """Give the hard state and the membership that were stored last."""
+        """Return the last stored hard state and membership."""
         ...
 
     def entries(self, low: int, high: int, max_bytes: int) -> Iterable[Entry]:
-        """Give the entries in [low, high), as far as max_bytes of encoding reach, at least one.
+        """Return the entries in [low, high), limited to `max_bytes` when encoded, but at least one.
 
         Raise Compacted when low is below the first index, Unavailable when high is beyond the
         last index plus one.
@@ -32,20 +31,21 @@ class Storage(Protocol):
         ...
 
     def term(self, index: int) -> int:
-        """Give the term of an entry in [first_index() - 1, last_index()]."""
+        """Return the term of the entry at an index in [first_index() - 1, last_index()]."""
         ...
 
     def first_index(self) -> int:
-        """Give the index of the first entry; one more than the snapshot's when there is none."""
+        """Return the index of the first entry, or the snapshot's index plus one if the log is
+        empty."""
         ...
 
     def last_index(self) -> int:
-        """Give the index of the last entry; the snapshot's when there is none."""
+        """Return the index of the last entry, or the snapshot's index if the log is empty."""
         ...
 
     def snapshot(self) -> Snapshot:
-        """Give the latest snapshot, to be sent to a member that is behind the log.
+        """Return the latest snapshot, for a member that needs compacted entries.
 
-        Raise SnapshotTemporarilyUnavailable while it is being made.
+        Raise SnapshotTemporarilyUnavailable while the snapshot is being created.
         """
         ...

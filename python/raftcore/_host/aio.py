@@ -1,4 +1,4 @@
-"""The host for asyncio: the same as `raftcore.Host`, with calls to be awaited."""
+"""The host for asyncio: `raftcore.Host` with coroutine methods."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ if TYPE_CHECKING:
 else:
     from typing import TypeVar
 
-    # Python 3.11 has no defaults.
+    # `TypeVar` has no `default` in Python 3.11.
     _Machine_co = TypeVar("_Machine_co", covariant=True)
 
 _Command = TypeVar("_Command")
@@ -63,7 +63,7 @@ _Result = TypeVar("_Result")
 
 
 class _Options(TypedDict, total=False):
-    """The options of `raftcore.Host`. A test compares the two."""
+    """The options of `raftcore.Host`. A test checks that both lists match."""
 
     first_start: Literal["auto", "found", "join"]
     cluster: str | None
@@ -95,7 +95,8 @@ class _Options(TypedDict, total=False):
 async def _to_the_end(
     call: Callable[[], _Result], on_cancel: Callable[[], None] = lambda: None
 ) -> tuple[_Result, bool]:
-    """Run a call in a thread. If this task is cancelled, wait for it nevertheless, and say so."""
+    """Run a call in a thread to completion. Return its result, and whether this task was
+    cancelled."""
     work = asyncio.get_running_loop().run_in_executor(None, call)
     is_cancelled = False
     while not work.done():
@@ -128,23 +129,24 @@ async def restore_backup(
     id: int,
     members: Mapping[int, str],
 ) -> Restored:
-    """Do the same as `raftcore.restore_backup`. A file object is read as in `Group.backup`."""
+    """The coroutine version of `raftcore.restore_backup`. File objects work as in
+    `Group.backup`."""
     return await _until_cancelled(partial(backups.restore, file, folder, id, members))
 
 
 def replicated(
     method: Callable[Concatenate[_Object, _Parameters], _Result],
 ) -> Callable[Concatenate[_Object, _Parameters], Awaitable[_Result]]:
-    """Do the same as `raftcore.replicated`. The type says that the calls are to be awaited."""
+    """The same decorator as `raftcore.replicated`, typed so that calls must be awaited."""
     untyped: Callable[..., Any] = method
     return _replicated(untyped)
 
 
 class Session(Generic[_Machine_co]):
-    """Commands that are applied once, however often they are sent: see `raftcore.Session`."""
+    """The asyncio version of `raftcore.Session`: retried commands are applied only once."""
 
     def __init__(self, native: Any) -> None:
-        # Its calls return futures.
+        # The methods of the native session return futures.
         self._native = native
 
     async def propose(self: Session[_Applies[_Command, _Result]], command: _Command) -> _Result:
@@ -155,28 +157,28 @@ class Session(Generic[_Machine_co]):
     async def repeat(
         self: Session[_Applies[_Command, _Result]], number: int, command: _Command
     ) -> _Result:
-        """Send a command again whose outcome was unknown. It must be the same command."""
+        """Retry a command whose outcome was unknown. Pass the same command as before."""
         result: _Result = await self._native.repeat(number, command)
         return result
 
 
 class Group(Generic[_Machine_co]):
-    """A replicated state machine, as `Host.group` returns it: see `raftcore.Group`.
+    """The asyncio version of `raftcore.Group`, returned by `Host.group`.
 
-    A call that is cancelled may still take effect, as after OutcomeUnknown. So it is with a
-    time-out from `asyncio.timeout`; the `timeout` of a call says more. A call that only reads or
-    waits gives its place back when it is cancelled.
+    A cancelled call may still take effect, as after OutcomeUnknown. That includes a call that
+    `asyncio.timeout` cancels, so prefer the `timeout` argument, whose exceptions are more precise.
+    Cancelling a call that only reads or waits frees its slot among the host's pending calls.
     """
 
     def __init__(
         self, native: _Group[_Machine_co], mailbox: _Mailbox, loop: asyncio.AbstractEventLoop
     ) -> None:
         self._waiting, self._mailbox, self._loop = native, mailbox, loop
-        # The same calls, which return futures.
+        # A second handle, whose methods return futures instead of blocking.
         self._native = native._with_futures(mailbox, loop.create_future)
 
     async def _cancelling(self, future: Awaitable[Any]) -> Any:
-        """Await a call that only reads or waits. If it is cancelled, it gives its place back."""
+        """Await a call that only reads or waits. On cancellation, also cancel it in the host."""
         try:
             return await future
         except asyncio.CancelledError:
@@ -185,13 +187,13 @@ class Group(Generic[_Machine_co]):
 
     @property
     def id(self) -> int:
-        """The number of the group."""
+        """The id of the group."""
         return self._waiting.id
 
     async def propose(
         self: Group[_Applies[_Command, _Result]], command: _Command, *, timeout: float | None = None
     ) -> _Result:
-        """Replicate a command, and return what `apply` returned for it on this member."""
+        """Replicate a command, and return the result of `apply` on this member."""
         result: _Result = await self._native.propose(command, timeout=timeout)
         return result
 
@@ -202,18 +204,17 @@ class Group(Generic[_Machine_co]):
         *,
         timeout: float | None = None,
     ) -> _Result:
-        """Replicate a command exactly once for an id. A repetition returns the first result."""
+        """Replicate a command exactly once for a request id. A retry returns the first result."""
         result: _Result = await self._native.propose_once(request_id, command, timeout=timeout)
         return result
 
     async def read(
         self, function: Callable[[_Machine_co], _Result], *, timeout: float | None = None
     ) -> _Result:
-        """Call a function with the state machine of this member, and return what it returned.
+        """Call `function` with this member's state machine, and return its result.
 
-        It sees everything that was acknowledged anywhere before this call, and must change nothing.
-        It runs in a thread of the host. Its exception is raised here, StopIteration as the cause of
-        a RuntimeError.
+        The read is linearizable. The function runs in a host thread, and must not change the state.
+        Its exceptions are re-raised here; StopIteration is wrapped in a RuntimeError.
         """
         result: _Result = await self._cancelling(self._native.read(function, timeout=timeout))
         return result
@@ -227,27 +228,28 @@ class Group(Generic[_Machine_co]):
         return self._waiting.index()
 
     async def barrier(self, *, timeout: float | None = None) -> int:
-        """Wait until all that was acknowledged anywhere is applied here, and return the index."""
+        """Wait until this member has applied all acknowledged commands, and return the index."""
         answer: int = await self._cancelling(self._native.barrier(timeout=timeout))
         return answer
 
     async def wait_for_newer(self, index: int, *, timeout: float | None = None) -> int:
-        """Return the index once it is above `index`. Raise NotAccepted if it is not in time."""
+        """Wait until the applied index exceeds `index`, and return it. NotAccepted on timeout."""
         answer: int = await self._cancelling(self._native.wait_for_newer(index, timeout=timeout))
         return answer
 
     async def watch_leadership(self, known_term: int, *, timeout: float | None = None) -> int:
-        """Return the term in which this member leads, or 0, once that is not `known_term`."""
+        """Return this member's term as leader (0 if none) once it differs from `known_term`."""
         watch = self._native.watch_leadership(known_term, timeout=timeout)
         answer: int = await self._cancelling(watch)
         return answer
 
     async def lead(self, work: Callable[[int], Awaitable[object]]) -> None:
-        """Run `work(term)` as a task whenever this member begins to lead with a current state.
+        """Run `work(term)` as a task whenever this member becomes an up-to-date leader.
 
-        The task is cancelled when that ends, and has ended before the next one starts. Its
-        exception is logged, and the member hands over or begins a new term. This returns when the
-        group is closed or has stopped, so run it as a task of its own.
+        The task is cancelled when the leadership ends, and finishes before the next one starts. If
+        it raises, the exception is logged, and the member hands over leadership or begins a new
+        term. `lead` returns only when the group is closed or has stopped, so run it as a separate
+        task.
         """
         given: Any = work
         if not callable(given):
@@ -257,7 +259,7 @@ class Group(Generic[_Machine_co]):
             try:
                 await work(term)
             except (Exception, asyncio.CancelledError) as error:
-                # The work also gets CancelledError from another task that it awaits.
+                # CancelledError can also come from a task that the work awaits. That is a failure.
                 if isinstance(error, asyncio.CancelledError) and task.cancelling():
                     raise
                 self._waiting._report_failed_task(term)
@@ -272,21 +274,22 @@ class Group(Generic[_Machine_co]):
                 return
 
     async def _next_term(self, known: int) -> int | None:
-        """Wait until the term differs from `known`. Return None if the group has ended."""
+        """Wait until the term differs from `known`. Return None if the group is closed or
+        stopped."""
         while True:
             try:
                 return await self.watch_leadership(known, timeout=WATCH_SECONDS)
             except NotAccepted:
                 await asyncio.sleep(PAUSE_SECONDS)
             except OutcomeUnknown:
-                # A host that closes does not lead.
+                # The host is closing, so this member is no longer the leader.
                 if known:
                     return 0
             except RaftError:
                 return None
 
     async def session(self, *, timeout: float | None = None) -> Session[_Machine_co]:
-        """Open a session: commands that are applied once, however often they are sent."""
+        """Open a session, whose commands are applied once even if they are retried."""
         return Session(await self._native.session(timeout=timeout))
 
     async def add_member(self, host: int, address: str, *, timeout: float | None = None) -> int:
@@ -300,62 +303,62 @@ class Group(Generic[_Machine_co]):
         return answer
 
     async def remove_member(self, host: int, *, timeout: float | None = None) -> None:
-        """Remove a host from the group, also one that is gone for good."""
+        """Remove a host from the group, even one that is permanently down."""
         await self._native.remove_member(host, timeout=timeout)
 
     async def wait_until_voter(self, host: int, *, timeout: float | None = None) -> None:
-        """Wait until a host that was added votes."""
+        """Wait until an added host has become a voter."""
         await self._cancelling(self._native.wait_until_voter(host, timeout=timeout))
 
     async def replace_member(
         self, old: int, new: int, address: str, *, timeout: float | None = None
     ) -> None:
-        """Add the host `new`, wait until it votes, and remove the member `old`."""
+        """Add the host `new`, wait until it is a voter, and remove the member `old`."""
         await self._native.replace_member(old, new, address, timeout=timeout)
 
     async def transfer_leadership(self, host: int, *, timeout: float | None = None) -> None:
-        """Let a host lead the group, and return when it does."""
+        """Transfer leadership to a host, and return when that host is the leader."""
         await self._native.transfer_leadership(host, timeout=timeout)
 
     async def hand_over(self, *, timeout: float | None = None) -> None:
-        """Give up leadership, and return when another member leads."""
+        """Transfer leadership away, and return when another member is the leader."""
         await self._native.hand_over(timeout=timeout)
 
     async def snapshot(self, *, timeout: float | None = None) -> int:
-        """Make a snapshot, and return the index that the stored snapshot contains."""
+        """Take a snapshot, and return the last index that the stored snapshot contains."""
         answer: int = await self._native.snapshot(timeout=timeout)
         return answer
 
     async def backup(
         self, file: str | PathLike[str] | _Writable, *, timeout: float | None = None
     ) -> int:
-        """Write a backup to a path or a binary file object, and return the index that it contains.
+        """Write a backup to a path or a binary file object, and return its last index.
 
-        A file object is an ordinary, blocking one: another thread uses it. A cancelled call ends
-        when that thread has let go of it.
+        A file object must be an ordinary blocking file, because a worker thread uses it. A
+        cancelled call returns only after that thread has stopped using the file.
         """
         return await _until_cancelled(partial(backups.backup, self._waiting, file, timeout))
 
     async def upgrade(self, *, timeout: float | None = None) -> int:
-        """Raise the group's version to `machine_version`, and return the version in force."""
+        """Raise the group's version to `machine_version`, and return the group's new version."""
         version: int = await self._native.upgrade(timeout=timeout)
         return version
 
     async def verify(self, *, timeout: float | None = None) -> Verification:
-        """Compare the members' states at one place in the log."""
+        """Compare the members' states at the same log index."""
         found: Verification = await self._native.verify(timeout=timeout)
         return found
 
     async def failed_command(self, *, timeout: float | None = None) -> Any:
-        """Return the command at which this member has stopped, as `propose` was given it."""
+        """Return the command that stopped this member, as it was passed to `propose`."""
         return await self._native.failed_command(timeout=timeout)
 
     async def skip_command(self, index: int, *, timeout: float | None = None) -> None:
-        """Skip the command at which this member has stopped, for good and on all members."""
+        """Skip the command that stopped this member, permanently and on all members."""
         await self._native.skip_command(index, timeout=timeout)
 
     async def wait_until_safe_to_stop(self, *, timeout: float | None = None) -> None:
-        """Wait until the other voters are a live, current majority."""
+        """Wait until the other voters form a live, up-to-date majority."""
         await self._cancelling(self._native.wait_until_safe_to_stop(timeout=timeout))
 
     async def close(self, *, timeout: float | None = None) -> None:
@@ -363,11 +366,11 @@ class Group(Generic[_Machine_co]):
         await self._native.close(timeout=timeout)
 
     async def delete(self, *, timeout: float | None = None) -> None:
-        """Close the group, and delete this host's data of it for good."""
+        """Close the group, and permanently delete its data on this host."""
         await self._native.delete(timeout=timeout)
 
     def status(self) -> GroupStatus:
-        """Return the state of the group as this host sees it."""
+        """Return this host's view of the group."""
         return self._waiting.status()
 
     def __repr__(self) -> str:
@@ -377,8 +380,8 @@ class Group(Generic[_Machine_co]):
 class Host:
     """A process of a replicated service: `async with Host(path, id=..., members=...) as host`.
 
-    The arguments are those of `raftcore.Host`. The state machine is the same, too: its methods are
-    ordinary functions, called in threads of the host.
+    It takes the arguments of `raftcore.Host`, and the same state machines: their methods are
+    ordinary functions, which host threads call.
     """
 
     def __init__(self, path: str | PathLike[str], **options: Unpack[_Options]) -> None:
@@ -400,7 +403,7 @@ class Host:
         try:
             self._loop.add_reader(self._mailbox.fileno(), self._mailbox.deliver)
         except NotImplementedError:
-            # The loop of Windows watches no sockets.
+            # The default event loop on Windows does not support `add_reader`.
             self._stop_watching()
         return self
 
@@ -414,7 +417,7 @@ class Host:
 
     @property
     def address(self) -> str:
-        """Where this host listens, as `address:port`."""
+        """The address on which this host listens, as `address:port`."""
         return self._get().address
 
     async def group(
@@ -422,8 +425,8 @@ class Host:
     ) -> Group[_Machine]:
         """Open a group with its state machine, whose state is restored first.
 
-        If the call is cancelled, the group opens nevertheless. Repeat the call with the same state
-        machine to get it.
+        If the call is cancelled, the group still opens. Repeat the call with the same state machine
+        to get the group.
         """
         own = None if members is None else {id: members}
         return (await self.groups({id: machine}, members=own))[id]
@@ -434,7 +437,7 @@ class Host:
         *,
         members: Mapping[int, Mapping[int, str]] | None = None,
     ) -> dict[int, Group[_Machine]]:
-        """Open many groups, all or none: see `raftcore.Host.groups`."""
+        """Open many groups atomically: see `raftcore.Host.groups`."""
         check_arguments(machines, members)
         host, machines = self._get(), dict(machines)
         assert self._loop
@@ -459,18 +462,18 @@ class Host:
         return self._get().metrics()
 
     def metric_values(self) -> MetricValues:
-        """Return the host's counters as numbers. `Group.status` has those of a group."""
+        """Return the host's metrics as numbers. `Group.status` has the values of a group."""
         return self._get().metric_values()
 
     async def close(self) -> None:
-        """Hand leadership over and close the host, also when this task is cancelled."""
+        """Hand leadership over and close the host. It completes even if this task is cancelled."""
         # A forked child shares the loop's selector with its parent, and must not change it.
         if self._host is None or self._loop is None or self._process != os.getpid():
             return
         try:
             _, is_cancelled = await _to_the_end(self._host.close)
         finally:
-            # The last answers are in the mailbox, and later calls are answered, too.
+            # Deliver the remaining results. Later calls wake the loop through a callback.
             self._stop_watching()
             with contextlib.suppress(NotImplementedError):
                 self._loop.remove_reader(self._mailbox.fileno())

@@ -1,6 +1,7 @@
-"""Backups on paths and file objects.
+"""Writes and restores backups, using paths or file objects.
 
-Only the calling thread uses a file, so it is not used after the call, however that ends.
+Only the calling thread uses the file, so the file is never touched after the call returns or
+raises.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ import os
 
 from .native import _restore_backup
 
-# typing takes longer to import than everything else here.
+# Do not import `typing` at run time: it is slow to import.
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Generator, Mapping
@@ -25,7 +26,7 @@ if TYPE_CHECKING:
 
 
 class _Stream:
-    """A file object as the native part uses it. `stop` cancels the call from another thread."""
+    """Wraps a file object for the native module. Another thread sets `stop` to cancel the call."""
 
     def __init__(self, file: Any, stop: Event | None) -> None:
         self._file, self._stop = file, stop
@@ -38,7 +39,7 @@ class _Stream:
         while data:
             self.check()
             count = self._file.write(data)
-            # Many file objects take everything, and return nothing.
+            # Many file objects write all the data and return None.
             if count is None and not isinstance(self._file, io.RawIOBase):
                 return
             if count is None or count == 0:
@@ -68,7 +69,7 @@ def _check_file(file: object, method: str) -> None:
 
 @contextlib.contextmanager
 def _replacing(path: _Path) -> Generator[io.BufferedWriter]:
-    """Write a file under another name, and give it this one when it is complete and durable."""
+    """Write to a temporary file, and rename it to `path` once it is complete and durable."""
     if os.path.exists(path) and not os.path.isfile(path):
         # A pipe or a device must not be replaced.
         with open(path, "wb") as file:
@@ -98,7 +99,7 @@ def _replacing(path: _Path) -> Generator[io.BufferedWriter]:
 def backup(
     group: Group[Any], file: _Path | _Writable, timeout: float | None, stop: Event | None = None
 ) -> int:
-    """Do the work of `Group.backup`."""
+    """Implement `Group.backup`."""
     if isinstance(file, str | os.PathLike):
         with _replacing(file) as opened:
             return backup(group, opened, timeout, stop)
@@ -112,7 +113,7 @@ def backup(
 def restore(
     file: _Path | _Readable, folder: _Path, id: int, members: Mapping[int, str], stop: Event | None
 ) -> Restored:
-    """Do the work of `restore_backup`."""
+    """Implement `restore_backup`."""
     if isinstance(file, str | os.PathLike):
         with open(file, "rb") as opened:
             return restore(opened, folder, id, members, stop)
@@ -123,17 +124,18 @@ def restore(
 def restore_backup(
     file: _Path | _Readable, folder: _Path, *, id: int, members: Mapping[int, str]
 ) -> Restored:
-    """Make the first member of a new cluster from a backup: a path or a binary file object.
+    """Create the first member of a new cluster from a backup: a path or a binary file object.
 
-    Call it on the host with the lowest id in `members`, before that host opens `folder`; for more
-    groups, repeat it. The other hosts start with empty folders, and join by themselves. The group
-    has a new identity, so it never mixes with the old one.
+    Call it on the host with the lowest id in `members`, once for each group, before that host opens
+    `folder`. The other hosts start with empty folders, and join automatically. The restored group
+    has a new identity, so it never mixes with the old group.
 
-    After a crash in this call, repeat it. That succeeds also if the first call was complete, as
+    After a crash during this call, repeat it. That succeeds even if the first call completed, as
     long as the group has not run. With several groups, open the host only after the last call.
 
-    Raises UsageError when the backup is damaged or cut, when `id` or `members` are wrong, and when
-    the folder has the group; StoppedError when the folder is in use or its disk fails. A refusal,
-    an exception of the file, and Ctrl-C before the end of the file leave the folder as it was.
+    Raises UsageError if the backup is damaged or truncated, if `id` or `members` are invalid, or if
+    the folder already has the group. Raises StoppedError if the folder is in use or its disk fails.
+    A UsageError, an exception from the file, and Ctrl-C before the end of the file leave the folder
+    unchanged.
     """
     return restore(file, folder, id, members, None)

@@ -13,7 +13,7 @@ from .openings import Openings, check_arguments
 from .replicated import ReplicatedObject
 from .state_machine import StateMachine, log_failure, log_warning
 
-# typing takes longer to import than everything else here.
+# Do not import `typing` at run time: it is slow to import.
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 
 def _receiver(id: int, on_event: Callable[[HostEvent], object] | None) -> Callable[..., None]:
-    """Make the function that gets a host's events. It does not refer to the host."""
+    """Create the callback for a host's events. It holds no reference to the host."""
     import logging  # noqa: PLC0415
 
     if on_event is not None and not callable(on_event):
@@ -40,11 +40,11 @@ def _receiver(id: int, on_event: Callable[[HostEvent], object] | None) -> Callab
     # When each class of exception from `on_event` was last logged.
     logged: dict[type, float] = {}
 
-    # When a first start was last reported to wait for these hosts.
+    # When the warning about each set of missing founders was last logged.
     reported: dict[tuple[int, ...], float] = {}
 
     def is_news(hosts: tuple[int, ...]) -> bool:
-        """Thousands of groups can wait for the same hosts: one warning in 10 seconds suffices."""
+        """Limit warnings to one in 10 seconds: thousands of groups can wait for the same hosts."""
         now = time.monotonic()
         if hosts in reported and now < reported[hosts] + 10:
             return False
@@ -54,7 +54,7 @@ def _receiver(id: int, on_event: Callable[[HostEvent], object] | None) -> Callab
     def receive(event: HostEvent) -> None:
         levels = {"warning": 30, "stopped": 40}
         if event.kind == "waits" and event.voters and is_news(event.voters):
-            # Without this line a first start that lacks a member looks like a hang.
+            # Log a warning: otherwise a first start with a missing founder looks like a hang.
             levels["waits"] = 30
         level = levels.get(event.kind, logging.INFO)
         logging.getLogger("raftcore").log(level, "host %d: %s", id, event)
@@ -74,34 +74,35 @@ def _receiver(id: int, on_event: Callable[[HostEvent], object] | None) -> Callab
 class Host:
     """A process of a replicated service: one folder, one address, any number of groups.
 
-    `members` has the first members and their addresses, the same on all hosts: a host that is not
-    among them waits until a member adds it. `listen` is where to listen, if that is not this host's
-    address in `members`, and `address` where the others reach it. `timeout` is how many seconds a
-    call takes at most, 10 by default; after `election_timeout` seconds without a leader, 1 by
-    default, another one is elected. Without `tls` a host talks to its own machine only, unless
-    `allow_unencrypted_network` is set. `on_event` gets a HostEvent in a thread of the host; the
-    logger "raftcore" gets the same. With `control=False` the tool `raftcore` cannot reach the host.
+    `members` maps the ids of the initial members to their addresses, and is the same on all hosts.
+    A host that is not in it waits until a member adds it. `listen` is the address to bind, if that
+    differs from this host's entry in `members`, and `address` is the address that other hosts
+    connect to. `timeout` limits each call, 10 seconds by default. An election starts after
+    `election_timeout` seconds without a leader, 1 by default. Without `tls`, a host uses only local
+    connections, unless `allow_unencrypted_network` is set. A host thread passes each HostEvent to
+    `on_event` and to the logger "raftcore". With `control=False`, the tool `raftcore` cannot
+    connect to the host.
 
-    `first_start` matters only for a group that the folder has never been a member of. "found"
-    founds it at once: pass that for the cluster's very first start only. "join" waits to be added,
-    and is the safe choice afterwards. "auto" founds it if `members` names this host, unless members
-    of an earlier group connect within 2.5 election timeouts. Hosts with different `cluster` names
-    refuse each other.
+    `first_start` applies only to a group that this folder has never been a member of. "found"
+    creates the group at once: pass it only for the cluster's very first start. "join" waits to be
+    added, and is the safe choice afterwards. "auto" creates the group if `members` includes this
+    host, unless members of an existing group connect within 2.5 election timeouts. Hosts with
+    different `cluster` names refuse each other's connections.
 
-    `balance_leaders` spreads the leaders of the groups over the hosts. `metadata`, 1024 bytes at
-    most, is shown in the status of this member everywhere. `persist_interval` is how many seconds a
-    durable state machine goes without `persist` at most. The ids of `propose_once` are remembered
-    for `request_window` seconds (600), in a table of `max_request_bytes` (64 MiB).
+    `balance_leaders` spreads the leaders of the groups over the hosts. `metadata`, at most 1024
+    bytes, appears in this member's status on all hosts. `persist_interval` is the maximum number of
+    seconds between calls of a durable state machine's `persist`. The request ids of `propose_once`
+    are remembered for `request_window` seconds (600), in a table of `max_request_bytes` (64 MiB).
 
-    With `single_thread`, one thread runs all state machines and their read functions, for the life
-    of the host. They can then share objects and use `threading.local`, and a slow one delays all
-    groups. Events and the function that `freeze` returns keep their own threads.
+    With `single_thread`, the same thread runs all state machines and read functions until the host
+    closes. They can then share objects and use `threading.local`, but a slow call delays all
+    groups. `on_event` and the function that `freeze` returns still run in other threads.
 
-    The log has files of `segment_bytes` (16 MiB), keeps `reserve_bytes` (16 MiB) ready for a full
-    disk, and holds `memory_bytes` (64 MiB) of recent entries in memory.
+    The log has files of `segment_bytes` (16 MiB), reserves `reserve_bytes` (16 MiB) for when the
+    disk is full, and caches `memory_bytes` (64 MiB) of recent entries.
 
-    Raises StoppedError when the folder cannot be used or the address is taken, and UsageError when
-    the options make no sense. Use it in a `with` statement, or call `close`.
+    Raises StoppedError if the folder cannot be used or the address is in use, and UsageError for
+    invalid options. Use the host in a `with` statement, or call `close`.
     """
 
     def __init__(
@@ -134,12 +135,13 @@ class Host:
         memory_bytes: int | None = None,
         on_event: Callable[[HostEvent], object] | None = None,
     ) -> None:
-        # The signature is the only list of the options, so that none can be left out here.
-        # Under a debugger, Python 3.12 changes the result of `locals` while it is iterated.
+        # Collect the options from `locals()`, so that none can be forgotten. Copy the dict, because
+        # under a debugger Python 3.12 changes it during iteration.
         given = {name: value for name, value in locals().copy().items() if value is not None}
         for name in ("self", "path", "id", "members", "on_event"):
             given.pop(name, None)
-        # A child that is forked while a thread of the host imports a module could never import it.
+        # Import these now: after a fork during an import in a host thread, the child could never
+        # import them.
         for module in ("logging", "raftcore._host.bytecode"):
             __import__(module)
         self.id: int = id
@@ -151,7 +153,7 @@ class Host:
 
     @property
     def address(self) -> str:
-        """Where this host listens, as `address:port`."""
+        """The address on which this host listens, as `address:port`."""
         return self._get().address
 
     def group(
@@ -159,11 +161,11 @@ class Host:
     ) -> Group[_Machine]:
         """Open a group with its state machine, whose state is restored first.
 
-        Each opening needs a new state machine: the log is applied to it.
+        Pass a new state machine each time a group is opened, because the log is replayed into it.
 
-        `members` are the first members of this group, if they are not those of the host. Raises
-        StoppedError when what is stored cannot be used. After a KeyboardInterrupt the group opens
-        nevertheless: repeat the call with the same state machine to get it.
+        `members` are the initial members of this group, if they differ from the host's. Raises
+        StoppedError if the stored data cannot be used. After a KeyboardInterrupt the group still
+        opens: repeat the call with the same state machine to get it.
         """
         return self.groups({id: machine}, members=None if members is None else {id: members})[id]
 
@@ -173,7 +175,7 @@ class Host:
         *,
         members: Mapping[int, Mapping[int, str]] | None = None,
     ) -> dict[int, Group[_Machine]]:
-        """Open many groups, all or none, much faster than `group` for each would.
+        """Open many groups atomically. This is much faster than calling `group` for each.
 
         The keys of `machines`, of `members` and of the result are the ids of the groups.
         """
@@ -197,14 +199,14 @@ class Host:
         return self._get().metrics()
 
     def metric_values(self) -> MetricValues:
-        """Return the host's counters as numbers. `Group.status` has those of a group."""
+        """Return the host's metrics as numbers. `Group.status` has the values of a group."""
         return self._get().metric_values()
 
     def close(self) -> None:
-        """Hand leadership over and close the host. Calls that wait raise OutcomeUnknown.
+        """Hand leadership over and close the host. Pending calls raise OutcomeUnknown.
 
-        Afterwards no method of a state machine and no `on_event` runs any more, and the folder is
-        free. Raises StoppedError when one of them, or the disk, hangs for five seconds; call it
+        After it returns, no state machine method or `on_event` runs any more, and the folder is
+        unlocked. Raises StoppedError if a callback or the disk hangs for five seconds; call it
         again to wait longer. Any thread and any signal handler may call it.
         """
         self._get().close()
@@ -224,7 +226,7 @@ class Host:
         error: BaseException | None = None,
         traceback: TracebackType | None = None,
     ) -> None:
-        # What went wrong inside matters more.
+        # An error from `close` must not hide the exception from the `with` block.
         with contextlib.suppress(RaftError) if kind else contextlib.nullcontext():
             self.close()
 
@@ -238,6 +240,6 @@ class Host:
         import warnings  # noqa: PLC0415
 
         warnings.warn(f"unclosed {self!r}", ResourceWarning, stacklevel=2, source=self)
-        # In a thread of the host itself this fails: then it closes with the program.
+        # This fails in a host thread. The host then closes when the program exits.
         with contextlib.suppress(RaftError):
             self.close()

@@ -1,4 +1,4 @@
-"""What the code of a function says about its purpose. Where it does not, the answer is None."""
+"""Inspects a function's bytecode. A result of None means that the bytecode does not tell."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from contextlib import suppress
 from itertools import pairwise
 from types import CodeType, MethodType
 
-# typing takes longer to import than everything else here.
+# Do not import `typing` at run time: it is slow to import.
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any
@@ -24,7 +24,7 @@ def _code(function: Any) -> CodeType | None:
 
 
 def names(function: object) -> tuple[str, ...]:
-    """Return the attributes and global variables that the body names."""
+    """Return the attribute and global names that the function's body uses."""
     code = _code(function)
     return code.co_names if code else ()
 
@@ -36,7 +36,7 @@ def assigned_by(function: object) -> frozenset[str]:
 
 
 def does_nothing(function: object) -> bool:
-    """Whether the body names nothing, as with `pass` or `return None`."""
+    """Whether the body uses no names at all, as with `pass` or `return None`."""
     code = _code(function)
     return code is not None and not (code.co_names or code.co_freevars)
 
@@ -44,8 +44,8 @@ def does_nothing(function: object) -> bool:
 def has_return(function: object) -> bool | None:
     """Whether there is a `return` statement, even `return None`.
 
-    The return that the compiler adds has the source position of another instruction. A statement
-    has a position of its own, at least on a NOP that is left of it.
+    The compiler's implicit return shares its source position with another instruction. An explicit
+    `return` has its own position, at least on a leftover NOP.
     """
     if (code := _code(function)) is None:
         return None
@@ -71,7 +71,8 @@ def has_return(function: object) -> bool | None:
 
 
 def uses_argument(function: Any) -> bool | None:
-    """Whether a function or a bound method does more with its argument than compare it to None."""
+    """Whether a function or bound method uses its first argument, other than comparing it to
+    None."""
     place = int(isinstance(function, MethodType))
     if (code := _code(function)) is None or code.co_argcount <= place:
         return None

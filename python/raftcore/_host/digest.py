@@ -1,7 +1,7 @@
 """The digest of a state: bytes that are equal for equal values, in any process.
 
-A value is written as a text in which sets and dicts are sorted. Long parts are replaced by their
-hashes. Members with different releases compare these digests, so the form must not change.
+A value is serialized to a string, with sets and dicts sorted. Long parts are replaced by their
+hashes. Members with different releases compare these digests, so the format must not change.
 """
 
 from __future__ import annotations
@@ -21,14 +21,15 @@ _LONGEST_TEXT = 100
 
 
 def digest_of(machine: StateMachine) -> bytes | None:
-    """Return the digest for `Group.verify`. None lets the host hash what `save_to` writes."""
+    """Return the digest for `Group.verify`, or None to let the host hash the output of
+    `save_to`."""
     value = machine.state_digest()
     if value is None:
         if type(machine).save_to is not StateMachine.save_to:
             return None
         value = saved_state(machine)
     if type(value) is bytes:
-        # A member in another language has the same ones.
+        # Use `bytes` unchanged, so that they match the digest of a member in another language.
         return value
     try:
         text = _Tree(machine._raftcore_codec).text(value)
@@ -46,16 +47,17 @@ def _shortened(text: str) -> str:
 
 
 class _Tree:
-    """Writes values. A container that occurs twice has the same text as a copy of it."""
+    """Serializes acyclic values. A shared container gives the same string as a copy of it."""
 
     def __init__(self, codec: Codec | None) -> None:
         self._codec = codec
-        # By `id`. The value is kept, so that no other gets its id. None: it is being written.
+        # Cached strings by `id`; None while in progress. The value is kept, so that its id is not
+        # reused.
         self._known: dict[int, tuple[object, str | None]] = {}
 
     def text(self, value: Any) -> str:
         kind = value.__class__
-        # `repr` depends on Python's version of Unicode, and refuses very large numbers.
+        # Avoid `repr`: it depends on Python's Unicode version, and fails for very large ints.
         if kind is str or kind is bytes or kind is bool or value is None:
             return ascii(value)
         if kind is int:
@@ -92,7 +94,8 @@ class _Tree:
 
 
 class _Graph(_Tree):
-    """Writes a value that contains itself: lists and dicts are numbered as they are found."""
+    """Serializes a cyclic value. Lists and dicts are numbered in the order in which they are
+    found."""
 
     def __init__(self, codec: Codec | None) -> None:
         super().__init__(codec)
@@ -101,7 +104,7 @@ class _Graph(_Tree):
 
     def whole(self, value: object) -> str:
         texts = [self.text(value)]
-        # The list grows meanwhile.
+        # `_found` grows during this iteration.
         texts += (self._contents(self._in_order(container)) for container in self._found)
         return _shortened(";".join(texts))
 
@@ -124,26 +127,27 @@ class _Graph(_Tree):
 
 
 class _TypedGraph(_Graph):
-    """Writes a typed value that contains itself, as a tree with parent pointers does."""
+    """Serializes a cyclic typed value, such as a tree with parent pointers."""
 
     def _is_numbered(self, value: object) -> bool:
         return is_mutable(value)
 
 
 def _typed(value: object, codec: Codec) -> str:
-    """Write a value as `restore` would get it. The codec's own form may list a set in any order."""
+    """Serialize a typed value as `restore` would get it: the codec's output may order sets
+    arbitrarily."""
     try:
         return _Tree(None).text(codec._as_digested(value))
     except (TypeError, _Cycle) as error:
         if isinstance(error, _Cycle) and codec._checks_itself():
             with suppress(TypeError):
                 return _TypedGraph(None).whole(value)
-        # Only the codec can look into this value.
+        # The value cannot be inspected, so use the codec's output.
         return _Tree(None).text(codec.encode(value))
 
 
 def _state_of(value: Any) -> object:
-    """Return what tells an object from others of its class."""
+    """Return the data that distinguishes an object from others of its class."""
     if isinstance(value, Enum):
         return value.value
     if isinstance(value, (*_IMMUTABLE, PurePath)):

@@ -1,4 +1,4 @@
-"""What happens to the hosts that are open when the program exits."""
+"""Closes the hosts that are still open when the program exits."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ open_hosts: set[_Host] = set()
 
 
 def _close_all() -> None:
-    """Close the hosts. One that hangs, or Ctrl-C, leaves its threads as daemon threads."""
+    """Close the hosts. If one hangs, or on Ctrl-C, its threads keep running as daemon threads."""
     try:
         for native in tuple(open_hosts):
             try:
@@ -29,9 +29,9 @@ def _close_all() -> None:
 
 
 def _unbuffer(name: str) -> None:
-    """Replace a standard stream by one without a lock.
+    """Replace a standard stream with an unbuffered one, which has no lock.
 
-    Python aborts in its last flush if a thread that was left behind has the lock of the buffer.
+    Python aborts in its final flush if a daemon thread holds the lock of the buffer.
     """
     stream = getattr(sys, name)
     if stream is None or stream is not getattr(sys, f"__{name}__"):
@@ -44,6 +44,6 @@ def _unbuffer(name: str) -> None:
         setattr(sys, f"__{name}__", unbuffered)
 
 
-# The last one runs first. Ctrl-C cannot interrupt the native one.
+# `atexit` runs these in reverse order. `_before_exit` is native, so Ctrl-C cannot interrupt it.
 atexit.register(_before_exit)
 atexit.register(_close_all)

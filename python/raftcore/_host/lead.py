@@ -1,4 +1,4 @@
-"""Work that only the leader does, in a thread."""
+"""Runs leader-only work in a thread, for `Group.lead`."""
 
 from __future__ import annotations
 
@@ -14,18 +14,18 @@ from .._functions import check_not_async
 from .native import Group, _Mailbox
 from .state_machine import log_failure
 
-# How long one call of `watch_leadership` lasts, and the pause before it is repeated.
+# The timeout of each `watch_leadership` call, and the pause before the next call.
 WATCH_SECONDS = 60
 PAUSE_SECONDS = 0.05
 FAILED = "the leader's work failed, and starts again in another term, here or on another member"
 
 
 class LeaderWork:
-    """What `Group.lead` returns. Use it in a `with` statement, or call `close`.
+    """The handle that `Group.lead` returns. Use it in a `with` statement, or call `close`.
 
-    One run of the work ends before the next begins. An exception of the work is logged, and the
-    member hands over or begins a new term. When the group is closed or has stopped, the work is
-    told to stop and does not start again.
+    Each run of the work finishes before the next begins. If the work raises, the exception is
+    logged, and the member hands over leadership or begins a new term. When the group is closed or
+    has stopped, the work's `stop` event is set, and the work does not start again.
     """
 
     def __init__(self, group: Group[Any], work: Callable[[int, threading.Event], object]) -> None:
@@ -33,7 +33,7 @@ class LeaderWork:
         self._work = work
         self._process = os.getpid()
         self._is_closed = threading.Event()
-        # What the watching thread has to do. It waits here, so that `close` can wake it.
+        # Callbacks for the watcher thread. It blocks on this queue, so that `close` can wake it.
         self._tasks: SimpleQueue[Callable[[], None]] = SimpleQueue()
         mailbox = _Mailbox(self._tasks.put)
         self._group = group._with_futures(mailbox, Future)
@@ -53,7 +53,7 @@ class LeaderWork:
                 self._worker.join()
 
     def _next_term(self, known: int) -> int | None:
-        """Wait until the term differs from `known`. Return None if the watch has to end."""
+        """Wait until the term differs from `known`. Return None after `close` or a group error."""
         while not self._is_closed.is_set():
             answer: Future[int] = self._group.watch_leadership(known, timeout=WATCH_SECONDS)
             while not answer.done():
@@ -66,7 +66,7 @@ class LeaderWork:
             except NotAccepted:
                 self._is_closed.wait(PAUSE_SECONDS)
             except OutcomeUnknown:
-                # A host that closes does not lead.
+                # The host is closing, so this member is no longer the leader.
                 if known:
                     return 0
             except RaftError:
@@ -83,7 +83,8 @@ class LeaderWork:
             log_failure(error, f"group {self._group.id}: {FAILED}")
 
     def close(self) -> None:
-        """Tell the work to stop, and wait until it has returned, unless the work calls this."""
+        """Set the work's `stop` event, and wait for the work, unless called from the work
+        itself."""
         if self._process != os.getpid():
             return
         self._is_closed.set()

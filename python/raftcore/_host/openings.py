@@ -1,4 +1,4 @@
-"""The calls that open groups, for the blocking host and for that of asyncio."""
+"""Opens groups, for both the blocking host and the asyncio host."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from .._errors import RaftError, UsageError
 from .replicated import ReplicatedObject
 from .state_machine import StateMachine, check, log_warning
 
-# typing takes longer to import than everything else here.
+# Do not import `typing` at run time: it is slow to import.
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -18,13 +18,14 @@ if TYPE_CHECKING:
 
     _Machines = Mapping[int, StateMachine]
 
-# The state machines that a group of any host has or has had, by `id`. A mark on the object itself
-# would get into its snapshots and copies.
+# All state machines that were ever passed to a group, by `id`. A flag on the object itself would
+# end up in its snapshots and copies.
 _used: dict[int, weakref.ref[StateMachine]] = {}
 
 
 def _claim(group: int, machine: StateMachine, *, is_strict: bool) -> bool:
-    """Return whether a state machine is new. The log would be applied to a used one again."""
+    """Mark a state machine as used, and return whether it was new. Reuse would apply the log
+    twice."""
     key, forget = id(machine), _used.pop
     mine = weakref.ref(machine, lambda _: forget(key, None))
     if _used.setdefault(key, mine) is mine:
@@ -45,7 +46,7 @@ def _release(machines: Iterable[StateMachine]) -> None:
 
 
 def check_arguments(machines: object, members: object) -> None:
-    """Refuse arguments of `groups` that are not mappings."""
+    """Raise TypeError if an argument of `Host.groups` is not a mapping."""
     for name, given in (("machines", machines), ("members", members)):
         if not hasattr(given, "items") and (name == "machines" or given is not None):
             raise TypeError(
@@ -55,7 +56,7 @@ def check_arguments(machines: object, members: object) -> None:
 
 
 class Openings:
-    """Remembers the calls whose callers were interrupted: their groups open nevertheless."""
+    """Tracks interrupted calls of `Host.groups`, whose groups still open in the background."""
 
     def __init__(self, host: _Host) -> None:
         self._host = host
@@ -64,7 +65,8 @@ class Openings:
         self._counts: dict[int, int] = {}
 
     def abandoned(self, machines: _Machines) -> list[_Opening]:
-        """Return the interrupted calls for some of these groups. Wait for them before `begin`."""
+        """Return the interrupted calls that involve any of these groups. Wait for them before
+        `begin`."""
         calls = self._abandoned.copy().items()
         return [opening for opening, first in calls if not first.keys().isdisjoint(machines)]
 
@@ -93,8 +95,8 @@ class Openings:
         claimed: list[StateMachine] = []
         try:
             for id, machine in machines.items():
-                # Released programs open each group of a host once, and one at a time. They may
-                # reuse an object that keeps no state, and only get a warning.
+                # Programs for earlier releases open one group at a time, and each only once. They
+                # may reuse a stateless object, so that case only logs a warning.
                 is_strict = len(machines) > 1 or self._counts.get(id, 0) > 0
                 if _claim(id, machine, is_strict=is_strict):
                     claimed.append(machine)
@@ -110,16 +112,17 @@ class Openings:
             self._counts[id] = self._counts.get(id, 0) + change
 
     def abandon(self, opening: _Opening, machines: _Machines, error: BaseException) -> None:
-        """Keep a call that has ended with this exception, unless that is the host's answer."""
+        """Handle a call that raised: keep it for a retry if it was interrupted, else roll it
+        back."""
         if not isinstance(error, RaftError):
             self._abandoned[opening] = dict(machines)
         else:
-            # When one group of a call is refused, the others may have restored their state.
+            # Release only the unused state machines: the others may already have restored a state.
             _release(compress(machines.values(), opening.unused))
             self._count(machines, -1)
 
     def clear(self) -> None:
-        """Release the state machines: the host is closed."""
+        """Drop the references to state machines after the host has closed."""
         self._abandoned.clear()
 
 

@@ -1,4 +1,4 @@
-"""Replicated methods, for programs that think in objects and not in commands."""
+"""`ReplicatedObject`: a state machine whose commands are method calls."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from .._errors import UsageError
 from .native import _encode_state
 from .state_machine import StateMachine, log_warning
 
-# typing takes longer to import than everything else here.
+# Do not import `typing` at run time: it is slow to import.
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 
 class _Replicated:
-    """A method whose calls are commands."""
+    """The descriptor behind `@replicated`, which turns each call of a method into a command."""
 
     def __init__(self, method: Callable[..., Any]) -> None:
         self.method = method
@@ -57,7 +57,7 @@ class _Replicated:
         return update_wrapper(call, self.method)
 
     def _check(self, instance: Any, arguments: Any, named: Any) -> None:
-        """Refuse what does not fit the method here: in `apply` it would stop all members."""
+        """Check the arguments before proposing: a mismatch in `apply` would stop all members."""
         if self._signature is None:
             import inspect  # noqa: PLC0415
 
@@ -66,24 +66,24 @@ class _Replicated:
 
 
 def replicated(method: Callable[_Parameters, _Result]) -> Callable[_Parameters, _Result]:
-    """Make the calls of a method of a ReplicatedObject commands: all members run them in order.
+    """Decorate a method of a ReplicatedObject, so that all members run its calls in the same order.
 
-    The caller waits, and gets what the method returned; with `raftcore.aio` the call is to be
-    awaited. Arguments and results are plain values: see StateMachine.
+    A call blocks, and returns the method's result; with `raftcore.aio` it must be awaited.
+    Arguments and results are plain values: see StateMachine.
     """
     return _Replicated(method)  # type: ignore[return-value]
 
 
 class ReplicatedObject(StateMachine):
-    """An object that is the same on all members: its `replicated` methods change it.
+    """A state machine that is changed through its `replicated` methods.
 
-    Its attributes are its state, and have plain values. Open it with `Host.group`, then call its
-    methods. Any member may call them; attributes that are read directly may lag behind, and
-    `Group.read` does not.
+    Its attributes are its state, and must be plain values. Open it with `Host.group`, then call its
+    methods on any member. Reading an attribute directly may return a stale value; `Group.read` is
+    linearizable.
 
-    A method must depend on nothing but the object and its arguments. It raises Rejected before it
-    changes anything to refuse a call; any other exception stops the member. `self.at.time` is
-    equal on all members.
+    A method must depend only on the object and its arguments. To reject a call, raise Rejected
+    before changing anything; any other exception stops the member. `self.at.time` is the same on
+    all members.
     """
 
     __slots__ = ("_applier", "_at", "_group", "_raftcore_version")
@@ -101,16 +101,16 @@ class ReplicatedObject(StateMachine):
 
     @property
     def at(self) -> At:
-        """The place of the present call in the history, equal on all members."""
+        """The index and time of the call being applied, the same on all members."""
         return self._at
 
     @property
     def version_in_force(self) -> int:
-        """The group's version of the state machine. It is no part of the saved attributes."""
+        """The group's current state machine version. It is not among the saved attributes."""
         return self._raftcore_version
 
     def apply(self, command: Any, at: At) -> Any:
-        """Run the call of a method."""
+        """Run the method call that the command describes."""
         name, arguments, named = command
         method = getattr(type(self), name, None)
         if not isinstance(method, _Replicated):
@@ -145,7 +145,7 @@ class ReplicatedObject(StateMachine):
         vars(self).update(snapshot)
 
     def _check(self) -> None:
-        """Refuse a state that could not be saved."""
+        """Raise TypeError if an attribute cannot be saved in a snapshot."""
         kind = type(self)
         slots = [vars(it).get("__slots__") for it in kind.__mro__ if it is not ReplicatedObject]
         if any(slots) and (kind.save, kind.save_to) == (

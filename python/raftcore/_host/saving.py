@@ -1,7 +1,7 @@
-"""Saves and restores a state machine, and refuses a snapshot that a mistake has left empty.
+"""Saves and restores a state machine, and detects snapshots that are empty because of a bug.
 
-The log is dropped once there is a snapshot, so an empty one loses the state. But None and no bytes
-are also valid states. A snapshot is therefore refused only if the code cannot be meant that way.
+The log is compacted after a snapshot, so a wrongly empty snapshot loses the state. But None and
+empty bytes are also valid states. A snapshot therefore fails only if the code is clearly wrong.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ import io
 import sys
 from types import AsyncGeneratorType, CoroutineType, GeneratorType
 
-# typing takes longer to import than everything else here.
+# Do not import `typing` at run time: it is slow to import.
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 _BUFFER_BYTES = 1 << 18
 
-# The classes whose None has been reported.
+# The classes for which the warning about `save` returning None was already logged.
 _reported: set[str] = set()
 
 
@@ -66,7 +66,7 @@ def saved_state(machine: _Machine) -> Any:
 
 
 def _is_stub_without_state(machine: _Machine) -> bool:
-    """Whether `save` does nothing, and all that `restore` assigns is None or empty."""
+    """Whether `save` does nothing, and every attribute that `restore` assigns is None or empty."""
     from .bytecode import assigned_by, does_nothing  # noqa: PLC0415
 
     values = (getattr(machine, name, None) for name in assigned_by(machine.restore))
@@ -75,12 +75,12 @@ def _is_stub_without_state(machine: _Machine) -> bool:
 
 
 def write_snapshot(write: Callable[[BinaryIO], object], native: _SnapshotOutput) -> None:
-    """Lend a file to `save_to`, or to the function that `freeze` has returned."""
+    """Call `save_to`, or the function from `freeze`, with a file that is closed afterwards."""
     raw = _Output(native)
     file = io.BufferedWriter(raw, _BUFFER_BYTES)
     try:
         result = write_and_flush(write, file)
-        # What it has in its buffer goes out.
+        # Closing flushes the buffer.
         file.close()
     finally:
         raw.close()
@@ -88,10 +88,11 @@ def write_snapshot(write: Callable[[BinaryIO], object], native: _SnapshotOutput)
 
 
 def write_and_flush(write: Callable[[BinaryIO], object], file: BinaryIO) -> object:
-    """Call `write`, and flush what it has kept around the file, such as a TextIOWrapper."""
+    """Call `write`, then flush any wrapper of the file that it has kept, such as a
+    TextIOWrapper."""
     references = sys.getrefcount(file)
     result = write(file)
-    # The search is slow, so it is made only if something has kept the file.
+    # `gc.get_referrers` is slow, so call it only if the file has gained a reference.
     if sys.getrefcount(file) > references and not file.closed:
         for holder in gc.get_referrers(file):
             if isinstance(holder, io.IOBase) and not holder.closed:
@@ -100,7 +101,7 @@ def write_and_flush(write: Callable[[BinaryIO], object], file: BinaryIO) -> obje
 
 
 def check_written(write: object, result: object, *, is_empty: bool) -> None:
-    """Raise TypeError if a function that has returned `result` has failed to write the state."""
+    """Raise TypeError if `write`, which returned `result`, clearly failed to write the state."""
     name = getattr(write, "__qualname__", "the function that `freeze` returned")
     check_has_run(name, result)
     if not is_empty:
@@ -116,19 +117,20 @@ def check_written(write: object, result: object, *, is_empty: bool) -> None:
 
 
 def read_snapshot(machine: _Machine, native: _SnapshotInput) -> None:
-    """Lend a file to `restore_from`."""
+    """Call `restore_from` with a file that is closed afterwards."""
     file = io.BufferedReader(_Input(native), _BUFFER_BYTES)
     restore: Callable[[BinaryIO], object] = machine.restore_from
     try:
         check_has_run(f"{type(machine).__qualname__}.restore_from", restore(file))
     finally:
-        # The program may have detached it.
+        # `close` raises ValueError if the program has called `detach` on the file.
         with contextlib.suppress(ValueError):
             file.close()
 
 
 def check_has_run(name: str, result: object) -> None:
-    """Raise TypeError if a function has only made a coroutine or a generator of its body."""
+    """Raise TypeError if a function returned a coroutine or generator instead of running its
+    body."""
     kind = type(result)
     if kind in (CoroutineType, GeneratorType, AsyncGeneratorType):
         if isinstance(result, CoroutineType):

@@ -1,4 +1,4 @@
-"""What a program gives to the host."""
+"""The base class `StateMachine`, and the checks of its subclasses."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from .native import _decode, _encode_state
 from .saving import check_has_run, saved_state
 from .typed.codec import Codec, WholeState
 
-# typing takes longer to import than everything else here.
+# Do not import `typing` at run time: it is slow to import.
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -17,22 +17,22 @@ if TYPE_CHECKING:
 
 
 class StateMachine:
-    """The replicated part of a program: give `apply`, `save` and `restore`.
+    """The replicated part of a program. Subclass it, and implement `apply`, `save` and `restore`.
 
-    All members apply the same commands in the same order. So `apply` must depend on nothing else:
-    no clock, no randomness, no order of a set, no files that others do not have. The host calls one
-    method at a time, in threads of its own, where calls on the host fail. Each call begins with
-    no context variables, and so with the default context of `decimal`.
+    All members apply the same commands in the same order. So `apply` must be deterministic: it must
+    not depend on the clock, randomness, the iteration order of a set, or local files. The host
+    calls one method at a time, in its own threads, where blocking calls on the host fail. Each call
+    starts with an empty `contextvars` context, and so with the default `decimal` context.
 
     Commands, results and snapshots are plain values: None, bool, int, float, str, bytes, and lists,
-    tuples, dicts and sets of them. Both sides have a copy. `bytes` stay as they are, so that
-    members in other languages read them. A list, dict or set that occurs twice in the state is
-    still one object after `restore`.
+    tuples, dicts and sets of them. They are copied between the caller and the state machine.
+    `bytes` are stored unchanged, so that members in other languages can read them. A list, dict or
+    set that occurs twice in the state is still one object after `restore`.
 
     A Codec adds other types: `class Machine(raftcore.StateMachine, codec=MsgspecCodec(Order))`.
     """
 
-    # Programs choose the names of their attributes, so ours have a prefix.
+    # The prefix `_raftcore_` avoids collisions with the attributes of subclasses.
     _raftcore_codec: ClassVar[Codec | None] = None
 
     def __init_subclass__(cls, codec: Codec | None = None, **others: Any) -> None:
@@ -44,17 +44,17 @@ class StateMachine:
             raise TypeError(f"codec must be an instance of raftcore.Codec, not {given!r}")
 
     def apply(self, command: Any, at: At) -> Any:
-        """Apply a command, and return what the caller of `propose` gets.
+        """Apply a command. The return value becomes the result of `propose`.
 
-        Raise Rejected before anything is changed to refuse a command. Any other exception stops
-        this member.
+        To reject a command, raise Rejected before changing anything. Any other exception stops this
+        member.
         """
         raise NotImplementedError
 
     def save(self) -> Any:
         """Return the whole state. Commands wait meanwhile; see `freeze`.
 
-        If it has no `return`, the snapshot fails and the log is kept.
+        If the method lacks a `return`, the snapshot fails and the log is kept.
         """
         raise NotImplementedError
 
@@ -63,9 +63,9 @@ class StateMachine:
         raise NotImplementedError
 
     def save_to(self, file: BinaryIO) -> None:
-        """Write the whole state to a file object, in the place of `save`.
+        """Write the whole state to a file object. Override it as an alternative to `save`.
 
-        The file is closed when this returns, as is that of `restore_from`.
+        The file is closed when this method returns. The same holds for `restore_from`.
         """
         state = saved_state(self)
         if self._raftcore_codec is not None:
@@ -77,13 +77,13 @@ class StateMachine:
         file.write(data)
 
     def restore_from(self, file: BinaryIO) -> None:
-        """Read what `save_to` wrote, in the place of `restore`."""
+        """Read the state that `save_to` wrote. Override it as an alternative to `restore`."""
         restore: Callable[[Any], object] = self.restore
         result = restore(_decode(file.read(), codec=self._raftcore_codec))
         check_has_run(f"{type(self).__qualname__}.restore", result)
 
     def freeze(self) -> Callable[[BinaryIO], object] | None:
-        """Return a point-in-time copy of the state, which is written while commands go on.
+        """Return a point-in-time copy of the state, which is written while commands continue.
 
         The copy is a function that writes the state as `save_to` would. Return None if there is no
         cheap copy.
@@ -91,10 +91,10 @@ class StateMachine:
         return None
 
     def persist(self, mark: bytes) -> bool:
-        """Make all that was applied durable with `mark`, in one transaction; return True then.
+        """Durably store the applied state and `mark` in one transaction, and return True.
 
-        It is for a state machine with a durable state of its own. What was applied since the last
-        call must not survive a crash without it.
+        Override it if the state machine has its own database. Commands applied since the last call
+        must not survive a crash unless the new mark does too.
         """
         return False
 
@@ -105,34 +105,37 @@ class StateMachine:
     def next_deadline(self) -> float | None:
         """Return when `on_deadline` is due, in seconds since 1970 like `at.time`, or None.
 
-        It must follow from the state alone. The host asks after each batch of commands.
+        The result must depend only on the state. The host calls this after each batch of commands.
         """
         return None
 
     def on_deadline(self, at: At) -> None:
-        """Do what is due at `at.time`, so that `next_deadline` returns a later time or None.
+        """Handle everything that is due at `at.time`, so that `next_deadline` moves on or returns
+        None.
 
-        It counts as a command: all members run it at the same place in the log. An exception stops
+        The call counts as a command: all members run it at the same log index. An exception stops
         this member.
         """
 
     def machine_version(self) -> int:
-        """Return the latest version that this program supports. It is asked once, at opening."""
+        """Return the latest version that this program supports. Called once, when the group
+        opens."""
         return 1
 
     def on_version(self, version: int) -> None:
-        """Learn the version that is in force for all later calls, and convert the state to it.
+        """Switch to this state machine version for all later calls, and convert the state to it.
 
-        A group has version 1 until `Group.upgrade` raises it to `machine_version`. This is called
-        at that place in the log, and before and after `restore` of a later version than 1. So it
-        can come several times with one version. An exception stops this member.
+        A group has version 1 until `Group.upgrade` raises it to `machine_version`. The host calls
+        this method at the upgrade's log index, and before and after restoring a snapshot of a
+        version above 1. So it can be called several times with the same version. An exception stops
+        this member.
         """
 
     def state_digest(self) -> Any:
         """Return a value that is equal for equal states, for `Group.verify`; or None.
 
-        With None, what `save` returns is compared, or the bytes that your own `save_to` writes.
-        The order of sets and dicts does not count.
+        With None, the host compares the result of `save`, or the bytes that your own `save_to`
+        writes. The order of sets and dicts is ignored.
         """
         return None
 
@@ -144,7 +147,8 @@ class StateMachine:
 
 
 def supported_version(machine: StateMachine) -> int:
-    """Ask `machine_version`. An older program may use that name for something else."""
+    """Call `machine_version`, and tolerate an older program that uses the name for something
+    else."""
     method: Any = machine.machine_version
     version = method() if callable(method) else None
     if not isinstance(version, int) or not 0 <= version < 2**32:
@@ -160,7 +164,8 @@ def supported_version(machine: StateMachine) -> int:
 
 
 def has_timers(machine: StateMachine) -> bool:
-    """Return whether the class has both methods. An older program may use one of their names."""
+    """Whether the class has both timer methods. An older program may use one name for something
+    else."""
     kind, names = type(machine), ("next_deadline", "on_deadline")
     missing = [name for name in names if getattr(kind, name) is getattr(StateMachine, name)]
     if len(missing) == 1:
@@ -172,21 +177,21 @@ def has_timers(machine: StateMachine) -> bool:
 
 
 def log_failure(error: BaseException, text: str = "the state machine failed") -> None:
-    """Log what a function of the program raised, with its traceback."""
+    """Log an exception from one of the program's callbacks, with its traceback."""
     import logging  # noqa: PLC0415
 
     logging.getLogger("raftcore").error(text, exc_info=error)
 
 
 def log_warning(text: str) -> None:
-    """Log a mistake that earlier releases have accepted, and that must therefore not raise."""
+    """Log a misuse that must not raise, because earlier releases accepted it."""
     import logging  # noqa: PLC0415
 
     logging.getLogger("raftcore").warning("%s", text)
 
 
 def _warn_of_copy(machine: StateMachine, container: object) -> None:
-    """Say that a snapshot in the first format has lost a shared container."""
+    """Warn that a snapshot in format version 1 stores copies of a shared container."""
     import logging  # noqa: PLC0415
 
     logging.getLogger("raftcore").warning(
@@ -200,7 +205,7 @@ def _warn_of_copy(machine: StateMachine, container: object) -> None:
 
 
 def _encode_typed_state(machine: StateMachine, state: object, codec: Codec) -> bytes:
-    """Encode a state. Say so if the codec has to store a shared object twice."""
+    """Encode a state with a codec. Warn if the codec has to duplicate a shared object."""
     from contextlib import suppress  # noqa: PLC0415
 
     from .typed.parts import copied_part  # noqa: PLC0415
@@ -226,7 +231,7 @@ _METHODS = _TIMERS.union(
 
 
 def check(machine: object) -> None:
-    """Refuse a state machine that would fail with its first command or snapshot."""
+    """Raise TypeError for a state machine that would fail on its first command or snapshot."""
     kind = type(machine)
     if isinstance(machine, type):
         name = machine.__qualname__
@@ -236,13 +241,13 @@ def check(machine: object) -> None:
     for names in (("apply",), ("save", "save_to"), ("restore", "restore_from")):
         if all(getattr(kind, name) is getattr(StateMachine, name) for name in names):
             raise TypeError(f"{kind.__qualname__} has no method {names[0]}")
-    # A program may use the name of a method that the host does not call.
+    # Check only the methods that the host will call. A program may use the other names freely.
     own = {it for it in _METHODS if getattr(kind, it) is not getattr(StateMachine, it)}
     own -= {name for name, other in _REPLACED_BY.items() if other in own}
     if not own >= _TIMERS:
         own -= _TIMERS
     for name in sorted(own):
         check_not_async(f"{kind.__qualname__}.{name}", getattr(machine, name))
-        # A snapshot fails with a generator of these, and loses nothing.
+        # If one of these is a generator, only the snapshot fails, and no data is lost.
         if name not in ("save", "save_to", "freeze"):
             check_not_generator(f"{kind.__qualname__}.{name}", getattr(machine, name))

@@ -1,9 +1,9 @@
 """Simulated clusters in virtual time, to test a state machine or a storage.
 
-`Simulation` tests a StateMachine of the host, `SimCluster` a program on the core. The same seed
-and the same calls repeat a run exactly.
-`check_storage` tests a storage of your own. `raftcore.testing.plugin` has pytest fixtures,
-`raftcore.testing.stateful` a Hypothesis state machine.
+`Simulation` tests a StateMachine of the host, and `SimCluster` a program on the core. The same seed
+and the same calls repeat a run exactly. `check_storage` tests your own storage.
+`raftcore.testing.plugin` has pytest fixtures, and `raftcore.testing.stateful` has a Hypothesis
+state machine.
 """
 
 from ._cluster import Machine, RegisterMachine, SimCluster

@@ -1,4 +1,4 @@
-"""A group of nodes in virtual time: one thread, one seed, faults by command."""
+"""A deterministic, single-threaded group of nodes in virtual time, with fault injection."""
 
 from __future__ import annotations
 
@@ -31,9 +31,9 @@ from .._raftcore import _InvariantChecks
 from ._svg import timeline
 from ._violation import Violation
 
-# The version of a stored run, which is replayed by the rules of its version. In version 1, which
-# has no number in its JSON, a removed leader goes on leading by default, and `snapshot_entries`
-# alone decides when a snapshot is made.
+# The format version of a recorded run, which is replayed by the rules of its version. Version 1 has
+# no version number in its JSON. In it, a removed leader keeps leading by default, and only
+# `snapshot_entries` decides when a snapshot is taken.
 _VERSION = 2
 
 
@@ -49,7 +49,7 @@ class Machine(Protocol):
         ...
 
     def restore(self, data: bytes) -> None:
-        """Replace the present state with this one."""
+        """Replace the whole state with one that `snapshot` returned."""
         ...
 
 
@@ -60,7 +60,7 @@ class RegisterMachine:
         self.log: list[bytes] = []
 
     def apply(self, data: bytes) -> int:
-        """Append the payload and return how many there are."""
+        """Append the payload, and return the new length of the list."""
         self.log.append(data)
         return len(self.log)
 
@@ -86,22 +86,21 @@ class _Member:
         self.node: RawNode | None = None
         self.memory = MemoryStorage()
         self.members = ConfState()
-        # What is written reaches the disk when it is `due`; a crash before loses it.
+        # The Ready being written. It reaches the disk at tick `due`; an earlier crash loses it.
         self.working: Ready | None = None
         self.due = 0
         self.applied = 0
-        # As it was when it was last looked at.
+        # The node's status at the last `_look`.
         self.seen: Status
 
 
 class SimCluster:
     """A group of nodes 1 to `size` in virtual time.
 
-    Time passes only in `tick`. The same seed and the same calls give the same run: `trace` is then
-    equal too. The invariant checks of the core's own simulator look at every call on a node,
-    every Ready, every message that is sent, each storage and each state machine; one that fails
-    raises Violation with its name. `machine` makes a state machine for each node. The highest
-    member id is 7.
+    Time passes only in `tick`. The same seed and the same calls give the same run, and the same
+    `trace`. The invariant checks of the core's simulator cover every call on a node, every Ready,
+    every sent message, each storage and each state machine; a failed check raises Violation with
+    its name. `machine` creates a state machine for each node. The highest member id is 7.
     """
 
     def __init__(
@@ -140,7 +139,7 @@ class SimCluster:
     # Time.
 
     def tick(self, count: int = 1) -> None:
-        """Let time pass: messages arrive, clocks tick, disks finish."""
+        """Advance virtual time: deliver messages, tick the nodes, and complete disk writes."""
         with self._action("tick", count):
             for _ in range(count):
                 self._tick()
@@ -148,7 +147,7 @@ class SimCluster:
     def run_until(
         self, condition: Callable[[SimCluster], object], ticks: int = 1_000
     ) -> SimCluster:
-        """Let time pass until the condition holds; AssertionError when it takes too long."""
+        """Tick until the condition holds. Raises AssertionError on timeout."""
         for _ in range(ticks):
             if condition(self):
                 return self
@@ -163,9 +162,9 @@ class SimCluster:
     # Faults.
 
     def partition(self, *groups: Iterable[int]) -> None:
-        """Cut the network: messages pass only within each of these groups.
+        """Partition the network: messages pass only within each of these groups.
 
-        Members that are in none of them are cut off from everyone.
+        A member that is in no group is isolated from all others.
         """
         lists = [sorted(group) for group in groups]
         with self._action("partition", *lists):
@@ -176,28 +175,28 @@ class SimCluster:
             self._note("partition", groups=lists)
 
     def heal(self) -> None:
-        """Let all messages pass again, without loss and delay."""
+        """Remove all partitions, message loss and delays."""
         with self._action("heal"):
             self._groups, self._loss, self._delays = {}, 0.0, (1, 1)
             self._note("heal")
 
     def drop(self, share: float) -> None:
-        """Lose this share of all messages from now on."""
+        """Drop this fraction of all messages from now on."""
         with self._action("drop", share):
             self._loss = share
 
     def delay(self, least: int, most: int) -> None:
-        """Deliver messages after so many ticks from now on; different delays change their order."""
+        """Delay each message by `least` to `most` ticks from now on, which can reorder messages."""
         with self._action("delay", least, most):
             self._delays = (max(1, least), max(1, least, most))
 
     def slow_disks(self, least: int, most: int) -> None:
-        """Let a write take so many ticks from now on; a crash before its end can lose it."""
+        """Make each write take `least` to `most` ticks. A crash can lose an unfinished write."""
         with self._action("slow_disks", least, most):
             self._disk_delays = (least, max(least, most))
 
     def crash(self, member: int, lose_unsynced: bool = True) -> None:
-        """Kill a node. What it has not synced is lost, or is on the disk all the same."""
+        """Kill a node. `lose_unsynced` decides whether its unfinished write is lost or stored."""
         with self._action("crash", member, lose_unsynced):
             one = self._members[member]
             if one.node is None:
@@ -220,7 +219,8 @@ class SimCluster:
     # Requests.
 
     def propose(self, data: bytes, member: int | None = None) -> Position | None:
-        """Propose at a member, or at the leader; None when it was not taken."""
+        """Propose on a member, by default the leader. Return None if the proposal is not
+        accepted."""
         with self._action("propose", data.hex(), member):
             node = self._node(member or self.leader())
             try:
@@ -231,7 +231,7 @@ class SimCluster:
             return position
 
     def campaign(self, member: int) -> None:
-        """Let a member campaign now."""
+        """Make a member start an election now."""
         with self._action("campaign", member):
             node = self._node(member)
             if node is not None:
@@ -239,7 +239,7 @@ class SimCluster:
                 self._settle_all()
 
     def transfer(self, to: int) -> None:
-        """Ask the leader to hand over."""
+        """Ask the leader to transfer leadership to this member."""
         with self._action("transfer", to):
             node = self._node(self.leader())
             if node is not None:
@@ -253,7 +253,7 @@ class SimCluster:
         """Propose a membership change at the leader; a new member starts empty.
 
         Without a leader nothing happens, and like any proposal the change may be refused or lost.
-        ADD_VOTER promotes a learner. A removed member runs until you crash it.
+        ADD_VOTER promotes a learner. A removed member keeps running until you crash it.
         """
         with self._action("change", int(kind), member):
             node = self._node(self.leader())
@@ -268,7 +268,7 @@ class SimCluster:
                 self._note("refused", why=str(error))
             self._settle_all()
 
-    # A look.
+    # Inspection.
 
     @property
     def members(self) -> list[int]:
@@ -276,11 +276,11 @@ class SimCluster:
         return sorted(self._members)
 
     def alive(self) -> list[int]:
-        """Give the ids of the nodes that run."""
+        """Return the ids of the running nodes."""
         return [member for member in self.members if self._members[member].node is not None]
 
     def leader(self) -> int | None:
-        """Give the running leader of the highest term."""
+        """Return the running leader with the highest term, or None."""
         leading = [
             (status.term, status.id)
             for status in (self.node(member).status() for member in self.alive())
@@ -289,22 +289,22 @@ class SimCluster:
         return max(leading)[1] if leading else None
 
     def node(self, member: int) -> RawNode:
-        """Give a running node."""
+        """Return the RawNode of a running member."""
         node = self._members[member].node
         if node is None:
             raise KeyError(f"node {member} is down")
         return node
 
     def machine(self, member: int) -> Any:
-        """Give a member's state machine."""
+        """Return a member's state machine."""
         return self._members[member].machine
 
     def applied(self, member: int) -> int:
-        """Give the index up to which a member has applied."""
+        """Return a member's applied index."""
         return self._members[member].applied
 
     def converged(self) -> bool:
-        """Whether a leader leads and all running members of its group have applied the same."""
+        """Whether there is a leader, and all running members have applied the same entries."""
         leader = self.leader()
         if leader is None:
             return False
@@ -318,13 +318,13 @@ class SimCluster:
     # The trace.
 
     def to_json(self) -> str:
-        """Give the run as JSON: what it takes to replay it, and what happened."""
+        """Return the run as JSON: the inputs for `replay`, and the trace."""
         run = {"setup": self._setup, "actions": self._actions, "trace": self.trace}
         return json.dumps({"version": self._version, **run}, indent=1)
 
     @classmethod
     def replay(cls, text: str, machine: Callable[[], Machine] = RegisterMachine) -> SimCluster:
-        """Play a run again from its JSON; AssertionError when it goes another way."""
+        """Replay a run from its JSON. Raises AssertionError if the trace differs."""
         run = json.loads(text)
         version: int = run.get("version", 1)
         if version == 1:
@@ -342,14 +342,14 @@ class SimCluster:
         """Draw the run: a row for each node, roles by colour, crashes and partitions."""
         return timeline(self.trace, self.members, self.now)
 
-    # What happens inside.
+    # Internals.
 
     def _note(self, event: str, **fields: Any) -> None:
         self.trace.append({"t": self.now, "event": event, **fields})
 
     @contextlib.contextmanager
     def _action(self, name: str, *arguments: Any) -> Generator[None]:
-        """Record an action on the group, and the invariant check that fails in it."""
+        """Record an action on the group, and any invariant violation that it causes."""
         if self._actions and name == "tick" and self._actions[-1][0] == "tick":
             self._actions[-1][1] += arguments[0]
         else:
@@ -404,7 +404,7 @@ class SimCluster:
         except (ProposalDropped, NotLeader):
             pass
         except InvalidMessage as error:
-            # A member's answer may arrive after its removal. Any other refusal is a fault.
+            # A member's response may arrive after its removal. Any other refusal is a bug.
             if error.reason is not RefusalReason.NOT_A_MEMBER:
                 raise
 
@@ -413,7 +413,7 @@ class SimCluster:
             self._settle(member)
 
     def _settle(self, member: int) -> None:
-        """Process a node's Readies, as far as its disk has finished writing."""
+        """Process a node's Readies, until one has to wait for its disk write."""
         one = self._members[member]
         while one.node is not None:
             self._look(member)
@@ -457,7 +457,7 @@ class SimCluster:
             return
         applied = one.node.apply_conf_change(entry)
         if applied.overtaken and self._version > 1:
-            # The node answers with the members of a later snapshot, which its next Ready brings.
+            # The node returned the membership of a later snapshot, which arrives in its next Ready.
             one.members = ConfState()
         else:
             one.members = applied.conf_state
@@ -472,12 +472,12 @@ class SimCluster:
         memory.persist(ready)
 
     def _compact(self, one: _Member) -> None:
-        # A snapshot needs the membership, which a joiner knows only after its first change.
+        # A snapshot needs the membership, which a joining node knows only after its first change.
         if not self._snapshot_entries or not one.members.voters:
             return
         last = one.memory.snapshot()
         is_due = one.applied - last.index >= self._snapshot_entries
-        # A new member ignores a snapshot that does not name it.
+        # A new member ignores a snapshot whose membership does not include it.
         lacks_member = last.index > 0 and not _ids(one.members) <= _ids(last.conf_state)
         if is_due or (lacks_member and self._version > 1):
             one.memory.create_snapshot(one.applied, one.machine.snapshot(), one.members)
@@ -502,7 +502,7 @@ class SimCluster:
         return self._groups.get(one, 0) == self._groups.get(other, 0)
 
     def _look(self, member: int) -> None:
-        """Note what changed in a node."""
+        """Record the changes of a node's status in the trace."""
         one, status = self._members[member], self.node(member).status()
         before, one.seen = one.seen, status
         if (before.role, before.term) != (status.role, status.term):

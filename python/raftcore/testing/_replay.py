@@ -1,7 +1,7 @@
-"""Applies the commands of a simulation again in two new processes, and compares them.
+"""Replays the commands of a simulation in two new processes, and compares the outcomes.
 
 The members of a simulation share a hash seed and a wall clock. These processes differ in both, so
-they show a set that exists only during `apply`, and a clock that is read in whole seconds.
+they detect an `apply` that iterates over a temporary set, or reads the clock in whole seconds.
 """
 
 from __future__ import annotations
@@ -33,13 +33,13 @@ _TIMEOUT_SECONDS = 600
 
 
 class NotReplayed(Exception):
-    """A process has failed. The text is what it wrote to standard error."""
+    """A replay process failed. The message is its standard error output."""
 
 
 def first_difference(
     machine: object, digest: object, history: History, seed: int
 ) -> tuple[int, str] | None:
-    """Return the index and a report, if another process can make the state machine and differs."""
+    """Return the index and a report of the first difference between the two replays, or None."""
     name = _name(machine)
     if not history or name is None or _IN_REPLAY in os.environ:
         return None
@@ -91,7 +91,7 @@ def _load(name: tuple[str, str]) -> Any:
 
 
 def _apply(machine: StateMachine, data: bytes | None, at: At) -> tuple[str, str]:
-    """Return the command and its result as texts."""
+    """Apply a command, and return descriptions of the command and its result."""
     if data is None:
         machine._raftcore_on_deadline(at)
         return "on_deadline", ""
@@ -104,9 +104,9 @@ def _apply(machine: StateMachine, data: bytes | None, at: At) -> tuple[str, str]
 
 
 def main() -> None:
-    """Read a task from standard input, and print what each command leaves."""
+    """Read a replay task from standard input, and print the result and state after each command."""
     name, digest_name, is_saved_compared, history, shift = ast.literal_eval(sys.stdin.read())
-    # The program's modules are imported afterwards, so `from time import time` gets this too.
+    # Patch the clock before importing the program, so that `from time import time` is affected too.
     seconds, nanoseconds = time.time, time.time_ns
     time.time, time.time_ns = lambda: seconds() + shift, lambda: nanoseconds() + shift * 10**9
     rows: list[tuple[int, str, str, str]] = []

@@ -31,7 +31,7 @@ def _close_all() -> None:
 
 
 class SimulationFailure(AssertionError):
-    """What a Simulation has found.
+    """A Simulation found a bug, such as diverging members.
 
     `index` is the `at.index` of the first command after which the members differ. It is None for
     other failures, such as a member that has stopped.
@@ -48,7 +48,7 @@ class SimulationFailure(AssertionError):
 
 
 class _Observer:
-    """One life of a member. The native part calls it around each command."""
+    """Observes one incarnation of a member. The native module calls it around each command."""
 
     def __init__(self, simulation: Simulation[Any], member: int, machine: StateMachine) -> None:
         self.machine = machine
@@ -71,13 +71,13 @@ class _Observer:
 class Simulation(Generic[_Machine]):
     """A group whose members are simulated hosts: the real engine, without ports, files or sleeps.
 
-    `machine` makes a state machine at each start of a member, as a new process would. With
-    `pass_member` it gets the member's id, 1 to `members`, for example to find its database.
+    `machine` creates a state machine at each start of a member, as a new process would. With
+    `pass_member` it receives the member's id, 1 to `members`, for example to find its database.
 
     After each command and each `restore`, the result, the state and the next deadline are compared
-    with those of the member that applied the command first. The state is what `save` returns, or
-    what `digest` returns for the state machine. The order of sets does not count there, and each
-    member's sets have their own order.
+    with those of the member that applied the command first. The state is the result of `save`, or
+    of `digest(machine)`. The comparison ignores the order of sets, but each member's sets get a
+    different iteration order, to expose code that depends on it.
 
     If `machine` is a class or function that another process can import, `check` also applies all
     commands in two processes with different hash seeds and clocks. `replay=False` turns that off.
@@ -112,7 +112,7 @@ class Simulation(Generic[_Machine]):
         _open.add(self._native)
 
     def _start(self, member: int) -> _Observer:
-        # The last state machine may hold a database.
+        # Release the previous state machine first: it may hold a database open.
         self._machines.pop(member, None)
         try:
             machine = self._make(member) if self._pass_member else self._make()
@@ -132,39 +132,39 @@ class Simulation(Generic[_Machine]):
         return group
 
     def machine(self, member: int) -> _Machine:
-        """Return the present state machine of a member, to call its `replicated` methods."""
+        """Return a member's current state machine, for example to call its `replicated` methods."""
         self.group(member)
         return self._machines[member]
 
     def leader(self) -> int | None:
-        """Return the member that leads in the latest term."""
+        """Return the leader of the latest term, or None."""
         return self._native.leader()
 
     def advance(self, seconds: float) -> None:
-        """Let virtual time pass, a week at most."""
+        """Advance virtual time, by at most a week."""
         self._native.advance(seconds)
 
     def cut(self, member: int) -> None:
-        """Cut a member off from all others, until `heal`."""
+        """Isolate a member from all others, until `heal`."""
         self._native.cut(member)
 
     def heal(self) -> None:
-        """End all cuts."""
+        """Reconnect all isolated members."""
         self._native.heal()
 
     def crash(self, member: int) -> None:
-        """Cut the power of a member: its disk loses what was not synced."""
+        """Simulate a power loss on a member: its disk loses all unsynced writes."""
         self._native.crash(member)
 
     def restart(self, member: int) -> None:
-        """Start a member again with a new state machine. A member that runs is crashed first."""
+        """Restart a member with a new state machine. A running member is crashed first."""
         self._native.restart(member)
 
     def run(self, steps: int, client: Callable[[Group[_Machine], random.Random], object]) -> None:
-        """Let the seed cut, heal, crash, snapshot and restart members, and then `check`.
+        """Randomly isolate, heal, crash, snapshot and restart members, and then call `check`.
 
-        After each of the steps, `client` gets the group on a member and a random generator, and
-        makes a call or a few. NotAccepted, OutcomeUnknown and Rejected from it are ignored.
+        After each step, `client` is called with a member's group and a random generator, and should
+        make a few calls. NotAccepted, OutcomeUnknown and Rejected from those calls are ignored.
         """
         for _ in range(steps):
             self._needs_check = False
@@ -173,16 +173,16 @@ class Simulation(Generic[_Machine]):
                 with contextlib.suppress(NotAccepted, OutcomeUnknown, Rejected):
                     client(self.group(member), random.Random(number))
             except Exception:
-                # Members that differ or have stopped are the likely cause.
+                # Check first: diverged or stopped members are the likely cause of this exception.
                 self._needs_check = False
                 self._native.step()
                 raise
         self.check()
 
     def check(self) -> None:
-        """Heal and restart everything, let all catch up, and restart each member from a snapshot.
+        """Heal all faults, let all members catch up, and restart each member from a snapshot.
 
-        Raises SimulationFailure for the first difference or stop in the whole simulation.
+        Raises SimulationFailure for the first divergence or stopped member in the whole simulation.
         """
         self._needs_check = False
         self._native.check()
@@ -198,7 +198,7 @@ class Simulation(Generic[_Machine]):
             raise SimulationFailure(self.seed, *found)
 
     def close(self) -> None:
-        """End the simulation. It does not check."""
+        """Close the simulation, without calling `check`."""
         self._needs_check = False
         self._native.close()
         _open.discard(self._native)

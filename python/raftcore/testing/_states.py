@@ -1,4 +1,4 @@
-"""Looks into the states of state machines: a text to compare, and another order for their sets."""
+"""Describes the states of state machines for comparison, and reorders their sets."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _COLLECTIONS: tuple[type[Any], ...] = (list, tuple, deque)
 
 
 def describe(value: Any, outer: tuple[int, ...] = ()) -> str:
-    """Return a text that is equal for equal values, whatever the order of their sets is."""
+    """Return a string that is equal for equal values, regardless of the order of their sets."""
     kind = value.__class__
     if kind in _SIMPLE:
         return repr(value)
@@ -34,7 +34,7 @@ def describe(value: Any, outer: tuple[int, ...] = ()) -> str:
         return f"({items})" if issubclass(kind, tuple) else f"[{items}]"
     fields = _attributes(value)
     if fields is None and kind.__repr__ is object.__repr__:
-        # That repr has the address of the object.
+        # The default repr contains the object's address, so describe its attributes instead.
         fields = getattr(value, "__dict__", {})
     if fields is None:
         return repr(value)
@@ -43,7 +43,7 @@ def describe(value: Any, outer: tuple[int, ...] = ()) -> str:
 
 
 class _File(io.BytesIO):
-    """Keeps what was written when it is closed, which `save_to` may do itself."""
+    """A BytesIO that keeps its contents when closed, because `save_to` may close the file."""
 
     data = b""
 
@@ -54,7 +54,7 @@ class _File(io.BytesIO):
 
 
 def describe_state(machine: StateMachine, digest: Callable[[Any], object] | None) -> str:
-    """Describe the digest of a state, or else what the state machine saves."""
+    """Describe the result of `digest`, or else the saved state of the state machine."""
     if digest is not None:
         return describe(digest(machine))
     if type(machine).save_to is StateMachine.save_to:
@@ -70,7 +70,8 @@ def describe_state(machine: StateMachine, digest: Callable[[Any], object] | None
 
 
 def reorder_sets(machine: StateMachine, member: int) -> None:
-    """Give the sets in a state an order of this member's own, as another process would.
+    """Give the sets in a state a different iteration order on each member, as in separate
+    processes.
 
     The order of a set follows from the size of its table, and from the order of insertion.
     """
@@ -92,13 +93,13 @@ def reorder_sets(machine: StateMachine, member: int) -> None:
             for filler in fillers:
                 value.discard(filler)
         pending += (item for _, _, item in parts(value))
-        # Objects of libraries, such as loggers, lead to sets that other threads use.
+        # Skip objects of libraries, such as loggers: other threads may be using their sets.
         if kind.__module__.partition(".")[0] == package:
             pending += getattr(value, "__dict__", {}).values()
 
 
 def describe_function(function: object) -> str:
-    """Return the name of a function, and its place in the source if it has one."""
+    """Return the name of a function, and its source location if it has one."""
     function = getattr(function, "func", function)  # Of a functools.partial.
     name: str = getattr(function, "__qualname__", type(function).__qualname__)
     code = getattr(function, "__code__", None)

@@ -29,12 +29,12 @@ def check_storage(
     *,
     reopen: Callable[[_Own], _Own] | None = None,
 ) -> None:
-    """Raise AssertionError unless a storage returns what the core's MemoryStorage returns.
+    """Raise AssertionError unless your storage behaves like the core's MemoryStorage.
 
-    `make` makes an empty storage whose group has these members from the start, `persist` writes
-    what a Ready says to it, `reopen` closes it and opens it again from what it wrote. In the test
-    a node on the storage leads, is cut off with entries that no other node has, has them replaced,
-    falls behind a snapshot, and goes on after it.
+    `make` creates an empty storage with the given initial members, `persist` writes a Ready to it,
+    and `reopen` closes it and opens it again from its stored data. In the test, a node on the
+    storage leads, is isolated with unreplicated entries, has those entries overwritten, catches up
+    from a snapshot, and then appends more entries.
     """
     _Check(make, persist, reopen).run()
 
@@ -108,7 +108,7 @@ class _Check:
             busy = False
             for i, node in self.nodes.items():
                 messages, self.inbox[i] = self.inbox[i], []
-                # A leader that was cut off refuses some of the first messages after that.
+                # A leader that was isolated refuses some of the first messages after it reconnects.
                 node.step_many(messages)
                 busy = self.handle(i, node) or busy or bool(messages)
             if not busy:

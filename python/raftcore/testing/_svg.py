@@ -51,7 +51,7 @@ def timeline(trace: Sequence[dict[str, Any]], members: Sequence[int], end: int) 
 def _spans(
     trace: Sequence[dict[str, Any]], member: int, end: int
 ) -> list[tuple[int, int, str, int]]:
-    """When the member was what."""
+    """Return the time spans in which a member had each role."""
     spans: list[tuple[int, int, str, int]] = []
     start, role, term = 0, "follower", 0
     for event in trace:
@@ -68,7 +68,7 @@ def _spans(
 
 
 def _partitions(trace: Sequence[dict[str, Any]], end: int, x: Any, height: int) -> list[str]:
-    """Shade the time in which the network was cut."""
+    """Shade the periods in which the network was partitioned."""
     parts: list[str] = []
     since: tuple[int, str] | None = None
     events: list[dict[str, Any]] = [*trace, {"t": end, "event": "heal"}]
@@ -90,7 +90,7 @@ def _partitions(trace: Sequence[dict[str, Any]], end: int, x: Any, height: int) 
 
 
 def _marks(trace: Sequence[dict[str, Any]], rows: dict[int, int], x: Any) -> list[str]:
-    """Votes as lines from the voter to the candidate, crashes as crosses."""
+    """Draw votes as lines from the voter to the candidate, and crashes as crosses."""
     parts: list[str] = []
     for event in trace:
         if event["event"] == "vote" and event["candidate"] in rows and event["node"] in rows:

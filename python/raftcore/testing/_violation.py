@@ -1,4 +1,4 @@
-"""What SimCluster raises."""
+"""The exception that SimCluster raises for a failed invariant check."""
 
 
 class Violation(AssertionError):

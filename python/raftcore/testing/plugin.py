@@ -19,7 +19,7 @@ _MADE = pytest.StashKey[list[SimCluster]]()
 
 @pytest.fixture
 def sim_cluster(request: pytest.FixtureRequest) -> Callable[..., SimCluster]:
-    """Make simulated clusters. When the test fails, their runs are part of its report."""
+    """Create SimClusters. If the test fails, their traces are added to its report."""
     made: list[SimCluster] = request.node.stash.setdefault(_MADE, [])
 
     def make(size: int = 3, **options: Any) -> SimCluster:
@@ -34,8 +34,8 @@ def sim_cluster(request: pytest.FixtureRequest) -> Callable[..., SimCluster]:
 def simulate() -> Generator[Callable[..., Simulation[Any]]]:
     """Run a state machine on simulated hosts: `simulation = simulate(Queue, seed=7)`.
 
-    Options are those of Simulation. After the test, each simulation is closed, and first checked
-    if the test has not done that.
+    It takes the options of Simulation. After the test, each simulation is checked, unless the test
+    has done that, and closed.
     """
     made: list[Simulation[Any]] = []
     with contextlib.ExitStack() as simulations:
@@ -54,8 +54,8 @@ def simulate() -> Generator[Callable[..., Simulation[Any]]]:
 def replicate(tmp_path: Path) -> Generator[Callable[..., list[Group]]]:
     """Run a state machine on real hosts: `first, *others = replicate(Queue, size=3)`.
 
-    They are in this process, on ports that are free, and are closed after the test. Options are
-    those of Host.
+    The hosts run in this process on free ports, and are closed after the test. It takes the options
+    of Host.
     """
     with contextlib.ExitStack() as hosts:
 
@@ -84,7 +84,7 @@ def _free_addresses(count: int) -> list[str]:
 def pytest_runtest_makereport(
     item: pytest.Item,
 ) -> Generator[None, pytest.TestReport, pytest.TestReport]:
-    """Add the runs to the report of a test that failed."""
+    """Add the traces of the SimClusters to the report of a failed test."""
     report = yield
     if report.when == "call" and report.failed:
         for cluster in item.stash.get(_MADE, None) or ():

@@ -1,4 +1,4 @@
-"""A Hypothesis state machine: it finds the calls that break a state machine, and shortens them.
+"""A Hypothesis state machine that finds, and shrinks, call sequences that break your state machine.
 
 class TestMine(ClusterStateMachine):
     machine = MyMachine
@@ -19,7 +19,7 @@ _MEMBERS = strategies.integers(1, 3)
 
 
 class ClusterStateMachine(RuleBasedStateMachine):
-    """Three nodes under random faults. Subclass it, set `machine`, perhaps `payloads`."""
+    """Three nodes under random faults. Subclass it, and set `machine` and optionally `payloads`."""
 
     machine: ClassVar[type[Machine]] = RegisterMachine
     payloads: ClassVar[strategies.SearchStrategy[bytes]] = strategies.binary(min_size=1, max_size=8)
@@ -29,17 +29,17 @@ class ClusterStateMachine(RuleBasedStateMachine):
 
     @initialize(seed=strategies.integers(0, 2**32))
     def start(self, seed: int) -> None:
-        """Make the cluster."""
+        """Create the cluster."""
         self.cluster = SimCluster(3, seed=seed, machine=self.machine, **self.options)
 
     @rule(count=strategies.integers(1, 30))
     def tick(self, count: int) -> None:
-        """Let time pass."""
+        """Advance virtual time."""
         self.cluster.tick(count)
 
     @rule(data=strategies.data())
     def propose(self, data: strategies.DataObject) -> None:
-        """Propose something at the leader."""
+        """Propose a random payload on the leader."""
         self.cluster.propose(data.draw(self.payloads))
 
     @rule(member=_MEMBERS, lose=strategies.booleans())
@@ -50,42 +50,42 @@ class ClusterStateMachine(RuleBasedStateMachine):
     @precondition(lambda self: len(self.cluster.alive()) < 3)
     @rule(member=_MEMBERS)
     def restart(self, member: int) -> None:
-        """Start a node again."""
+        """Restart a node."""
         self.cluster.restart(member)
 
     @rule(member=_MEMBERS)
     def cut(self, member: int) -> None:
-        """Cut a node off."""
+        """Isolate a node from the others."""
         rest = [other for other in self.cluster.members if other != member]
         self.cluster.partition([member], rest)
 
     @rule()
     def heal(self) -> None:
-        """Let all messages pass."""
+        """Remove all network faults."""
         self.cluster.heal()
 
     @rule(share=strategies.sampled_from([0.1, 0.5]))
     def drop(self, share: float) -> None:
-        """Lose some messages."""
+        """Drop a fraction of the messages."""
         self.cluster.drop(share)
 
     @rule(least=strategies.integers(1, 3), more=strategies.integers(0, 5))
     def delay(self, least: int, more: int) -> None:
-        """Deliver late and out of order."""
+        """Delay and reorder messages."""
         self.cluster.delay(least, least + more)
 
     @rule(most=strategies.integers(0, 5))
     def slow_disks(self, most: int) -> None:
-        """Let writes take time."""
+        """Slow down disk writes."""
         self.cluster.slow_disks(0, most)
 
     @rule(to=_MEMBERS)
     def transfer(self, to: int) -> None:
-        """Hand leadership over."""
+        """Transfer leadership."""
         self.cluster.transfer(to)
 
     def teardown(self) -> None:
-        """End all faults: the members must then agree."""
+        """Remove all faults, and check that the members converge."""
         if not hasattr(self, "cluster"):
             return
         self.cluster.heal()

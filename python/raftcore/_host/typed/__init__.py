@@ -1,1 +1,2 @@
-"""The parts of `raftcore.codecs.MsgspecCodec`. Only that module imports them: they need msgspec."""
+"""Typed values: the `Codec` interface, and the implementation of `raftcore.codecs.MsgspecCodec`.
+Only `codec`, `compare` and `parts` may be used without msgspec."""

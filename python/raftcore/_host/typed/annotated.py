@@ -1,9 +1,10 @@
-"""The annotated form: the fields of a value as msgspec and pydantic write them, without types.
+"""The annotated form of a value: its fields as msgspec and pydantic serialize them, without types.
 
-The annotations of the reader give the types. Every release with codecs reads this form.
+The reader's type annotations supply the types. Every release with codecs reads this form.
 
-Fields that have their constant defaults are left out, so that a program without them can read the
-rest. They are stored beside it as `Defaults`, because a later program may have other defaults.
+Fields that equal their constant defaults are omitted, so that an older program without those fields
+can read the rest. They are stored separately as `Defaults`, because a later program may have
+different defaults.
 """
 
 from __future__ import annotations
@@ -18,8 +19,8 @@ import msgspec
 from .parts import _CONTAINERS, _SIMPLE, is_model, path_to, walk
 from .records import Record, record_of, varying_default
 
-#: None, or two dicts: the fields of this part that have their defaults, and the `Defaults` of its
-#: own parts by their keys or positions.
+#: None, or two dicts: the fields of an object that equal their defaults, and the `Defaults` of its
+#: nested values by key or position.
 Defaults = Any
 
 _NO_DEFAULTS: Defaults = ({}, {})
@@ -27,12 +28,12 @@ _SEQUENCES = (list, tuple, set, frozenset, deque)
 
 
 def to_plain(value: object) -> Any:
-    """Return all fields."""
+    """Convert a value to builtin types, including all fields."""
 
     def convert(part: Any) -> Any:
         if is_model(part.__class__):
             try:
-                # Decoding finds what the warnings are about.
+                # Silence pydantic's warnings: the round-trip check reports the same problems.
                 return part.model_dump(mode="json", round_trip=True, by_alias=False, warnings=False)
             except UnicodeDecodeError as error:
                 found = (it for _, it in walk(part) if it.__class__ is bytes and it == error.object)
@@ -49,19 +50,20 @@ def to_plain(value: object) -> Any:
 
 
 def from_plain(kind: Any, plain: Any) -> Any:
-    """Make a value of a type. This runs its validators and `__post_init__`."""
+    """Build a value of this type from its annotated form. Runs validators and `__post_init__`."""
     return msgspec.convert(plain, kind, builtin_types=[bytes], dec_hook=decode_model)
 
 
 def decode_model(kind: Any, plain: Any) -> Any:
-    """Make a value of a class that msgspec does not know."""
+    """Decode a deque or pydantic model. It is the `dec_hook` for classes that msgspec does not
+    support."""
     if (get_origin(kind) or kind) is deque:
         items: Any = list
         return deque[Any](from_plain(items[get_args(kind) or Any], plain))
     if not is_model(kind):
         # msgspec checks the type of the result.
         return plain
-    # Strict models take text for a datetime only from JSON.
+    # Validate from JSON: only then do strict models accept a string for a datetime.
     return kind.model_validate_json(msgspec.json.encode(plain), by_alias=False, by_name=True)
 
 
@@ -70,7 +72,7 @@ def rewritten_fields(model: Any, plain: Any, record: Record) -> list[str]:
     from pydantic_core import to_jsonable_python  # noqa: PLC0415
 
     def is_visible(name: str, part: Any) -> bool:
-        # Only the model around a dataclass of pydantic runs its serializers.
+        # The serializers of a pydantic dataclass run only when the enclosing model is dumped.
         kinds = {it.__class__ for _, it in walk(part)}
         if any(hasattr(it, "__pydantic_serializer__") and not is_model(it) for it in kinds):
             return False
@@ -87,7 +89,7 @@ def rewritten_fields(model: Any, plain: Any, record: Record) -> list[str]:
 
 
 def unset_fields(value: object) -> dict[str, list[str]]:
-    """Return the fields that the models in a value have not set, by the paths of the models."""
+    """Return the unset fields of each pydantic model in a value, keyed by the model's path."""
     return {
         path: sorted(names)
         for path, part in walk(value)
@@ -104,7 +106,7 @@ def mark_unset(value: object, unset: dict[str, list[str]]) -> None:
 
 
 def _pairs(value: Any, plain: Any, record: Record | None) -> list[tuple[Any, Any]]:
-    """Return the parts of a value with their keys or positions in its plain form."""
+    """Return the children of a value, each with its key or position in `plain`."""
     kind = value.__class__
     if plain.__class__ not in _CONTAINERS:
         return []
@@ -116,7 +118,7 @@ def _pairs(value: Any, plain: Any, record: Record | None) -> list[tuple[Any, Any
         return [(it.key, getattr(value, it.name)) for it in fields if it.key in plain]
     if record is not None and plain.__class__ in (list, tuple):
         items = [getattr(value, name) for name in record.fields]
-        # A tag comes first.
+        # A tagged Struct has its tag at position 0.
         first = int(record.is_struct and record.kind.__struct_config__.tag is not None)
         return list(zip(range(first, len(plain)), items, strict=False))
     if issubclass(kind, dict) and plain.__class__ is dict:
@@ -127,7 +129,7 @@ def _pairs(value: Any, plain: Any, record: Record | None) -> list[tuple[Any, Any
 
 
 def split(value: Any, plain: Any, found: set[Record]) -> tuple[Any, Defaults]:
-    """Take the defaults out of the plain form of a value. Add its records to `found`."""
+    """Split `plain` into non-default fields and `Defaults`. Add the visited records to `found`."""
     record = record_of(value.__class__)
     own: dict[Any, Any] = {}
     inner: dict[Any, Defaults] = {}
@@ -152,7 +154,8 @@ def split(value: Any, plain: Any, found: set[Record]) -> tuple[Any, Defaults]:
 
 def _split_own(value: Any, plain: Any, record: Record) -> tuple[dict[Any, Any], Any]:
     defaults = [it for it in record.constants if it.is_default(getattr(value, it.name))]
-    # A reader that knows no `Defaults` would take a missing field for one that is not set.
+    # Keep fields that were set explicitly: a reader without `Defaults` support would treat them as
+    # unset.
     omitted = record.literals - value.model_fields_set if record.is_model else record.literals
     if plain.__class__ is dict:
         own = {it.key: plain[it.key] for it in defaults if it.key in plain}
@@ -162,7 +165,7 @@ def _split_own(value: Any, plain: Any, record: Record) -> tuple[dict[Any, Any], 
         return own, plain
     if plain.__class__ not in (list, tuple) or record.is_model:
         return {}, plain
-    # Only the end of an array can be missing. Such records have an exact form with all fields.
+    # An array can omit only trailing fields. Such records also have an exact form with all fields.
     rest = list(plain)
     for field in reversed([*record.fields.values()] if len(plain) >= len(record.fields) else []):
         if field not in defaults or field.name not in omitted:
@@ -183,7 +186,8 @@ def merged(plain: Any, defaults: Defaults) -> Any:
 
 
 def paths(plain: Any, defaults: Defaults = None, path: str = "") -> Iterator[tuple[str, Any]]:
-    """Yield the parts that are no defaults. A path has no positions: a set has no fixed order."""
+    """Yield the non-default parts with their paths. Paths omit list positions, because sets are
+    unordered."""
     yield path, plain
     own, inner = defaults or _NO_DEFAULTS
     if plain.__class__ is dict:
@@ -196,7 +200,7 @@ def paths(plain: Any, defaults: Defaults = None, path: str = "") -> Iterator[tup
 
 
 def count_paths(plain: Any, defaults: Defaults = None) -> Counter[str]:
-    """Count the parts that each path leads to."""
+    """Count the values under each path."""
     return Counter(path for path, _ in paths(plain, defaults))
 
 

@@ -1,4 +1,4 @@
-"""The classes that a codec may make, and the names under which it stores them."""
+"""The classes that a codec may instantiate, and the names under which it stores them."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _LEAF_MODULES = ("pydantic", "pydantic_core", "pathlib", "ipaddress", "fractions
 
 
 class Classes:
-    """The given classes, and those in their fields."""
+    """The classes passed to the codec, and the classes in their field annotations."""
 
     def __init__(self, classes: tuple[type, ...], named: dict[str, type]) -> None:
         self.names: dict[type, str] = {}
@@ -35,17 +35,18 @@ class Classes:
             self._add(name, kind)
         self._seen: set[type] = set()
         behind_names = self._add_all([*_STANDARD, *classes, *named.values()])
-        # A program has never had to tell these apart by their names.
+        # Ignore errors for these classes: a program never had to give them unique names.
         while behind_names:
             with suppress(TypeError, NameError):
                 behind_names += self._add_all([behind_names.pop()])
-        #: Whether a model has a factory for an attribute that its annotated form lacks.
+        #: Whether a model has a default factory for a private or excluded attribute.
         self.has_hidden_defaults = any(map(_has_hidden_default, filter(is_model, self.names)))
-        # The most specific class of a value comes first.
+        # Sort subclasses first, so that a value matches its most specific class.
         self.leaves = dict(sorted(self.leaves.items(), key=lambda it: (-len(it[1].__mro__), it[0])))
 
     def _add_all(self, pending: list[type]) -> list[type]:
-        """Add classes and those in their fields. Return those behind aliases and TypedDicts."""
+        """Register classes and their field types. Return the classes found behind aliases and
+        TypedDicts."""
         behind_names: list[type] = []
         while pending:
             kind = pending.pop()
@@ -104,7 +105,7 @@ def _annotations(kind: Any) -> list[Any]:
 
 
 def _classes_in(annotation: Any, followed: list[object] | None) -> Iterator[type]:
-    """Yield the classes in an annotation. With `followed`, also those that its names stand for."""
+    """Yield the classes in an annotation. With `followed`, also resolve aliases and TypedDicts."""
     inner = list(typing.get_args(annotation))
     if followed is not None and not any(annotation is it for it in followed):
         followed.append(annotation)
@@ -120,8 +121,8 @@ def _meaning_of(annotation: Any) -> list[Any]:
     if hasattr(annotation, "__required_keys__"):
         return list(typing.get_type_hints(typing.get_origin(annotation) or annotation).values())
     if isinstance(annotation, Enum):
-        # It is in a Literal.
+        # An enum member inside a `Literal`.
         return [annotation.__class__]
-    # A NewType, an alias, a type variable, a generic class.
+    # Unwrap a NewType, an alias, a type variable or a generic class.
     names = ("__supertype__", "__value__", "__bound__", "__origin__")
     return [getattr(annotation, name) for name in names if hasattr(annotation, name)]

@@ -1,35 +1,36 @@
-"""The interface of codecs, and the checks that hold for all of them."""
+"""The base class `Codec`, with the round-trip check that applies to all codecs."""
 
 from __future__ import annotations
 
 from contextvars import ContextVar
 
-# typing takes longer to import than everything else here.
+# Do not import `typing` at run time: it is slow to import.
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any
 
-#: Whether the value that is being encoded is part of a command. It also reaches a codec that the
-#: program's own one wraps.
+#: Whether the value being encoded is part of a command. As a context variable, it also reaches a
+#: codec that the program's own codec wraps.
 IS_COMMAND = ContextVar("is_command", default=False)
 
 
 class Codec:
     """Converts the values of a program's own types to plain values and back.
 
-    Choose one with `class Machine(raftcore.StateMachine, codec=...)`. It gets each value that is
-    not plain in commands, results, rejections and snapshots. Several threads call it at once.
+    Select a codec with `class Machine(raftcore.StateMachine, codec=...)`. It receives each value
+    that is not plain in commands, results, rejections and snapshots. It must be thread-safe.
     `raftcore.codecs.MsgspecCodec` suits most programs.
     """
 
     def encode(self, value: Any) -> Any:
-        """Return a plain value, such as bytes, that also says which type `value` has."""
+        """Return a plain value, such as bytes, that also identifies the type of `value`."""
         raise NotImplementedError
 
     def decode(self, plain: Any) -> Any:
-        """Return the value that `encode` was given. The same input must give the same value.
+        """Reverse `encode`. The same input must always give the same value.
 
-        Raise an exception for what this program does not fully understand: it stops the member.
+        Raise an exception for input that this program does not fully understand. That stops the
+        member.
         """
         raise NotImplementedError
 
@@ -54,11 +55,11 @@ class Codec:
         return plain
 
     def _checks_itself(self) -> bool:
-        """Return whether `encode` refuses what would not come back, and takes a WholeState."""
+        """Return whether `encode` does its own round-trip check, and accepts a WholeState."""
         return False
 
     def _as_digested(self, value: object) -> object:
-        """Return what a digest looks at in the place of a value."""
+        """Return the object that represents `value` in a state digest."""
         return self.decode(self.encode(value))
 
 

@@ -1,4 +1,4 @@
-"""Compares a value with what a codec has made of it."""
+"""Compares a value with the result of encoding and decoding it."""
 
 from __future__ import annotations
 
@@ -27,7 +27,8 @@ from .parts import (
 
 _COLLECTIONS = (*_CONTAINERS, deque)
 
-# The state that matters, of classes that do not tell `copy.copy`. By module and name.
+# Functions that extract the comparable state of classes without `__reduce_ex__` support, by class
+# name.
 _STATES: dict[str, Callable[[Any], object]] = {
     **dict.fromkeys(("_thread.lock", "_thread.RLock", "_thread._local"), lambda _: None),
     **{f"multiprocessing.synchronize.{it}": lambda _: None for it in ("Lock", "RLock")},
@@ -40,12 +41,12 @@ _STATES: dict[str, Callable[[Any], object]] = {
     "weakref.ReferenceType": lambda it: it(),
 }
 
-#: The path to a part, and what is there before and after.
+#: The path to a differing part, and its value before and after the round trip.
 _Difference = tuple[str, object, object] | None
 
 
 class Constant:
-    """The factory of a restored defaultdict, in the place of a function that returns a constant."""
+    """The factory of a restored defaultdict. It replaces a function that returned a constant."""
 
     def __init__(self, value: object) -> None:
         self.value = value
@@ -71,7 +72,8 @@ def check_identical(
 
 
 def check_same_behaviour(before: object, after: object) -> None:
-    """As `check_identical`, but a fixed time zone may have another class, as pydantic's UTC has."""
+    """Like `check_identical`, but a fixed-offset time zone may change class, as with pydantic's
+    UTC."""
     _check(_Behaviour(False, False).difference(before, after))
 
 
@@ -88,7 +90,7 @@ def check_equal(before: object, after: object) -> None:
 def _check(found: _Difference) -> None:
     if found:
         path, old, new = found
-        # The text of a secret does not show its value.
+        # Both reprs can be equal, for example for a secret that hides its value.
         other = "another value" if _show(old) == _show(new) else _show(new)
         raise ValueError(f"{_show(old)} comes back as {other} - at `${path}`")
 
@@ -104,12 +106,13 @@ def _below(step: str, found: _Difference) -> _Difference:
 
 
 class _Equality:
-    """The comparison of fields by their types and `==`."""
+    """Compares fields by their types and `==`."""
 
     _keeps_sharing = False
 
     def __init__(self) -> None:
-        # By `id`: what each object was compared with. Both are kept, so that no other gets an id.
+        # The pairs already compared, by `id`. Both objects are kept, so that their ids are not
+        # reused.
         self._pairs: dict[tuple[int, int], tuple[object, object]] = {}
 
     def difference(self, before: Any, after: Any) -> _Difference:
@@ -144,7 +147,8 @@ class _Equality:
     def _of_records(self, before: Any, after: Any, fields: dict[str, Any]) -> _Difference:
         kind = before.__class__
         for name in fields.keys() - kind.model_fields.keys() if is_model(kind) else ():
-            # A model lists its filled caches with its fields.
+            # A model lists filled `cached_property` values among its fields, so fill them in
+            # `after` too.
             if isinstance(getattr(kind, name, None), cached_property):
                 getattr(after, name)
         others = _attributes(after) or {}
@@ -180,7 +184,8 @@ class _Equality:
         return before is after or (before == after) is True or bool(self._same_state(before, after))
 
     def _same_state(self, before: Any, after: Any) -> bool | None:
-        """Compare the states of two objects. None: the class does not tell."""
+        """Compare the internal states of two objects. Return None if the class does not expose its
+        state."""
         try:
             old, new = _state(before), _state(after)
         except TypeError:
@@ -189,7 +194,7 @@ class _Equality:
 
 
 class _Identity(_Equality):
-    """The comparison of all that a program can observe, except the order of a set."""
+    """Compares everything that a program can observe, except the iteration order of a set."""
 
     def __init__(self, keeps_sharing: bool, has_only_fields: bool) -> None:
         super().__init__()
@@ -254,12 +259,12 @@ class _Identity(_Equality):
             return True
         if (is_same := self._same_state(before, after)) is not None:
             return is_same
-        # With only fields, both are new, so nothing has changed a state that cannot be seen.
+        # With `has_only_fields`, both objects were just decoded, so their hidden state is equal.
         return self._has_only_fields or (before == after) is True
 
 
 def _state(value: Any) -> object:
-    """Return what decides how an object behaves, or raise TypeError."""
+    """Return an object's internal state, or raise TypeError if it is not accessible."""
     kind = value.__class__
     if known := _STATES.get(f"{kind.__module__}.{kind.__name__}"):
         return known(value)
@@ -274,12 +279,14 @@ def _state(value: Any) -> object:
 
 
 class _Behaviour(_Identity):
-    """The comparison for a program's own codec, whose snapshots fail if it finds a difference."""
+    """The comparison for a program's own codec. It is more lenient, because a difference fails a
+    snapshot."""
 
     def difference(self, before: Any, after: Any) -> _Difference:
         if isinstance(before, tzinfo) and isinstance(after, tzinfo):
             offset = before.utcoffset(None)
-            # The names are compared with the times that have these zones.
+            # Zone names are compared separately, in `_is_same_leaf` for the datetimes that use
+            # them.
             if offset is not None and offset == after.utcoffset(None):
                 return None
         return super().difference(before, after)
@@ -298,5 +305,5 @@ class _Copy:
 
 def _is_same_factory(before: Any, after: Any) -> bool:
     old, new = before.default_factory, after.default_factory
-    # The exact form has made a Constant from the result of the original.
+    # When writing the exact form, the original factory's result was stored as a Constant.
     return isinstance(new, Constant) or is_identical(old, new)

@@ -1,4 +1,5 @@
-"""Finds out from its code whether a default is constant: a call could advance a counter."""
+"""Decides whether a default is constant by inspecting its code: calling it could have side
+effects."""
 
 from __future__ import annotations
 
@@ -44,7 +45,8 @@ def is_constant(factory: object) -> bool:
 
 
 def is_varying(factory: object) -> bool:
-    """Return whether a factory uses the clock, chance or the process. Two calls may still agree."""
+    """Return whether a factory uses the clock, randomness or the OS, even if two calls may
+    agree."""
     for used in _reachable(factory, {}):
         name = used if isinstance(used, _Attribute) else getattr(used, "__name__", None)
         module = name if isinstance(used, ModuleType) else getattr(used, "__module__", None)
@@ -67,7 +69,7 @@ def _is_pure(used: Any) -> bool:
 
 
 def _factories_of(kind: Any) -> list[Any] | None:
-    """Return the functions that making a record calls; None for another class."""
+    """Return the factories and hooks that run when a record class is instantiated, else None."""
     if hasattr(kind, "model_fields"):
         fields = [*kind.model_fields.values(), *kind.__private_attributes__.values()]
         decorators = kind.__pydantic_decorators__
@@ -86,7 +88,7 @@ def _factories_of(kind: Any) -> list[Any] | None:
 
 
 def _reachable(used: Any, seen: dict[int, object]) -> Iterator[object]:
-    """Yield an object, and all that a call of it can use."""
+    """Yield an object, and every object that calling it can reach."""
     if id(used) in seen:
         return
     seen[id(used)] = used

@@ -1,11 +1,12 @@
-"""The exact form: every part of a value with its type. Reading it needs no annotation or validator.
+"""The exact form of a value: every part with its type. It is read without annotations or
+validators.
 
-It is a list of nodes, and the first one is the value. A node is a list: its kind, then its items.
-An item is None, a bool, number, text or bytes, or a list with the number of another node. So
-objects can be shared, and a reader makes only the nodes that it needs.
+The form is a list of nodes, and the first node is the value. A node is a list: its kind, then its
+items. An item is None, a bool, number, str or bytes, or a list with the index of another node. So
+objects can be shared, and a reader builds only the nodes that it needs.
 
-A serializer of the program may hide a field. Such a field is only stored as the serializer wrote
-it, so its model is the one thing that validators must read.
+A program's serializer may hide a field, such as a secret. That field is stored only as the
+serializer wrote it, so its model is the only case in which reading runs validators.
 """
 
 from __future__ import annotations
@@ -34,7 +35,7 @@ _MAPPINGS: dict[str, Any] = {it.__name__: it for it in (dict, OrderedDict, Count
 _FACTORIES: dict[str, Any] = {it.__name__: it for it in PURE_CLASSES}
 # The reader recurses, and must stay below Python's default limit.
 _MAX_DEPTH = 150
-# A hash visits a shared part once for each path to it. This many visits per item are allowed.
+# Hashing visits a shared part once for each path to it. This limits the visits per stored item.
 _MAX_VISITS = 256
 
 
@@ -66,7 +67,7 @@ def _pydantic_zone(seconds: int) -> Any:
     return TzInfo(seconds)
 
 
-# Classes without parts, by their names: how to take a value apart, and how to make it again.
+# Leaf classes by name, each with functions that split a value into items and rebuild it.
 _LEAVES: dict[str, tuple[Callable[[Any], tuple[Any, ...]], Callable[..., Any]]] = {
     "complex": (lambda it: (it.real, it.imag), complex),
     "bytearray": (lambda it: (bytes(it),), bytearray),
@@ -89,10 +90,11 @@ class NoExactForm(TypeError):
 
 
 def write(value: object, classes: Classes, *, keeps_sharing: bool) -> list[Any]:
-    """Return the exact form of a value, or raise an exception with the path and the cure."""
+    """Return the exact form of a value, or raise an exception that names the failing path and a
+    fix."""
     writer = _Writer(value, classes, keeps_sharing)
     writer.item(value)
-    # The log is dropped for a snapshot, so it must be readable, however deep or tangled it is.
+    # Read a snapshot back once: the log is compacted afterwards, so the snapshot must be readable.
     if writer.needs_check or keeps_sharing:
         again = read(writer.nodes, classes)
         if not writer.needs_check:
@@ -119,7 +121,7 @@ def read(nodes: list[Any], classes: Classes) -> Any:
 
 
 def check_repeatable(first: object, second: object) -> None:
-    """Raise TypeError if the fields that were not stored came out differently a second time."""
+    """Raise TypeError if two decodings filled in different defaults for the missing fields."""
     try:
         check_identical(first, second, has_only_fields=True)
     except ValueError as error:
@@ -133,19 +135,20 @@ def check_repeatable(first: object, second: object) -> None:
 class _Writer:
     def __init__(self, whole: object, classes: Classes, keeps_sharing: bool) -> None:
         self.nodes: list[Any] = []
-        #: Whether reading runs code that may give another value.
+        #: Whether reading runs code that may produce a different value, so that `write` must verify
+        #: it.
         self.needs_check = False
         self.has_unstored = False
         self._depth = 0
         self._whole, self._classes, self._keeps_sharing = whole, classes, keeps_sharing
-        # By `id`. The value is kept, so that no other gets its id.
+        # Node indexes by `id`. The value is kept, so that its id is not reused.
         self._numbers: dict[int, tuple[int, object]] = {}
 
     def item(self, value: Any) -> Any:
         if value.__class__ in _SIMPLE:
             return value
         if (known := self._numbers.get(id(value))) is not None:
-            # Without sharing this is a cycle. With it, `write` reads the form back anyway.
+            # Without `keeps_sharing` this is a cycle. With it, `write` reads the form back anyway.
             self.needs_check |= not self._keeps_sharing
             return [known[0]]
         if self._depth == _MAX_DEPTH:
@@ -213,10 +216,11 @@ class _Writer:
             if name not in hidden:
                 part = getattr(value, name)
                 (defaults if field.is_default(part) else fields)[name] = self.item(part)
-        # What the validators make again may contain a hidden field.
+        # Do not store attributes that the validators recompute: they may reveal a hidden field.
         remade = record.others(accepted(record.kind, plain)) if hidden else {}
         others: dict[str, Any] = {}
-        # The attributes of `__post_init__` that need no call of it. None: it must be called.
+        # The attributes from `__post_init__` that are stored. None if the reader must call the
+        # hook.
         derived: list[str] | None = sorted(record.assigned_by_hook)
         for name, part in record.others(value).items():
             is_cache = hidden and isinstance(getattr(record.kind, name, None), cached_property)
@@ -258,16 +262,18 @@ def _check_hashes(made: frozenset[object]) -> None:
 
 class _Reader:
     def __init__(self, nodes: list[Any], classes: Classes) -> None:
-        #: Whether a factory has given a field its default.
+        #: Whether any field was filled in from its default.
         self.has_defaults = False
         self._nodes, self._classes = nodes, classes
-        # A mutable object is noted before its items are made: they may refer to it.
+        # Built objects by node index. A mutable object is registered before its items, which may
+        # refer to it.
         self._made: dict[int, Any] = {}
-        # How many parts a hash would visit: of each node, and of all items so far.
+        # How many parts hashing would visit: for each node, and for all items read so far.
         self._sizes: dict[int, int] = {}
         self._size = 0
         self._visits_left = _MAX_VISITS * sum(map(len, nodes))
-        # In a cycle, a record is used before it has the fields that its hash needs.
+        # Records under construction. In a cycle, one is referenced before it has the fields for its
+        # hash.
         self._unfinished: set[int] = set()
         self._has_cycle = False
         self._postponed: list[Callable[[], object]] = []
@@ -279,7 +285,7 @@ class _Reader:
         return value
 
     def _fill(self, keys: list[Any], step: Callable[[], object]) -> None:
-        """Run a step that hashes `keys`, as soon as they are complete."""
+        """Run a step that hashes `keys`. In a cycle, postpone it until the keys are fully built."""
         if self._has_cycle and any(key.__class__ not in _SIMPLE for key in keys):
             self._postponed.append(step)
         else:
@@ -301,7 +307,7 @@ class _Reader:
         return self._made[number]
 
     def _key(self, item: Any) -> Any:
-        """Make an item that will be hashed."""
+        """Build an item that will be hashed, and limit the cost of hashing it."""
         start = self._size
         value = self.item(item)
         self._visits_left -= self._size - start

@@ -1,7 +1,7 @@
-"""Runs `__post_init__` or a validator again, for the attributes that it makes.
+"""Reruns `__post_init__` or a validator, to recreate the attributes that it sets.
 
-Its checks passed when the value was stored, and may fail now if they look at the clock. That is
-harmless only if the code that was skipped makes no attribute.
+The hook's checks passed when the value was stored, but may fail now if they read the clock. Such a
+failure is harmless only if the skipped code sets no attribute.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ class Unmade(TypeError):
 
 
 def run_again(hook: Callable[..., object], value: Any, *rest: Any, stored: Collection[str]) -> None:
-    """Call a hook. Raise Unmade if it fails before it has made an attribute that is not stored."""
+    """Call a hook. Raise Unmade if it fails before setting an attribute that is not stored."""
     try:
         hook(value, *rest)
     except Exception as error:
@@ -36,7 +36,7 @@ def assigned_by(hook: Any, kind: type) -> frozenset[str]:
     """Return the attributes that a hook assigns, itself or through other methods of its class."""
     names: set[str] = set()
     methods: list[object] = [getattr(hook, "__wrapped__", hook)]
-    # The list grows meanwhile.
+    # `methods` grows during this iteration.
     for function in methods:
         if not isinstance(function, FunctionType):
             continue
@@ -52,12 +52,13 @@ def assigned_by(hook: Any, kind: type) -> frozenset[str]:
 
 
 def _skipped(value: Any, trace: TracebackType | None) -> Iterator[str]:
-    """Yield the attributes that the functions which got `value` had yet to make."""
+    """Yield the attributes that the failed functions in the traceback had not yet set on
+    `value`."""
     while trace := trace and trace.tb_next:
         frame = trace.tb_frame
         if any(it is value for it in frame.f_locals.values()):
             steps = [it for it in dis.get_instructions(frame.f_code) if it.offset > trace.tb_lasti]
-            # A loop would have come back to earlier code.
+            # Inside a loop, earlier instructions could also have run again.
             loops = [it.argval for it in steps if "BACKWARD" in it.opname]
             start = min([trace.tb_lasti + 1, *loops])
             yield from _made_by(frame.f_code, start, value, frame.f_globals, set())
@@ -66,7 +67,8 @@ def _skipped(value: Any, trace: TracebackType | None) -> Iterator[str]:
 def _made_by(
     code: CodeType, start: int, value: Any, names: dict[str, Any], seen: set[CodeType]
 ) -> Iterator[str]:
-    """Yield the attributes that code may set or fill, also in methods and in its own module."""
+    """Yield the attributes that `code` may set or fill, following methods and same-module
+    functions."""
     others = other_attributes(value, {}).items()
     mutable = {name for name, it in others if it.__class__.__hash__ is None}
     is_setting = False

@@ -1,4 +1,4 @@
-"""Walks through the parts of typed values, to find what a codec has lost."""
+"""Traverses the nested parts of typed values, to find data or sharing that a codec would lose."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class _Results(dict[Any, Any]):
 
 
 def per_type(function: Callable[[Any], _Result]) -> Callable[[Any], _Result]:
-    """Call a function only once for each type. stubtest refuses `functools.cache`."""
+    """Cache a function's result for each type. `functools.cache` would fail stubtest."""
     return _Results(function).__getitem__
 
 
@@ -65,7 +65,7 @@ def other_attributes(value: Any, fields: dict[str, Any]) -> dict[str, Any]:
         found = found | value.__pydantic_private__
     if found.keys() <= fields.keys():
         return {}
-    # `Box[int](1)` notes its alias, for type checkers.
+    # Ignore `__orig_class__`, which a call like `Box[int](1)` sets.
     return {key: it for key, it in found.items() if key not in fields and key != "__orig_class__"}
 
 
@@ -77,7 +77,8 @@ def _slots(kind: type) -> list[str]:
 
 
 def parts(value: Any) -> Iterator[tuple[str, Any, Any]]:
-    """Yield the direct parts of a value: a format for the step there, its argument, the part."""
+    """Yield each direct child of a value as (format string of the path step, its argument,
+    child)."""
     kind = value.__class__
     if issubclass(kind, dict):
         for key, item in value.items():
@@ -97,12 +98,13 @@ def path_to(part: object, value: object) -> str | None:
 
 
 def path_to_cycle(value: object) -> str | None:
-    """Return the path to a part that refers to an object around it."""
+    """Return the path to a part that refers to one of its own containers, or None."""
     return next((path for path, _, is_open in _search(value, "", {}) if is_open), None)
 
 
 def _search(value: Any, path: str, is_open: dict[int, bool]) -> Iterator[tuple[str, Any, bool]]:
-    """Yield each part with its path, and whether it is inside of itself. Enter it only once."""
+    """Yield each part with its path, and whether it closes a cycle. Descend into each part only
+    once."""
     yield path, value, is_open.get(id(value), False)
     if id(value) not in is_open:
         is_open[id(value)] = True
@@ -123,11 +125,11 @@ def walk(value: Any, path: str = "") -> Iterator[tuple[str, Any]]:
 def copied_part(state: object, *, is_kept_within: bool) -> object | None:
     """Return a mutable object that occurs inside a typed value and somewhere else, too.
 
-    `is_kept_within` says that two places in the same typed value do not count.
+    With `is_kept_within`, two references from the same typed value do not count.
     """
-    # By `id`: the outermost typed value that has each object, or None.
+    # By `id`: the outermost typed value that contains each object, or None.
     owners: dict[int, object] = {}
-    # An immutable value is looked at once for each owner: it can be part of a cycle, too.
+    # Visit an immutable value only once for each owner, because it can also be part of a cycle.
     visited: set[tuple[int, int]] = set()
     pending: list[tuple[Any, object]] = [(state, None)]
     while pending:
@@ -163,7 +165,7 @@ def _has_parts(value: object) -> bool:
 
 
 def is_mutable(value: Any) -> bool:
-    """Return whether it matters if a value is shared or copied."""
+    """Return whether a value is mutable, so that sharing it differs from copying it."""
     kind = value.__class__
     if issubclass(kind, tuple | frozenset):
         return False

@@ -1,4 +1,4 @@
-"""One view of the classes with fields: dataclasses, named tuples, Structs and pydantic models."""
+"""A common interface to record classes: dataclasses, named tuples, Structs and pydantic models."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ class Field:
 
     def __init__(self, name: str, default: Any, factory: Any, key: str | None = None) -> None:
         self.name = name
-        #: Its name in the annotated form.
+        #: The field's key in the annotated form.
         self.key = key or name
         self.factory: Callable[..., Any] | None = factory if callable(factory) else None
         self.has_default = self.factory is not None or default is not NO_DEFAULT
@@ -31,10 +31,10 @@ class Field:
         #: The default, if it is certain to be constant.
         self.constant = default if self.factory is None else NO_DEFAULT
         if self.factory is not None and is_constant(factory):
-            # A factory of pydantic may need the other fields.
+            # A pydantic default factory may require the other fields as its argument.
             with suppress(Exception):
                 self.constant = factory()
-        #: What pydantic makes of the default if it is passed, such as 0.0 of 0.
+        #: The default after pydantic's type conversion, such as 0.0 for 0.
         self.converted = NO_DEFAULT
 
     def is_default(self, value: Any) -> bool:
@@ -52,7 +52,7 @@ class Field:
 
 
 class Record:
-    """What the codec needs to know of a class with fields."""
+    """The codec's metadata about one record class."""
 
     def __init__(self, kind: Any) -> None:
         self.kind = kind
@@ -61,23 +61,25 @@ class Record:
         self.is_tuple = hasattr(kind, "_field_defaults")
         self.fields = {field.name: field for field in _fields(kind)}
         self.constants = [it for it in self.fields.values() if it.constant is not NO_DEFAULT]
-        #: The fields that a reader may take from its own defaults: the same in every process.
+        #: The fields whose defaults are the same in every process, so that they can be omitted.
         self.literals = {it.name for it in self.constants}
         self.literals -= computed_defaults(kind) if self.literals else frozenset[str]()
-        #: Whether the program's code decides how a part of this model is written.
+        #: Whether this model has a custom serializer for any of its parts.
         self.has_serializer = self.is_model and _has_serializer(kind.__pydantic_core_schema__)
         self.hook: Any = getattr(kind, "__post_init__", None)
         config = kind.__struct_config__ if self.is_struct else None
-        #: Whether decoding by annotations runs the program's code, or fails at a new field.
+        #: Whether decoding the annotated form would run the program's code, or fail on a new field.
         self.needs_exact_form = self.hook is not None or self.is_tuple
         if config is not None:
             self.needs_exact_form |= config.array_like or config.forbid_unknown_fields
-            # Its annotated form lacks the defaults, which a later program may change.
+            # With `omit_defaults`, the annotated form lacks defaults that a later program may
+            # change.
             self.needs_exact_form |= config.omit_defaults
         if self.is_model:
             self.hook = kind.model_post_init if kind.__pydantic_post_init__ else None
             self.needs_exact_form = _has_code_or_rules(kind.__pydantic_core_schema__)
-            # An excluded field is in no annotated form, and a tag chooses the class of a union.
+            # The annotated form lacks excluded fields. A `Literal` tag selects a union's class, so
+            # keep it.
             for name, info in kind.model_fields.items():
                 self.needs_exact_form |= bool(info.exclude)
                 field = self.fields[name]
@@ -91,7 +93,7 @@ class Record:
         return other_attributes(value, self.fields)
 
     def blank(self) -> Any:
-        """Make an object without attributes, and without running the program's code."""
+        """Create an instance without attributes, and without running the program's code."""
         if self.is_struct:
             return copy.copy(_blank_struct(self.kind))
         value: Any = object.__new__(self.kind)
@@ -104,11 +106,11 @@ class Record:
         return value
 
     def new_tuple(self, stored: dict[str, Any]) -> Any:
-        """Make a named tuple, without running the program's code."""
+        """Create a named tuple, without running the program's code."""
         return self.kind._make(self.completed(stored).values())
 
     def assign(self, value: Any, attributes: dict[str, Any]) -> None:
-        """Set attributes, also of a frozen object."""
+        """Set attributes, even on a frozen object."""
         if self.is_model:
             private = self.kind.__private_attributes__
             hidden: dict[str, Any] = value.__pydantic_private__ or {}
@@ -139,7 +141,7 @@ class Record:
         return fields
 
     def run_hook(self, value: Any, stored: Collection[str]) -> None:
-        """Let `__post_init__` make the attributes that are not among the `stored` ones."""
+        """Run `__post_init__` to recreate the attributes that are not in `stored`."""
         if self.hook is not None:
             run_again(self.hook, value, *([None] if self.is_model else []), stored=stored)
 
@@ -154,7 +156,7 @@ def varying_default(kind: type, name: str) -> TypeError:
 
 @per_type
 def record_of(kind: Any) -> Record | None:
-    """Return the record of a class that has fields."""
+    """Return the Record for a class, or None if it is not a record class."""
     marks = ("__dataclass_fields__", "__struct_fields__", "_field_defaults")
     return Record(kind) if is_model(kind) or any(hasattr(kind, it) for it in marks) else None
 
@@ -184,7 +186,8 @@ def _fields(kind: Any) -> list[Field]:
 
 
 def _converted(annotation: Any, default: Any) -> Any:
-    """Return a default as the type of its field, if it has another, without the program's code."""
+    """Convert a default to its field's type, if that differs, without running the program's
+    code."""
     if default is not NO_DEFAULT and default is not None and default.__class__ is not annotation:
         with suppress(Exception):
             if not _has_code_or_rules(adapter(annotation).core_schema):
@@ -194,7 +197,7 @@ def _converted(annotation: Any, default: Any) -> Any:
 
 
 def _has_code_or_rules(schema: Any) -> bool:
-    """Search a schema of pydantic for functions, the clock, and rules about unknown fields."""
+    """Whether a pydantic schema has custom functions, clock checks, or rules for unknown fields."""
     if schema.__class__ in (list, tuple):
         return any(map(_has_code_or_rules, schema))
     if schema.__class__ is not dict:
@@ -221,7 +224,7 @@ def _has_serializer(schema: Any) -> bool:
 
 @per_type
 def _blank_struct(kind: Any) -> Any:
-    """Make a Struct whose fields are None. Only a subclass can leave out `__post_init__`."""
+    """Create a Struct whose fields are all None. A temporary subclass bypasses `__post_init__`."""
     fields = dict.fromkeys(kind.__struct_fields__)
     if not hasattr(kind, "__post_init__"):
         return kind(**fields)

@@ -1,6 +1,7 @@
-"""Reads an annotated form that the program's validators refuse now, as after a deadline has passed.
+"""Decodes an annotated form that the program's validators now reject, for example an expired date.
 
-They accepted it when it was stored, and members have applied it. Types are still checked.
+The validators accepted the value when it was stored, and members have applied it. Types are still
+checked.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ _WITHOUT_CLOCK = {
 
 
 def accepted(kind: type, plain: Any) -> Any:
-    """Read an annotated form, which the validators have accepted when it was stored."""
+    """Decode an annotated form that passed validation when it was stored, even if it fails now."""
     try:
         return from_plain(kind, plain)
     except Exception:
@@ -39,7 +40,8 @@ def accepted(kind: type, plain: Any) -> Any:
 
 @contextmanager
 def _attempt() -> Generator[None]:
-    """Ignore an error, unless it says more than that of the validators."""
+    """Suppress every exception except Unmade, which is more informative than a validator's
+    error."""
     try:
         yield
     except Exception as error:
@@ -48,9 +50,10 @@ def _attempt() -> Generator[None]:
 
 
 def _unvalidated(kind: type, plain: Any) -> Any:
-    """Make a value, and raise an exception unless it is written as `plain` again."""
+    """Decode without validators, and raise an exception unless the value encodes to `plain`
+    again."""
     value = _value(kind, plain, from_plain)
-    # A validator may also reverse what a serializer has done.
+    # A validator may have been needed to reverse a serializer's transformation.
     if _leaves(plain) - _leaves(to_plain(value)):
         raise ValueError("only the validators can decode it")
     return value
@@ -64,7 +67,7 @@ def _leaves(plain: Any) -> Counter[tuple[str, str]]:
 
 
 def _value(annotation: Any, plain: Any, convert: _Convert) -> Any:
-    """Convert as much as possible in the usual way, and take apart what fails."""
+    """Convert a value normally. If that fails, convert its parts one by one."""
     try:
         return convert(annotation, plain)
     except Exception:
@@ -124,7 +127,7 @@ def _record(record: Record, plain: Any, convert: _Convert) -> Any:
     record.run_hook(value, record.fields)
     if record.is_model:
         value.model_fields_set.update(stored)
-        # They may set private attributes.
+        # Run the "after" validators, because they may set private attributes.
         for validator in kind.__pydantic_decorators__.model_validators.values():
             if validator.info.mode == "after":
                 run_again(validator.func, value, stored=record.fields)
