@@ -44,8 +44,8 @@ class NotLeader(RaftError):
 
     def __str__(self) -> str:
         if self.leader_id is None:
-            return "this node does not lead and knows no leader"
-        return f"this node does not lead; node {self.leader_id} does"
+            return "this node is not the leader, and no leader is known"
+        return f"this node is not the leader; the leader is node {self.leader_id}"
 
 
 class ProposalDropped(RaftError):

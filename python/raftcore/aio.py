@@ -220,7 +220,7 @@ class Node:
         if tick_seconds <= 0:
             raise ValueError("tick_seconds must be above zero")
         if config.async_storage_writes:
-            raise ValueError("this node persists by Ready and advance")
+            raise ValueError("aio.Node does not support async_storage_writes")
         check_not_generator("argument 'apply'", apply)
         check_not_generator("argument 'restore'", restore)
         self._config = config
@@ -260,7 +260,7 @@ class Node:
 
     async def __aenter__(self) -> Self:
         if self._raw is not None or self._is_closed:
-            raise StoppedError("a node is started once")
+            raise StoppedError("a node can be started only once")
         self._loop = asyncio.get_running_loop()
         self._process = os.getpid()
         try:
@@ -507,7 +507,7 @@ class Node:
                 raise
 
     def _fail(self, error: BaseException) -> None:
-        _log.error("node %d: stops, because it failed", self.id, exc_info=error)
+        _log.error("node %d: stopping after an error", self.id, exc_info=error)
         self._failure = error
         self._is_closed = True
         if self._timer is not None:
@@ -589,7 +589,7 @@ class Node:
                 if waiter is not None and waiter.term == term:
                     waiter.resolve(self._results.get(index))
                 elif waiter is not None:
-                    waiter.fail(OutcomeUnknown("another leader's entry took its place"))
+                    waiter.fail(OutcomeUnknown("another leader's entry replaced the proposal"))
         self._results.clear()
         if (last := ready.committed.last) is not None:
             self._applied = last.index
@@ -610,7 +610,9 @@ class Node:
                 if status.role != Role.LEADER or waiter.term != status.term
             ]
             for index in lost:
-                self._waiters.pop(index).fail(OutcomeUnknown("leadership was lost meanwhile"))
+                self._waiters.pop(index).fail(
+                    OutcomeUnknown("leadership was lost before the entry was applied")
+                )
         if ready.soft_state is not None:
             self._emit(RoleChanged(ready.soft_state.role, status.term))
             self._emit(LeaderChanged(ready.soft_state.leader, status.term))
@@ -702,7 +704,7 @@ class Node:
 
     def _fail_pending_calls(self) -> None:
         def stopped() -> StoppedError:
-            error = StoppedError("the node stopped meanwhile")
+            error = StoppedError("the node stopped during the call")
             error.__cause__ = self._failure
             return error
 

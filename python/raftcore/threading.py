@@ -78,7 +78,7 @@ class _Future(Future[_Result]):
         try:
             self.finish(await call())
         except asyncio.CancelledError:
-            self.finish(error=StoppedError("the node stopped meanwhile"))
+            self.finish(error=StoppedError("the node stopped during the call"))
         except BaseException as error:
             self.finish(error=error)
 
@@ -146,7 +146,7 @@ class Node:
     def start(self) -> Self:
         """Start the node's thread and wait until the node runs."""
         if self._thread is not None:
-            raise StoppedError("a node is started once")
+            raise StoppedError("a node can be started only once")
         self._process = os.getpid()
         started: Future[None] = Future()
         self._thread = threading.Thread(
@@ -296,7 +296,7 @@ class Node:
             # The node's own thread cannot wait for calls that only it can finish.
             is_own = threading.current_thread() is self._thread
             if not is_own and not self._calls.wait_for(self._has_room, self._patience_seconds):
-                text = f"{self._max_pending} calls are pending already, and none of them ends"
+                text = f"{self._max_pending} calls are pending already, and none completed in time"
                 future.set_exception(ProposalDropped(DropReason.TOO_MUCH_UNCOMMITTED, text))
                 return future
             if self._is_closed:
@@ -340,7 +340,7 @@ class Node:
             self._calls.notify_all()
             pending = list(self._pending)
         for future in pending:
-            future.finish(error=StoppedError("the node stopped meanwhile"))
+            future.finish(error=StoppedError("the node stopped during the call"))
 
     async def _main(self, started: Future[None]) -> None:
         self._loop, self._stop = asyncio.get_running_loop(), asyncio.Event()

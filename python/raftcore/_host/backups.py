@@ -43,7 +43,7 @@ class _Stream:
             if count is None and not isinstance(self._file, io.RawIOBase):
                 return
             if count is None or count == 0:
-                raise BlockingIOError(errno.EAGAIN, "the file takes no bytes: it must be blocking")
+                raise BlockingIOError(errno.EAGAIN, "`write` wrote no bytes: use a blocking file")
             if not isinstance(count, int) or not 0 < count <= len(data):
                 raise TypeError(f"`write` must return how many bytes it wrote, not {count!r}")
             data = data[count:]
@@ -51,11 +51,11 @@ class _Stream:
     def read(self, size: int) -> bytes:
         data = self._file.read(size)
         if data is None:
-            raise BlockingIOError(errno.EAGAIN, "the file has no bytes yet: it must be blocking")
+            raise BlockingIOError(errno.EAGAIN, "`read` returned None: use a blocking file")
         if not isinstance(data, bytes | bytearray):
             raise TypeError(f"`read` must return bytes, not {type(data).__name__}")
         if len(data) > size:
-            raise ValueError(f"`read({size})` has returned {len(data)} bytes")
+            raise ValueError(f"`read({size})` returned {len(data)} bytes")
         return bytes(data)
 
 

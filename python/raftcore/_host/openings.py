@@ -87,7 +87,7 @@ class Openings:
                 return opening
         members = members or {}
         if unknown := [id for id in members if id not in machines]:
-            raise UsageError(f"`members` names the groups {unknown}, which `machines` lacks")
+            raise UsageError(f"`members` names the groups {unknown}, which are not in `machines`")
         for machine in machines.values():
             check(machine)
             if isinstance(machine, ReplicatedObject):

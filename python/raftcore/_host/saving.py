@@ -136,7 +136,7 @@ def check_has_run(name: str, result: object) -> None:
         if isinstance(result, CoroutineType):
             result.close()
         raise TypeError(
-            f"{name} returned a {kind.__name__}, which nothing runs: "
+            f"{name} returned a {kind.__name__}, so its body never ran: "
             "use `def` without `async` and `yield`"
         )
 

@@ -335,7 +335,7 @@ class SimCluster:
             if name == "propose":
                 arguments[0] = bytes.fromhex(arguments[0])
             getattr(cluster, name)(*arguments)
-        assert cluster.trace == run["trace"], "the same calls made another run"
+        assert cluster.trace == run["trace"], "the replay diverged from the recorded run"
         return cluster
 
     def svg(self) -> str:
@@ -363,7 +363,9 @@ class SimCluster:
 
     def _add(self, member: int, members: ConfState) -> None:
         if member > _InvariantChecks.MEMBERS:
-            raise ValueError(f"member {member}: ids end at {_InvariantChecks.MEMBERS} here")
+            raise ValueError(
+                f"member {member}: the highest supported id is {_InvariantChecks.MEMBERS}"
+            )
         seed = self._random.getrandbits(64)
         config = Config(id=member, seed=seed, **self._config)
         one = _Member(config, self._make_machine())

@@ -70,7 +70,7 @@ class _Check:
         self.propose(1, 2)
         self.cut = set()
         self.settle(ticks=3)
-        self.compare("after other entries took their place")
+        self.compare("after its entries were overwritten")
         self.restart("after it was opened again")
         self.cut = {3}
         self.propose(1, 6)
@@ -81,7 +81,7 @@ class _Check:
         self.cut = set()
         self.settle(ticks=5)
         self.compare("after a snapshot")
-        assert self.own.snapshot().data == data, "the snapshot's data came back changed"
+        assert self.own.snapshot().data == data, "the storage changed the snapshot's data"
         self.propose(1, 3)
         self.compare("with entries after a snapshot")
         self.restart("after it was opened again from a snapshot")
@@ -117,7 +117,7 @@ class _Check:
                 ticks -= 1
                 for node in self.nodes.values():
                     node.tick()
-        raise AssertionError("the group does not come to rest")
+        raise AssertionError("the group keeps producing Readies")
 
     def handle(self, i: int, node: RawNode) -> bool:
         ready = node.ready()
@@ -136,7 +136,7 @@ class _Check:
         try:
             node.advance(ready)
         except RaftError as error:
-            raise AssertionError(f"what was persisted is not there: {error}") from error
+            raise AssertionError(f"persisted data is missing: {error}") from error
         return True
 
     def restart(self, when: str) -> None:

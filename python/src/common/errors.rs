@@ -223,5 +223,5 @@ pub(crate) fn guarded<T>(act: impl FnOnce() -> PyResult<T>) -> PyResult<T> {
 pub(crate) fn panic_text(panic: &(dyn Any + Send)) -> String {
     let text = panic.downcast_ref::<&str>().copied();
     let text = text.or_else(|| panic.downcast_ref::<String>().map(String::as_str));
-    format!("a bug in raftcore, please report it: {}", text.unwrap_or("no text"))
+    format!("a bug in raftcore, please report it: {}", text.unwrap_or("no message"))
 }

@@ -30,7 +30,7 @@ macro_rules! config {
                 *, id, seed=None, applied=0, membership_index=None, read_only=ReadOnly(0),
                 $($field=$default),*
             ))]
-            #[allow(clippy::too_many_arguments, reason = "each is a keyword in Python")]
+            #[allow(clippy::too_many_arguments, reason = "each is a keyword argument in Python")]
             fn new(
                 py: Python<'_>,
                 id: u64,
@@ -128,7 +128,7 @@ macro_rules! config {
                 self.inner.id ^ self.inner.seed
             }
 
-            #[allow(clippy::type_complexity, reason = "the form that pickle asks for")]
+            #[allow(clippy::type_complexity, reason = "the tuple that pickle requires")]
             fn __reduce__<'py>(
                 this: &Bound<'py, Self>,
             ) -> PyResult<(

@@ -551,7 +551,8 @@ impl GroupReader {
         &self,
         act: impl FnOnce(&GroupStorage) -> Result<T, StorageError>,
     ) -> Result<T, StorageError> {
-        let folder = self.folder.get().ok_or_else(|| StorageError::failed("it is closed"))?;
+        let folder =
+            self.folder.get().ok_or_else(|| StorageError::failed("the storage is closed"))?;
         let waits = self.waits.load(Ordering::Relaxed);
         let result = act(&folder.group(self.id)?.with_blocking_reads(waits));
         if let Err(

@@ -114,7 +114,7 @@ impl Entry {
         represent("Entry", &fields)
     }
 
-    #[allow(clippy::type_complexity, reason = "the form that pickle asks for")]
+    #[allow(clippy::type_complexity, reason = "the tuple that pickle requires")]
     fn __reduce__<'py>(
         this: &Bound<'py, Self>,
     ) -> (Bound<'py, PyType>, (u64, u64, Bound<'py, PyBytes>, EntryKind)) {
@@ -168,7 +168,7 @@ impl Entries {
             return self.objects(py)?.as_any().get_item(slice);
         }
         if place.extract::<isize>().is_ok_and(|at| at.unsigned_abs() > self.inner.len()) {
-            return Err(PyIndexError::new_err("entry out of range"));
+            return Err(PyIndexError::new_err("entry index out of range"));
         }
         self.objects(py)?.as_any().get_item(place)
     }

@@ -137,7 +137,7 @@ pub(crate) fn first_members(
 ) -> PyResult<ConfState> {
     match (voters, conf_state) {
         (Some(_), Some(_)) => {
-            let text = "voters and conf_state exclude each other";
+            let text = "pass either voters or conf_state, not both";
             Err(pyo3::exceptions::PyTypeError::new_err(text))
         }
         (Some(voters), None) => Ok(ConfState::with_voters(voters.0)),

@@ -175,13 +175,16 @@ impl RawNode {
 
     fn enter(&self, py: Python<'_>) -> PyResult<MutexGuard<'_, Option<State>>> {
         if self.process != this_process() {
-            let text = "this node was made before a fork and belongs to the parent process: \
-                        two of it would vote twice";
+            let text = "this node was created before a fork and belongs to the parent process: \
+                        two copies would vote twice";
             return Err(plain("ForkedError", text));
         }
         let me = this_thread();
         if self.inside.load(Ordering::Relaxed) == me {
-            return Err(plain("ReentryError", "this node is in the middle of a call"));
+            return Err(plain(
+                "ReentryError",
+                "reentrant call: this node is already inside a call",
+            ));
         }
         let state = match self.state.try_lock() {
             Ok(state) => state,
@@ -594,12 +597,12 @@ impl RawNode {
     }
 
     fn __reduce__(&self) -> PyResult<()> {
-        Err(PyTypeError::new_err("a RawNode cannot be copied or pickled: two would vote twice"))
+        Err(PyTypeError::new_err("a RawNode cannot be copied or pickled: both copies could vote"))
     }
 
     /// Panics inside a call, so that a test can check the resulting exception.
     fn _panic(&self, py: Python<'_>) -> PyResult<()> {
-        self.with(py, |_| panic!("asked for by a test"))
+        self.with(py, |_| panic!("deliberate test panic"))
     }
 
     fn __traverse__(&self, visit: PyVisit<'_>) -> Result<(), PyTraverseError> {

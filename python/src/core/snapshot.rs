@@ -114,7 +114,7 @@ impl Snapshot {
         represent("Snapshot", &fields)
     }
 
-    #[allow(clippy::type_complexity, reason = "the form that pickle asks for")]
+    #[allow(clippy::type_complexity, reason = "the tuple that pickle requires")]
     fn __reduce__<'py>(
         this: &Bound<'py, Self>,
     ) -> (Bound<'py, PyType>, (u64, u64, ConfState, Bound<'py, PyBytes>)) {

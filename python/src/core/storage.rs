@@ -74,7 +74,7 @@ impl MemoryStorage {
         let mut log = match voters {
             None => raftcore::MemoryStorage::new(),
             Some(_) if conf_state.is_some() => {
-                return Err(PyTypeError::new_err("voters and conf_state exclude each other"));
+                return Err(PyTypeError::new_err("pass either voters or conf_state, not both"));
             }
             Some(voters) => {
                 raftcore::MemoryStorage::with_conf_state(ConfState::with_voters(voters.0))
@@ -259,13 +259,13 @@ impl Backend {
             });
         }
         if object.is_instance_of::<PyType>() {
-            return Err(PyTypeError::new_err("a Storage is wanted, not a class"));
+            return Err(PyTypeError::new_err("storage must be an instance, not a class"));
         }
         let methods = ["initial_state", "entries", "term", "first_index", "last_index", "snapshot"];
         for method in methods {
             if !object.getattr_opt(method)?.is_some_and(|method| method.is_callable()) {
                 let class = object.get_type();
-                let text = format!("{class} is no Storage: it has no method {method}");
+                let text = format!("{class} is not a Storage: it has no method {method}");
                 return Err(PyTypeError::new_err(text));
             }
         }

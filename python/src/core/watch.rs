@@ -33,7 +33,7 @@ impl Watch {
 
     pub(super) fn begin(&self, checks: &Checks) -> PyResult<()> {
         let begun = self.0.set(Arc::clone(checks));
-        begun.map_err(|_| plain("UsageError", "this node has invariant checks already"))
+        begun.map_err(|_| plain("UsageError", "this node already has invariant checks"))
     }
 
     /// Checks the invariants after a call on the node.

@@ -47,7 +47,7 @@ pub(super) fn argument<'a, 'py, T: FromPyObjectOwned<'py>>(
     let name = name.into();
     value.extract::<T>().map_err(Into::into).map_err(|error: PyErr| {
         if error.is_instance_of::<PyOverflowError>(value.py()) {
-            PyOverflowError::new_err(format!("{name} must be {expected}, and {value} is not"))
+            PyOverflowError::new_err(format!("{name} must be {expected}, not {value}"))
         } else if error.is_instance_of::<PyTypeError>(value.py()) {
             wrong_type(name, expected, value)
         } else {
@@ -90,7 +90,7 @@ pub(super) fn seconds(name: &str, value: &Bound<'_, PyAny>) -> PyResult<Duration
     let name = Subject::from(name);
     let seconds = argument(name, "a number of seconds", value)?;
     Duration::try_from_secs_f64(seconds).map_err(|_| {
-        let text = format!("{name} must be finite and not negative, and {value} seconds is not");
+        let text = format!("{name} must be finite and not negative, got {value} seconds");
         PyValueError::new_err(text)
     })
 }

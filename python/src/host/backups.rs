@@ -41,7 +41,7 @@ enum Request {
 struct Stream(SyncSender<Request>);
 
 fn abandoned<E>(_: E) -> io::Error {
-    io::Error::other("the caller has left")
+    io::Error::other("the call was interrupted")
 }
 
 impl Write for Stream {
@@ -103,7 +103,12 @@ fn serve(mut requests: Receiver<Request>, file: &Bound<'_, PyAny>) -> PyResult<(
 }
 
 fn finish<T: Send>(py: Python<'_>, call: Call<T>, shared: Option<&Shared>) -> PyResult<T> {
-    let panicked = |_| plain_error("FaultedError", "a bug in raftcore, please report it: a panic");
+    let panicked = |_| {
+        plain_error(
+            "FaultedError",
+            "a bug in raftcore, please report it: the backup thread panicked",
+        )
+    };
     py.detach(|| call.join()).map_err(panicked)?.map_err(|error| raise(py, &error, shared))
 }
 

@@ -30,7 +30,7 @@ pub(super) fn call_back<T>(act: impl FnOnce(Python<'_>) -> T) -> io::Result<T> {
 }
 
 /// Runs `act` in a new, empty context, and passes that context to it.
-#[allow(unsafe_code, reason = "a function for Python cannot borrow")]
+#[allow(unsafe_code, reason = "a Python function cannot capture a borrowed closure")]
 pub(super) fn in_new_context<'py, T>(
     py: Python<'py>,
     act: impl FnOnce(&Bound<'py, PyAny>) -> T,
@@ -47,7 +47,7 @@ pub(super) fn in_new_context<'py, T>(
         let pending = Pending(PENDING.replace(Some(call)));
         context.call_method1(pyo3::intern!(py, "run"), (function,))?;
         drop(pending);
-        result.ok_or_else(|| PyRuntimeError::new_err("Context.run has not called its function"))
+        result.ok_or_else(|| PyRuntimeError::new_err("Context.run did not call its function"))
     };
     run().map_err(|error: PyErr| io::Error::other(error.to_string()))
 }
@@ -62,7 +62,7 @@ impl Drop for Pending {
 }
 
 #[pyfunction]
-#[allow(unsafe_code, reason = "a function for Python cannot borrow")]
+#[allow(unsafe_code, reason = "a Python function cannot capture a borrowed closure")]
 fn run_pending() {
     if let Some(call) = PENDING.take() {
         // SAFETY: `in_new_context` waits on this thread, and does not use the closure meanwhile.

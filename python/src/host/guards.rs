@@ -29,8 +29,8 @@ impl Drop for Inside {
 /// Raises `ReentryError` inside a callback, where waiting for the host would deadlock.
 pub(super) fn check_may_wait() -> PyResult<()> {
     if IS_INSIDE.get() {
-        let text = "a state machine and a receiver of events cannot wait for the host that calls \
-                    them";
+        let text = "a state machine or event callback cannot wait for the host that calls it: that \
+                    would deadlock";
         return Err(plain_error("ReentryError", text));
     }
     Ok(())

@@ -202,7 +202,7 @@ impl StateMachine for Machine {
     fn apply(&mut self, command: &[u8], at: Place) -> Result<Vec<u8>, ApplyError> {
         let mut results = Vec::new();
         self.apply_many(&[(command, at)], &mut results);
-        let ended = || Err(ApplyError::Failed("the Python interpreter has ended".to_owned()));
+        let ended = || Err(ApplyError::Failed("the Python interpreter has shut down".to_owned()));
         results.pop().unwrap_or_else(ended)
     }
 

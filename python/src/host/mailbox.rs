@@ -86,7 +86,7 @@ impl _Mailbox {
         if let Some((_, reader)) = &self.sockets {
             return Ok(reader.as_raw_fd());
         }
-        Err(pyo3::exceptions::PyNotImplementedError::new_err("there is no socket to watch"))
+        Err(pyo3::exceptions::PyNotImplementedError::new_err("this mailbox has no socket to watch"))
     }
 
     /// Passes `deliver` to this function from now on, instead of writing to the socket. The
@@ -135,7 +135,7 @@ fn awaitable(py: Python<'_>, error: PyErr) -> PyErr {
     if !error.is_instance_of::<PyStopIteration>(py) {
         return error;
     }
-    let wrapped = PyRuntimeError::new_err("the function of a read raised StopIteration");
+    let wrapped = PyRuntimeError::new_err("the read function raised StopIteration");
     wrapped.set_cause(py, Some(error));
     wrapped
 }

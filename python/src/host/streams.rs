@@ -3,7 +3,7 @@
 //! Python uses the streams on the host's own thread, so `save` and `restore` run on the same
 //! threads as the other methods. Python may keep the objects, or pass them to other threads: they
 //! fail once the loan has ended.
-#![allow(unsafe_code, reason = "an object of Python cannot borrow")]
+#![allow(unsafe_code, reason = "a Python object cannot hold a borrow")]
 
 use std::io::{self, Read, Write};
 use std::sync::{Arc, Mutex};
@@ -78,9 +78,8 @@ impl<T: ?Sized> Loan<T> {
             };
             Some(result.map_err(|error| state.error.insert(error).to_string()))
         });
-        let ended = "the file of a snapshot is closed once the function that got it returns";
-        let failed =
-            |why| PyOSError::new_err(format!("the file of the snapshot has failed: {why}"));
+        let ended = "the snapshot file is closed: the function that received it has returned";
+        let failed = |why| PyOSError::new_err(format!("I/O on the snapshot file failed: {why}"));
         result.ok_or_else(|| PyValueError::new_err(ended))?.map_err(failed)
     }
 }

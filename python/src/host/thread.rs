@@ -90,7 +90,7 @@ pub(crate) fn _before_exit(py: Python<'_>) -> PyResult<()> {
 /// # Errors
 /// The interpreter has shut down.
 pub(super) fn attach<T>(act: impl FnOnce(Python<'_>) -> T) -> io::Result<T> {
-    let ended = || io::Error::other("the Python interpreter has ended");
+    let ended = || io::Error::other("the Python interpreter has shut down");
     let (_inside, _parking) = (enter(), ParkAtExit::new());
     // SAFETY: any thread may call this function, even without the GIL.
     let has_state = unsafe { !ffi::PyGILState_GetThisThreadState().is_null() };

@@ -55,7 +55,7 @@ def _unvalidated(kind: type, plain: Any) -> Any:
     value = _value(kind, plain, from_plain)
     # A validator may have been needed to reverse a serializer's transformation.
     if _leaves(plain) - _leaves(to_plain(value)):
-        raise ValueError("only the validators can decode it")
+        raise ValueError("only the validators can decode this value")
     return value
 
 
@@ -116,7 +116,7 @@ def _record(record: Record, plain: Any, convert: _Convert) -> Any:
         keys = [config.tag_field] if config and config.tag is not None else []
         plain = dict(zip([*keys, *(it.key for it in fields)], plain, strict=False))
     if config and config.tag is not None and plain.get(config.tag_field) != config.tag:
-        raise TypeError("it has the tag of another class")
+        raise TypeError("the value has the tag of another class")
     stored = {
         it.name: _value(types[it.name], plain[it.key], convert) for it in fields if it.key in plain
     }

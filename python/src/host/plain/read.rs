@@ -64,7 +64,7 @@ impl<'py> Reader<'py> {
             return Ok(PyBytes::new(self.py, data).into_any());
         };
         let value = self.value(&mut from, Place { depth: 0, is_key: false })?;
-        if from.is_empty() { Ok(value) } else { Err(malformed("bytes after the end of a value")) }
+        if from.is_empty() { Ok(value) } else { Err(malformed("trailing bytes after a value")) }
     }
 
     fn value(&mut self, from: &mut &[u8], place: Place) -> Value<'py> {
@@ -113,7 +113,7 @@ impl<'py> Reader<'py> {
 
     fn check_newer_forms(&self) -> PyResult<()> {
         if self.forms == Forms::Version1 {
-            return Err(malformed("a form that hosts of format version 1 do not read"));
+            return Err(malformed("an encoding that hosts of format version 1 do not read"));
         }
         Ok(())
     }
@@ -197,7 +197,7 @@ impl<'py> Reader<'py> {
         let inner = Place { is_key: false, ..place.item() };
         let plain = Self::new(self.py, Forms::MessagePack, None).value(&mut contents, inner)?;
         if !contents.is_empty() {
-            return Err(malformed("bytes after the end of a value"));
+            return Err(malformed("trailing bytes after a value"));
         }
         let value = codec.call_method1("decode", (plain,))?;
         if place.is_key {
@@ -221,12 +221,12 @@ impl<'py> Reader<'py> {
             number.filter(|_| contents.is_empty()).and_then(|at| self.containers.get(at));
         container
             .cloned()
-            .ok_or_else(|| malformed("a reference to no earlier container of a snapshot"))
+            .ok_or_else(|| malformed("a back-reference that is invalid or outside a snapshot"))
     }
 }
 
 fn cut_off<E>(_: E) -> PyErr {
-    malformed("the end of a value is missing")
+    malformed("a value is truncated")
 }
 
 fn take<'a>(from: &mut &'a [u8], len: u32) -> PyResult<&'a [u8]> {
