@@ -1,4 +1,4 @@
-"""What the tests share: nodes in one thread, a storage and a state machine written in Python."""
+"""Shared test helpers: single-threaded groups, and a storage and a state machine in Python."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ hypothesis.settings.load_profile("repeatable")
 
 
 class Group:
-    """Nodes on memory storages, and the messages between them as bytes."""
+    """A group of nodes on MemoryStorage that exchange encoded messages."""
 
     def __init__(self, ids=(1, 2, 3), storage=None, **config):
         self.ids = list(ids)
@@ -72,7 +72,7 @@ class Group:
                 busy |= bool(messages) | self.handle(i)
             if not busy:
                 return
-        raise AssertionError("the group does not come to rest")
+        raise AssertionError("the group keeps producing Readies")
 
     def elect(self, leader=1):
         self.nodes[leader].campaign()
@@ -82,7 +82,7 @@ class Group:
 
 
 class PythonStorage:
-    """A storage of one's own: everything in lists."""
+    """A custom storage that keeps everything in lists."""
 
     def __init__(self, voters=(1,)):
         self.hard_state = raft.HardState()
@@ -139,7 +139,7 @@ class PythonStorage:
 
 
 class Jobs(raft.StateMachine):
-    """Keeps its commands, and does what some of them say."""
+    """Records its commands. Some special commands trigger test behaviour."""
 
     def __init__(self):
         self.jobs = []
@@ -170,7 +170,7 @@ class Jobs(raft.StateMachine):
 
 
 class Gated(Jobs):
-    """Stays in the command "held" until `may_return` is set."""
+    """Blocks in the command "held" until `may_return` is set."""
 
     def __init__(self):
         super().__init__()
@@ -183,7 +183,7 @@ class Gated(Jobs):
 
 
 def watched(call: Callable[[], object]) -> object:
-    """Return or raise what a call does. Fail if it hangs for two minutes."""
+    """Run a call and return its result. Fail the test if it hangs for two minutes."""
     outcome: Future[object] = Future()
 
     def run() -> None:
@@ -219,7 +219,7 @@ def group():
 
 @pytest.fixture
 def leader():
-    """A group of one that leads and is at rest."""
+    """A single-member group with an elected leader and no pending Ready."""
     group = Group([1])
     group.elect()
     group.node, group.storage = group.nodes[1], group.storages[1]

@@ -95,7 +95,7 @@ async def test_a_proposal_resolves_with_what_apply_returned():
 
 
 @run
-async def test_an_answer_to_an_earlier_life_confirms_no_read():
+async def test_a_read_response_from_before_a_restart_confirms_no_read():
     async with Cluster() as cluster:
         leader = await cluster.leader()
         other = next(node for node in cluster.nodes.values() if node is not leader)
@@ -121,7 +121,7 @@ async def test_an_answer_to_an_earlier_life_confirms_no_read():
 
 
 @run
-async def test_elsewhere_a_proposal_names_the_leader():
+async def test_a_proposal_on_a_follower_raises_not_leader_with_the_leader_id():
     async with Cluster() as cluster:
         leader = await cluster.leader()
         other = next(node for node in cluster.nodes.values() if node is not leader)
@@ -150,7 +150,7 @@ async def test_losing_the_leadership_leaves_the_outcome_unknown():
 
 
 @run
-async def test_giving_up_waiting_is_not_giving_up_the_proposal():
+async def test_a_cancelled_propose_is_still_applied():
     async with Cluster() as cluster:
         leader = await cluster.leader()
         cluster.network.isolate(*[i for i in cluster.nodes if i != leader.id])
@@ -199,7 +199,7 @@ async def test_members_change_and_leadership_is_handed_over():
 
 
 @run
-async def test_an_apply_that_raises_stops_the_node_loudly():
+async def test_an_exception_in_apply_stops_the_node_and_is_reported():
     machine = Counter()
     storage = raft.MemoryStorage(voters=[1])
     with pytest.raises(raft.StoppedError, match="cannot apply") as outer:
@@ -218,7 +218,7 @@ async def test_an_apply_that_raises_stops_the_node_loudly():
 
 
 class SlowDisk:
-    """A storage of one's own: slow, and it says in which thread it was called."""
+    """A slow custom storage that records which threads call it."""
 
     def __init__(self, memory=None):
         self.memory = memory or raft.MemoryStorage(voters=[1])
@@ -239,7 +239,7 @@ class SlowDisk:
 
 
 @run
-async def test_storage_runs_beside_the_loop_and_batches_meanwhile():
+async def test_a_slow_storage_runs_in_a_worker_thread_and_writes_are_batched():
     disk, machine = SlowDisk(), Counter()
     async with aio.Node(
         raft.Config(id=1), storage=disk, apply=machine.apply, tick_seconds=TICK
@@ -282,7 +282,7 @@ async def test_a_node_restarts_from_its_storage_and_a_snapshot():
 
 
 @run
-async def test_a_node_can_be_driven_by_hand():
+async def test_a_node_without_apply_is_driven_by_iterating_its_readies():
     storage, applied = raft.MemoryStorage(voters=[1]), []
     async with aio.Node(raft.Config(id=1), storage=storage, tick_seconds=TICK) as node:
 
@@ -311,7 +311,7 @@ async def test_an_apply_may_be_a_coroutine():
 
 
 @run
-async def test_closing_answers_everyone_who_waits():
+async def test_close_fails_all_pending_calls():
     async with Cluster() as cluster:
         leader = await cluster.leader()
         cluster.network.isolate(leader.id)
@@ -327,18 +327,18 @@ async def test_closing_answers_everyone_who_waits():
 
 
 @run
-async def test_a_batch_that_is_applied_at_once_is_answered():
+async def test_propose_many_returns_results_of_a_batch_that_is_applied_immediately():
     machine, storage = Counter(), raft.MemoryStorage(voters=[1])
     async with aio.Node(raft.Config(id=1), storage=storage, apply=machine.apply) as node:
         await node.wait_for_leader()
         for n in range(20):
-            # The node's own task is due before whatever propose_many would start.
+            # Schedule the node's task before any task that `propose_many` might start.
             node.wake()
             async with asyncio.timeout(10):
                 assert await node.propose_many([b"a", b"b"]) == [2 * n + 1, 2 * n + 2]
 
 
-def test_the_node_for_threads_answers_with_futures():
+def test_the_threading_node_returns_futures():
     machine = Counter()
     storage = raft.MemoryStorage(voters=[1])
     with raft_threading.Node(
@@ -356,7 +356,7 @@ def test_the_node_for_threads_answers_with_futures():
         node.propose(b"late")
 
 
-def test_the_node_for_threads_fails_loudly():
+def test_a_failure_of_the_threading_node_is_raised_to_callers():
     machine = Counter()
     storage = raft.MemoryStorage(voters=[1])
     node = raft_threading.Node(
@@ -374,7 +374,7 @@ def test_the_node_for_threads_fails_loudly():
 
 @run
 async def test_the_applied_index_is_right_while_apply_waits():
-    """So that a snapshot that is taken meanwhile has the state of its index."""
+    """A snapshot taken during `apply` must have the state that matches its index."""
     state, pairs = [], []
 
     async def apply(entry):

@@ -1,4 +1,4 @@
-"""How long calls on a node wait, and what their errors say."""
+"""The timeouts of calls on a node, and their error messages."""
 
 import asyncio
 import os
@@ -42,7 +42,7 @@ async def test_a_transfer_to_a_dead_member_fails():
             await leader.transfer_leader(dead.id)
         assert caught.value.to == dead.id
         assert await leader.propose(b"x") == 1
-        # A follower passes the request on and does not learn what becomes of it.
+        # A follower forwards the request, and never learns its outcome.
         with pytest.raises(raft.TransferFailed, match="does not lead after 30 ticks"):
             await other.transfer_leader(dead.id)
 
@@ -51,7 +51,7 @@ async def test_a_transfer_to_a_dead_member_fails():
 
 
 @run
-async def test_a_read_waits_for_a_leader_however_long_that_takes():
+async def test_a_read_waits_indefinitely_for_a_leader():
     async with Cluster() as cluster:
         node = await cluster.leader()
         cluster.network.isolate(*cluster.nodes)
@@ -63,7 +63,7 @@ async def test_a_read_waits_for_a_leader_however_long_that_takes():
 
 
 @run
-async def test_reads_that_were_cancelled_are_forgotten():
+async def test_cancelled_reads_are_removed_from_the_pending_reads():
     async with single(storage=raft.MemoryStorage(voters=[1, 2])) as node:
         for _ in range(3):
             with pytest.raises(TimeoutError):
@@ -85,12 +85,12 @@ def test_100_000_reads_at_once_share_few_requests():
                 await asyncio.gather(*(node.read_index() for _ in range(count)))
                 assert node._reads._last_request - before < 100
 
-    # Not in asyncio's debug mode, which takes minutes for that many tasks.
+    # Avoid asyncio's debug mode, which takes minutes for this many tasks.
     asyncio.run(main())
 
 
 @run
-async def test_a_read_that_waits_for_a_leader_is_repeated_as_soon_as_there_is_one():
+async def test_a_pending_read_is_retried_as_soon_as_a_leader_is_elected():
     async with Cluster() as cluster:
         leader = await cluster.leader()
         follower = next(node for node in cluster.nodes.values() if node is not leader)
@@ -166,7 +166,7 @@ def test_an_apply_in_a_thread_may_ask_for_the_leader():
         assert node.propose(b"x").result(20) == 1
 
 
-def test_a_wait_for_a_leader_that_timed_out_is_not_pending():
+def test_a_timed_out_wait_for_leader_does_not_count_against_max_pending():
     storage = raft.MemoryStorage(voters=[1, 2])
     with single(storage=storage, kind=raft_threading.Node, max_pending=1) as node:
         for _ in range(2):
@@ -188,7 +188,7 @@ class HungDisk(SlowDisk):
 
 
 @run
-async def test_calls_end_while_the_storage_hangs():
+async def test_pending_calls_time_out_while_the_storage_hangs():
     disk = HungDisk()
     async with single(storage=disk) as node:
         await node.wait_for_leader()
@@ -207,7 +207,7 @@ async def test_calls_end_while_the_storage_hangs():
 
 
 @run
-async def test_closing_says_that_the_storage_hangs():
+async def test_close_raises_when_the_storage_hangs():
     disk = HungDisk()
     node = single(storage=disk)
     await node.__aenter__()
@@ -227,7 +227,7 @@ async def test_closing_says_that_the_storage_hangs():
 
 
 @run
-async def test_a_node_that_cannot_start_gives_its_storage_back():
+async def test_a_node_that_fails_to_start_releases_its_storage():
     storage = raft.MemoryStorage(snapshot=raft.Snapshot(1, 1, raft.ConfState([1])))
 
     def restore(snapshot):
@@ -240,7 +240,7 @@ async def test_a_node_that_cannot_start_gives_its_storage_back():
         await node.wait_for_leader()
 
 
-def test_a_node_of_another_event_loop_is_refused():
+def test_a_call_from_another_event_loop_is_refused():
     node = single(kind=raft_threading.Node)
     with node:
         node.wait_for_leader(20)
@@ -251,7 +251,7 @@ def test_a_node_of_another_event_loop_is_refused():
 # Threads.
 
 
-def test_closing_ends_while_threads_propose():
+def test_close_returns_while_threads_propose():
     node = single(kind=raft_threading.Node).start()
     node.wait_for_leader(20)
     ends = []
@@ -299,7 +299,7 @@ def test_a_cancelled_call_makes_room_for_the_next():
         assert second.result(20)
 
 
-def test_an_apply_in_the_nodes_thread_cannot_wait_for_it():
+def test_apply_in_the_threading_node_cannot_wait_for_the_node():
     def apply(entry):
         return node.propose(b"nested").result() if entry.data == b"outer" else None
 
@@ -317,7 +317,7 @@ def test_an_apply_in_the_nodes_thread_cannot_wait_for_it():
 
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="this system has no fork")
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")
-def test_calls_in_a_forked_child_end():
+def test_calls_in_a_forked_child_raise_instead_of_hanging():
     ready = threading.Event()
     node = single(lambda entry: ready.wait(60), kind=raft_threading.Node).start()
     node.wait_for_leader(20)
@@ -347,7 +347,7 @@ def test_calls_in_a_forked_child_end():
         outcomes[name] = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
     ready.set()
     node.close()
-    # Closing has nothing to do there; every other call says that the node is not there.
+    # In the child, `close` does nothing, and every other call raises.
     assert outcomes == {name: int("close" not in name) for name in calls}
 
 

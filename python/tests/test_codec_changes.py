@@ -24,7 +24,8 @@ STYLES = ["dataclass", "struct", "model", "hook", "strict struct", "array", "str
 
 
 def job(style, **defaults):
-    """Make a class Job with a name, and further fields. A callable is a default factory."""
+    """Create a class Job with a field `name` and further fields. A callable is a default
+    factory."""
     make = {"struct": msgspec.field, "array": msgspec.field, "model": pydantic.Field}
     make = make.get(style.split()[-1], dataclasses.field)
     fields = [("name", str)] + [
@@ -46,8 +47,8 @@ def read_by(reader, value):
     return MsgspecCodec(reader).decode(MsgspecCodec(type(value)).encode(value))
 
 
-def read_as_a6b41e6(reader, value):
-    """That release looks only at the first three items, and refuses unknown fields."""
+def read_as_release_0_1_2(reader, value):
+    """Release 0.1.2 reads only the first three items, and rejects unknown fields."""
     name, fields, *_ = MsgspecCodec(type(value)).encode(value)
     if name != reader.__name__:
         raise TypeError(name)
@@ -68,7 +69,7 @@ NEW_FIELDS = {
 
 
 @pytest.mark.parametrize("style", STYLES)
-@pytest.mark.parametrize("read", [read_by, read_as_a6b41e6])
+@pytest.mark.parametrize("read", [read_by, read_as_release_0_1_2])
 def test_an_old_program_reads_a_new_field_only_while_it_has_its_default(style, read):
     old, new = job(style), job(style, **NEW_FIELDS)
     assert read(old, new(name="a")) == old(name="a")
@@ -77,7 +78,7 @@ def test_an_old_program_reads_a_new_field_only_while_it_has_its_default(style, r
         read(old, new(name="a", retries=4))
 
 
-@pytest.mark.parametrize("read", [read_by, read_as_a6b41e6])
+@pytest.mark.parametrize("read", [read_by, read_as_release_0_1_2])
 def test_a_new_field_may_be_in_a_nested_class_or_a_named_tuple(read):
     def batch(kind):
         return dataclasses.make_dataclass("Batch", [("jobs", dict[int, tuple[kind, ...]])])
@@ -109,7 +110,7 @@ class Cat(pydantic.BaseModel):
     lives: int = 9
 
 
-def test_a6b41e6_is_given_the_defaults_that_it_could_get_wrong():
+def test_defaults_that_release_0_1_2_could_compute_differently_are_stored():
     assert MsgspecCodec(Report).encode(Report())[1] == {"process": os.getpid()}
     assert MsgspecCodec(Cat).encode(Cat())[1] == {"kind": "cat"}
     assert MsgspecCodec(Cat).encode(Cat(lives=9))[1] == {"kind": "cat", "lives": 9}
@@ -148,7 +149,7 @@ def test_the_codec_does_not_call_a_factory_that_has_effects():
 
 
 class Office:
-    """It stands for the clock."""
+    """A flag that stands in for the clock in validators."""
 
     is_open = True
 
@@ -180,7 +181,7 @@ class Call(msgspec.Struct, frozen=True):
 
 
 @pytest.mark.parametrize("kind", [Booking, Visit, Call])
-def test_a_value_that_its_validator_refuses_by_now_is_still_read_and_saved(kind, monkeypatch):
+def test_a_stored_value_that_now_fails_validation_is_still_read_and_saved(kind, monkeypatch):
     plan = dataclasses.make_dataclass("Plan", [("all", dict[int, list[kind | None]])])
     codec, value = MsgspecCodec(plan), plan({1: [None, kind(seat=12)]})
     stored = [codec.encode(value), ["Plan", {"all": {1: [None, {"seat": 12}]}}]]
@@ -191,10 +192,10 @@ def test_a_value_that_its_validator_refuses_by_now_is_still_read_and_saved(kind,
     with pytest.raises(TypeError, match="too late"):
         codec._encode_checked(value, True)
     with pytest.raises(TypeError, match="later release"):
-        read_as_a6b41e6(plan, value)
+        read_as_release_0_1_2(plan, value)
 
 
-def test_a_future_time_that_a6b41e6_stored_is_read_after_it_has_passed():
+def test_a_future_datetime_stored_by_release_0_1_2_is_read_after_it_has_passed():
     kind = pydantic.create_model("Book", when=deque[pydantic.FutureDatetime], seats=(int, 1))
     plain = ["Book", {"when": ["2001-02-03T00:00:00Z"], "seats": 1}, {"": ["seats"]}]
     book = MsgspecCodec(kind).decode(plain)
@@ -243,7 +244,7 @@ class LateModel(pydantic.BaseModel):
 
 
 @pytest.mark.parametrize("kind", [Late, LateLock, LateModel])
-def test_a_check_that_fails_by_now_leaves_no_attribute_unmade(kind, monkeypatch):
+def test_a_hook_that_now_fails_never_yields_a_value_with_missing_attributes(kind, monkeypatch):
     plan = dataclasses.make_dataclass("Plan", [("visit", kind | None)])
     codec, value = MsgspecCodec(plan), plan(kind(seat=12))
     exact, released = codec.encode(value), ["Plan", {"visit": {"seat": 12}}]
@@ -261,9 +262,7 @@ def test_a_check_that_fails_by_now_leaves_no_attribute_unmade(kind, monkeypatch)
 
 @pytest.mark.parametrize("style", ["model", "strict model"])
 @pytest.mark.parametrize(("kind", "default"), [(float, 0), (Decimal, "0.5"), (Priority, 1)])
-def test_a_default_that_pydantic_converts_when_it_is_passed_is_still_the_default(
-    style, kind, default
-):
+def test_a_default_after_pydantic_type_conversion_still_counts_as_the_default(style, kind, default):
     old, new = job(style), job(style, fee=(kind, default))
     value = new(name="a", fee=default)
     assert read_by(old, value) == old(name="a")
@@ -294,7 +293,7 @@ class Delegating:
 
 
 @pytest.mark.parametrize("base", [Indexed, Frozen, Inheriting, Delegating])
-def test_an_attribute_that_a_later_program_derives_is_made_for_stored_values(base):
+def test_a_newly_added_derived_attribute_is_computed_for_old_values(base):
     define = partial(dataclasses.make_dataclass, "Seat", [("seat", int)], frozen=base is Frozen)
     old = define(namespace={"__post_init__": lambda self: None})
     assert read_by(define(bases=(base,)), old(12)).row == 1

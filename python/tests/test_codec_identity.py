@@ -1,4 +1,4 @@
-"""A typed value comes back identical in type and behaviour, or is refused."""
+"""A typed value either round-trips with identical type and behaviour, or is refused."""
 
 import enum
 import hashlib
@@ -46,7 +46,7 @@ def restored(state, codec):
 
 
 def observed(value, seen=None):
-    """Describe a value by pickle's protocol, which the codec and its check know nothing of.
+    """Describe a value through pickle's protocol, independently of the codec and its own check.
 
     With `seen`, lists and dicts are numbered, so that the description shows which are shared.
     """
@@ -100,7 +100,8 @@ ODD = [True, Text("a"), datetime(2030, 1, 2), OrderedDict(a=1), Counter("aab"), 
 
 
 class Generator:
-    """Makes classes, and values of them. A type comes with a function that makes a value."""
+    """Generates random classes and values. Each type is paired with a function that creates a
+    value."""
 
     def __init__(self, seed):
         self.random = random.Random(seed)
@@ -170,7 +171,7 @@ class Generator:
         return kind, make
 
 
-def test_generated_states_and_commands_come_back_identical_or_are_refused(tmp_path):
+def test_generated_states_and_commands_round_trip_or_are_refused(tmp_path):
     kept, seeds = Counter(), range(300)
     generators = [Generator(seed) for seed in seeds]
     values = [[make(), make()] for _, make in (it.record(3) for it in generators)]
@@ -221,7 +222,7 @@ def test_a_model_keeps_limits_factories_and_hidden_attributes():
     assert after.model_fields_set == {"hidden"}
 
 
-def test_a_factory_that_varies_is_refused_with_the_path_and_the_cure():
+def test_a_non_constant_factory_is_refused_with_its_path_and_a_fix():
     state = Credit()
     state.left = defaultdict(lambda: random.randrange(9))
     with pytest.raises(TypeError, match=r"use a dict, and `setdefault` - at `\$.left`"):
@@ -243,7 +244,7 @@ class Shelf:
         return len(self.books)
 
 
-def test_attributes_that_are_no_fields_are_kept_or_made_again():
+def test_non_field_attributes_are_stored_or_recomputed():
     before = Shelf([[1]])
     before.loans = before.count
     before.books.insert(0, [2])
@@ -253,14 +254,14 @@ def test_attributes_that_are_no_fields_are_kept_or_made_again():
     assert after.lock.acquire()
 
 
-def test_an_attribute_that_cannot_be_stored_or_made_again_is_refused():
+def test_an_attribute_that_cannot_be_stored_or_recomputed_is_refused():
     state = Shelf([[1]])
     state.later = threading.Lock()
     with pytest.raises(TypeError, match=r"comes back as nothing - at `\$.later`. Keep state in"):
         restored(state, MsgspecCodec(Shelf))
 
 
-def test_types_that_only_pydantic_knows_are_kept_beside_exact_ones():
+def test_pydantic_only_types_round_trip_in_the_exact_form():
     class Site(pydantic.BaseModel, extra="allow"):
         url: pydantic.HttpUrl
         path: Path
@@ -303,7 +304,7 @@ def test_a_class_behind_a_typed_dict_or_a_new_type_is_kept():
         (Counter(a=1, b=1), Counter(b=1, a=1)),
     ],
 )
-def test_a_codec_of_the_program_may_not_return_what_is_only_equal(before, after):
+def test_a_custom_codec_that_returns_an_equal_but_not_identical_value_is_refused(before, after):
     class Equal(raft.Codec):
         def encode(self, value):
             return None
@@ -315,7 +316,7 @@ def test_a_codec_of_the_program_may_not_return_what_is_only_equal(before, after)
         _encode_state(before, codec=Equal())
 
 
-def test_plain_values_come_back_identical_and_their_subclasses_are_refused():
+def test_plain_values_round_trip_and_their_subclasses_are_refused():
     state = [LEAVES[int], LEAVES[float], LEAVES[Any], {"b": 1, "a": True}, {1.0}, -float("nan")]
     assert observed(_decode(_encode_state(state)[0])) == observed(state)
     for odd in (Text("a"), OrderedDict(), Counter(), defaultdict(int), deque(), bytearray()):
@@ -348,7 +349,7 @@ def counting(_):
         (counting, lambda it: it()),
     ],
 )
-def test_an_attribute_whose_state_would_begin_again_is_refused(make, use):
+def test_an_attribute_whose_state_a_restore_would_reset_is_refused(make, use):
     state, codec = with_attribute(make)
     use(state.tool)
     with pytest.raises(TypeError, match=r"at `\$.tool"):
@@ -372,7 +373,7 @@ def test_an_attribute_whose_state_would_begin_again_is_refused(make, use):
         *(lambda _: logging.Logger("own"), lambda it: lru_cache(lambda: it.number)),
     ],
 )
-def test_an_attribute_without_a_state_of_its_own_is_made_again(make):
+def test_a_stateless_attribute_is_recreated_on_restore(make):
     state, codec = with_attribute(make)
     assert type(restored(state, codec).tool) is type(state.tool)
 
@@ -420,7 +421,7 @@ class Sealed(pydantic.BaseModel):
         return {"text": data[::-1]} if isinstance(data, str) else data
 
 
-def test_what_a_serializer_scrambles_is_not_stored_in_clear_text():
+def test_a_field_that_a_serializer_scrambles_is_not_stored_in_clear_text():
     codec, card = MsgspecCodec(Wallet, Sealed), CreditCard(number="secret")
     for value in (card, Wallet(cards=[card], pin=Pin("secret")), Sealed(text="secret")):
         for is_command in (False, True):
@@ -432,7 +433,7 @@ def test_what_a_serializer_scrambles_is_not_stored_in_clear_text():
     assert after[0] is after[1].cards[0]
 
 
-def test_what_a_serializer_redacts_is_refused():
+def test_a_field_that_a_serializer_redacts_is_refused():
     redacted = Annotated[str, pydantic.PlainSerializer(lambda _: "***")]
     kind = pydantic.create_model("User", password=redacted)
     with pytest.raises(TypeError, match=r"at `\$.password`"):
@@ -527,7 +528,7 @@ class Card(msgspec.Struct):
 
 
 @pytest.mark.parametrize("kind", [Account, Card])
-def test_a_mutable_object_with_a_hash_of_its_own_stays_shared(kind):
+def test_a_mutable_object_with_a_custom_hash_stays_shared(kind):
     one = kind(id=1)
     back = restored([one, kind(id=2, other=one)], MsgspecCodec(kind))
     assert back[1].other is back[0]
@@ -536,7 +537,7 @@ def test_a_mutable_object_with_a_hash_of_its_own_stays_shared(kind):
     assert back[0].other.other is back[0]
 
 
-def test_an_object_in_an_attribute_that_is_no_field_stays_shared():
+def test_an_object_in_a_non_field_attribute_stays_shared():
     kind = make_dataclass("Seat", [("number", int)])
     one, other = kind(1), kind(2)
     one.neighbour = other
@@ -562,7 +563,7 @@ class Peer(msgspec.Struct, eq=False):
 
 
 def snapshot_or_refusal(state, codec):
-    """Return the restored state, or None if it is not saved. What is saved must be readable."""
+    """Return the restored state, or None if saving is refused. A saved state must be readable."""
 
     class Machine(Jobs, codec=codec):
         pass
@@ -606,7 +607,7 @@ class Money:
         return f"{self.cents} cents"
 
 
-def test_a_codec_of_the_program_may_use_the_utc_of_pydantic_and_drop_a_cache():
+def test_a_custom_codec_may_return_pydantics_utc_and_drop_a_cached_property():
     visit = pydantic.create_model("Visit", at=datetime)
 
     class Own(raft.Codec):

@@ -1,4 +1,4 @@
-"""Typed values: what a codec keeps, what it refuses, and what stops a member."""
+"""Typed values: round trips, refused values, and decoding errors that stop a member."""
 
 import dataclasses
 import enum
@@ -91,7 +91,7 @@ VALUES = [
 ]
 
 
-def test_typed_values_come_back_from_the_log_and_from_a_snapshot(tmp_path):
+def test_typed_values_are_restored_from_the_log_and_from_a_snapshot(tmp_path):
     for start in ("new", "from the log", "from the snapshot"):
         with host(tmp_path) as alone:
             group = alone.group(Orders())
@@ -102,7 +102,7 @@ def test_typed_values_come_back_from_the_log_and_from_a_snapshot(tmp_path):
                 assert group.snapshot() == len(VALUES)
 
 
-def test_a_rejection_has_its_type(orders):
+def test_a_typed_rejection_reason_keeps_its_type(orders):
     with pytest.raises(raft.Rejected) as caught:
         orders.propose(["refuse", Item(3)])
     assert caught.value.reason == Item(3)
@@ -132,13 +132,13 @@ def test_an_int_in_a_float_field_stays_an_int(orders):
         ([NOON.replace(tzinfo=NamedZone())], r"^value\[0\]: this datetime .* comes back as"),
     ],
 )
-def test_a_command_that_does_not_come_back_is_refused_with_its_path(orders, command, message):
+def test_a_command_that_does_not_round_trip_is_refused_with_its_path(orders, command, message):
     with pytest.raises(TypeError, match=message):
         orders.propose(command)
     assert orders.propose("next") == 1
 
 
-def test_without_a_codec_the_path_is_named_too(tmp_path):
+def test_without_a_codec_the_error_names_the_path_of_a_non_plain_value(tmp_path):
     with host(tmp_path) as alone, pytest.raises(TypeError, match=r"^value\[1\]\['k'\]: .*codec"):
         alone.group(Jobs()).propose((0, {"k": Item(1)}))
 
@@ -201,7 +201,7 @@ def test_a_shared_typed_value_is_one_object_after_restore(caplog):
     assert not caplog.text
 
 
-def test_a_part_of_a_typed_value_that_is_also_elsewhere_is_one_object_after_restore(caplog):
+def test_a_shared_part_of_a_typed_value_is_one_object_after_restore(caplog):
     before, after, file = Orders(), Orders(), io.BytesIO()
     before.jobs = [item := Item(1), Order(items := [item]), {"items": items}]
     before.save_to(file)
@@ -211,7 +211,7 @@ def test_a_part_of_a_typed_value_that_is_also_elsewhere_is_one_object_after_rest
     assert not caplog.text
 
 
-def test_a_codec_of_the_program_that_copies_a_part_of_a_typed_value_warns(caplog):
+def test_a_custom_codec_that_duplicates_a_shared_part_logs_a_warning(caplog):
     class Wrapping(raft.Codec):
         encode, decode = CODEC.encode, CODEC.decode
 
@@ -224,7 +224,7 @@ def test_a_codec_of_the_program_that_copies_a_part_of_a_typed_value_warns(caplog
     assert "one Item inside a typed value" in caplog.text
 
 
-def test_a_codec_of_the_program_is_used_and_checked(tmp_path):
+def test_a_custom_codec_is_used_and_its_round_trip_is_checked(tmp_path):
     class Complex(raft.Codec):
         def encode(self, value):
             return [value.real, value.imag]
@@ -280,7 +280,7 @@ def round_trip(value, codec):
         (Login(data=b"\xff"), r"base64.* - at `\$.logins\['a'\].data`"),
     ],
 )
-def test_what_pydantic_cannot_store_is_refused_with_its_path(login, message):
+def test_a_value_that_pydantic_cannot_store_is_refused_with_its_path(login, message):
     with pytest.raises(TypeError, match=message) as caught:
         round_trip(Patch(logins={"a": login}), MsgspecCodec(Patch))
     assert "hidden" not in str(caught.value)
@@ -293,7 +293,7 @@ def test_a_model_keeps_its_defaults_and_knows_which_fields_were_set():
     assert after.id == before.id
 
 
-def test_the_value_of_any_class_is_checked():
+def test_the_round_trip_check_covers_arbitrary_classes():
     class Box:
         def __init__(self, content):
             self.content = content

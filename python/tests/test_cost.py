@@ -1,4 +1,4 @@
-"""What the package costs where it should cost nothing, in CPU time: the wall says who else runs."""
+"""The overhead of importing and of idle nodes, in CPU time: wall time depends on other load."""
 
 import asyncio
 import os
@@ -11,7 +11,7 @@ from raftcore import aio
 
 
 def cpu_seconds(code):
-    """Of a fresh interpreter."""
+    """Return the CPU time of running `code` in a new interpreter."""
     process = subprocess.Popen([sys.executable, "-I", "-c", code])
     _, status, usage = os.wait4(process.pid, 0)
     process.returncode = os.waitstatus_to_exitcode(status)
@@ -20,14 +20,15 @@ def cpu_seconds(code):
 
 
 def test_importing_takes_little_more_than_starting_python():
-    # In turns, and the least of each: what disturbs one disturbs the other.
+    # Alternate the two measurements and take each minimum, so that load affects both alike.
     rounds = [(cpu_seconds("pass"), cpu_seconds("import raftcore")) for _ in range(10)]
     bare, with_raftcore = (min(times) for times in zip(*rounds, strict=True))
     assert with_raftcore - bare < 1.5 * bare
 
 
 def test_idle_nodes_take_less_than_a_hundredth_of_a_core():
-    """Beside what asyncio takes to wake as often: on some machines that alone is as much."""
+    """Subtract the cost of asyncio's own wake-ups, which alone reaches the limit on some
+    machines."""
     tick_seconds, ticks = 0.1, 40  # as by default, for four seconds
 
     async def bare():

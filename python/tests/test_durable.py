@@ -36,14 +36,14 @@ def storage(path):
 
 
 def persist(group):
-    """The Readies of a node that leads alone and has one proposal."""
+    """Persist the Readies of a single-member leader with one proposal."""
     group.elect()
     group.nodes[1].propose(b"proposal")
     group.settle()
     return group.readies[1]
 
 
-def test_it_returns_what_a_memory_storage_returns(path):
+def test_durable_storage_behaves_like_memory_storage(path):
     check_storage(
         lambda members: raft.DurableStorage(path, conf_state=members, **SMALL),
         raft.DurableStorage.persist,
@@ -51,7 +51,7 @@ def test_it_returns_what_a_memory_storage_returns(path):
     )
 
 
-def test_a_program_for_a_memory_storage_writes_the_parts_itself(storage, path):
+def test_durable_storage_supports_the_separate_write_methods_of_memory_storage(storage, path):
     storage.append(entries(1, 8))
     storage.append(entries(5, 7, term=2))
     storage.set_hard_state(raft.HardState(2, 1, 5))
@@ -127,7 +127,7 @@ def test_a_closed_folder_refuses_every_call(path):
             node.advance(ready)
 
 
-def test_what_waits_for_a_sync_is_written_when_the_folder_is_closed(storage, path):
+def test_closing_the_folder_syncs_pending_writes(storage, path):
     storage.append(entries(1, 5))
     storage.create_snapshot(4, b"state")
     storage.compact(3)
@@ -136,7 +136,7 @@ def test_what_waits_for_a_sync_is_written_when_the_folder_is_closed(storage, pat
         assert (again.first_index(), again.snapshot().data) == (4, b"state")
 
 
-# What cannot be used.
+# Folders that cannot be opened.
 
 
 def reason(path):
@@ -149,7 +149,7 @@ def reason(path):
     return error
 
 
-def test_each_folder_that_cannot_be_used_has_its_own_reason(tmp_path):
+def test_each_kind_of_unusable_folder_has_a_distinct_reason(tmp_path):
     file = tmp_path / "file"
     file.write_text("")
     error = reason(file)
@@ -234,7 +234,7 @@ def test_bad_arguments_are_refused(path):
 
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="this system has no fork")
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")
-def test_a_forked_child_cannot_use_it_and_does_not_keep_it_locked(storage, path):
+def test_a_forked_child_cannot_use_the_storage_and_does_not_keep_it_locked(storage, path):
     storage.append(entries(1, 3))
     writer = storage.write_snapshot(2)
     ready, done = os.pipe(), os.pipe()
@@ -258,7 +258,7 @@ def test_a_forked_child_cannot_use_it_and_does_not_keep_it_locked(storage, path)
         writer.close()
         storage.store_snapshot(writer.snapshot)
         storage.close()
-        # The child still lives.
+        # The child process is still running.
         with raft.DurableStorage(path) as again:
             assert again.open_snapshot(again.snapshot()).read() == b"state"
     finally:
@@ -266,10 +266,10 @@ def test_a_forked_child_cannot_use_it_and_does_not_keep_it_locked(storage, path)
         os.waitpid(child, 0)
 
 
-# Damage, and what a crash left.
+# Corruption, and recovery after a crash.
 
 
-def test_a_command_lists_and_checks_a_folder(storage, path):
+def test_python_m_raftcore_lists_and_checks_a_folder(storage, path):
     def run(*arguments):
         command = [sys.executable, "-P", "-m", "raftcore", *arguments]
         return subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
@@ -293,12 +293,12 @@ def test_a_command_lists_and_checks_a_folder(storage, path):
 
 
 def last_batch(path):
-    """Where the last sector lies that is in use."""
+    """Return the location of the last used sector of the log."""
     data = (path / "0000000001.log").read_bytes()
     return max(i for i in range(0, len(data), 512) if any(data[i : i + 512]))
 
 
-def test_what_a_crash_cut_off_is_reported(storage, path, caplog):
+def test_a_torn_write_is_truncated_and_reported(storage, path, caplog):
     storage.append(entries(1, 3))
     storage.append(entries(3, 20))
     storage.close()
@@ -313,7 +313,7 @@ def test_what_a_crash_cut_off_is_reported(storage, path, caplog):
     assert f"{path}: cut off a write that never finished, file 0000000001.log" in record.message
 
 
-def test_damage_is_refused_with_its_place(storage, path):
+def test_corruption_is_reported_with_its_location(storage, path):
     storage.append(entries(1, 20))
     storage.close()
     offset = last_batch(path) - 512
@@ -332,7 +332,7 @@ def test_damage_is_refused_with_its_place(storage, path):
 # The program's records.
 
 
-def test_records_are_written_in_one_piece_with_a_ready(storage, path):
+def test_records_are_written_atomically_with_a_ready(storage, path):
     *_, ready = readies = persist(Group([1]))
     before = storage.folder.metrics()["syncs"]
     for one in readies[:-1]:
@@ -370,7 +370,7 @@ def test_a_snapshot_is_written_and_read_as_a_file(storage, path):
         assert len(snapshot.data) < 100
         with again.open_snapshot(snapshot) as stored, gzip.open(stored) as unpacked:
             assert list(unpacked) == state
-        # A newer one takes its place while this one is read.
+        # A newer snapshot replaces this one while it is being read.
         reader = again.open_snapshot(snapshot)
         first = reader.read(10)
         again.create_snapshot(6, b"small")
@@ -409,7 +409,7 @@ def test_a_closed_reader_has_no_open_file(storage):
     assert open_snapshots() < while_open
 
 
-def test_a_reference_to_a_snapshot_means_nothing_in_another_folder(storage, tmp_path):
+def test_a_snapshot_reference_is_invalid_in_another_folder(storage, tmp_path):
     storage.append(entries(1, 10))
     with storage.write_snapshot(5) as file:
         file.write(b"state")
@@ -421,7 +421,7 @@ def test_a_reference_to_a_snapshot_means_nothing_in_another_folder(storage, tmp_
         assert other.last_index() == 0
 
 
-def test_a_snapshot_that_was_given_up_leaves_nothing(storage, path):
+def test_an_abandoned_snapshot_leaves_no_file(storage, path):
     storage.append(entries(1, 10))
     with pytest.raises(ZeroDivisionError), storage.write_snapshot(5) as file:
         file.write(bytes(10_000_000))
@@ -436,7 +436,7 @@ def test_a_snapshot_that_was_given_up_leaves_nothing(storage, path):
         storage.write_snapshot(10)
 
 
-def test_only_what_a_snapshot_or_the_membership_covers_is_compacted(storage, path):
+def test_compaction_beyond_the_snapshot_and_stored_membership_is_refused(storage, path):
     storage.append(entries(1, 10))
     with pytest.raises(raft.UsageError, match="cannot compact up to 3"):
         storage.compact(3)
@@ -494,7 +494,7 @@ with raftcore.DurableStorage(folder + "/log", **sizes) as storage:
 
 
 def run_on_small_disk(program, tmp_path):
-    """Run it with the path of a file system of 400 KB, which only it can see."""
+    """Run a program with the path of a private 400 KB file system."""
     require_program("unshare")
     script = tmp_path / "program.py"
     script.write_text(program)

@@ -20,7 +20,7 @@ import raftcore as raft
 from raftcore import aio
 from raftcore import threading as raft_threading
 
-# A program with one member, for each kind of node: it proposes numbers and says what was applied.
+# A single-member program for each kind of node. It proposes numbers, and prints what was applied.
 RAW = """
 import raftcore
 
@@ -91,7 +91,7 @@ for payload in run(storage, map(b"%d".__mod__, itertools.count())):
 
 
 @pytest.mark.parametrize("kind", KINDS.values(), ids=KINDS)
-def test_a_program_in_memory_is_durable_after_a_change_of_one_line(kind, tmp_path):
+def test_durable_storage_is_a_drop_in_replacement_for_memory_storage(kind, tmp_path):
     program = {}
     exec(kind, program)
     payloads = [b"%d" % n for n in range(100)]
@@ -103,7 +103,7 @@ def test_a_program_in_memory_is_durable_after_a_change_of_one_line(kind, tmp_pat
 
 
 @pytest.mark.parametrize("kind", KINDS.values(), ids=KINDS)
-def test_what_was_confirmed_is_there_after_a_kill(kind, tmp_path):
+def test_confirmed_proposals_survive_a_kill(kind, tmp_path):
     program = {}
     exec(kind, program)
     main = MAIN.format(storage=f"raftcore.DurableStorage({str(tmp_path)!r}, voters=[1])")
@@ -115,7 +115,7 @@ def test_what_was_confirmed_is_there_after_a_kill(kind, tmp_path):
             lines = [process.stdout.readline() for _ in range(len(lines) + 50)]
             process.kill()
             lines += process.stdout.readlines()
-        assert lines[0], "the program has failed"
+        assert lines[0], "the program failed"
         with raft.DurableStorage(tmp_path) as storage:
             found = [payload.decode() for payload in program["run"](storage, iter([]))]
         # The last line may have been cut off.
@@ -128,7 +128,7 @@ def test_what_was_confirmed_is_there_after_a_kill(kind, tmp_path):
 
 
 def filled(path, count=400, **options):
-    """A group of three whose member 3 was cut off from the beginning."""
+    """Return a group of three whose member 3 was isolated from the start."""
     storages = {1: raft.DurableStorage(path, voters=[1, 2, 3], **SMALL)}
     group = Group([1, 2, 3], lambda: storages.pop(1, None) or raft.MemoryStorage(voters=[1, 2, 3]))
     group.send = lambda outgoing: [
@@ -147,7 +147,7 @@ def test_a_member_catches_up_from_the_disk_without_a_tick(tmp_path):
     leader = group.nodes[1]
     assert group.storages[1].folder.metrics()["bytes_in_memory"] <= SMALL["memory_bytes"]
     group.cut = set()
-    # One heartbeat, and from then on nothing but answers.
+    # One tick sends a heartbeat. The rest of the catch-up must be driven by responses alone.
     leader.tick()
     group.settle()
     assert len(group.applied[3]) == 400
@@ -181,14 +181,14 @@ def test_a_program_with_an_event_loop_reads_in_another_thread(tmp_path):
     assert reads > 0
 
 
-def test_a_restart_applies_more_than_fits_into_memory(tmp_path):
+def test_a_restart_applies_a_log_that_is_larger_than_the_cache(tmp_path):
     filled(tmp_path).storages[1].close()
     with raft.DurableStorage(tmp_path, **SMALL) as storage:
         config = raft.Config(id=1, max_committed_bytes_per_ready=1000)
         node = raft.RawNode(config, storage)
         assert node.ready(wait=False) is None
         assert node.needs_fetch()
-        # Both look for membership changes in everything that is not applied.
+        # Ticking and campaigning both scan all unapplied entries for membership changes.
         for _ in range(30):
             node.tick()
         node.campaign()
@@ -200,7 +200,7 @@ def test_a_restart_applies_more_than_fits_into_memory(tmp_path):
         assert len(applied) == 400
 
 
-def test_a_restart_from_applied_knows_later_members(tmp_path):
+def test_a_restart_with_applied_includes_members_added_after_the_stored_membership(tmp_path):
     with raft.DurableStorage(tmp_path, voters=[1]) as storage:
         node = raft.RawNode(raft.Config(id=1), storage)
         node.campaign()
@@ -315,7 +315,7 @@ except raftcore.StoppedError as error:
     assert error.__cause__.errno == 5, error.__cause__
 try:
     storage.set_hard_state(raftcore.HardState())
-    sys.exit("it goes on after a failed write")
+    sys.exit("the node continued after a failed write")
 except raftcore.FolderError as error:
     assert error.reason is raftcore.FolderErrorReason.STOPPED
 storage.close()
@@ -326,7 +326,7 @@ with raftcore.DurableStorage(sys.argv[1]) as storage:
 
 @pytest.mark.usefixtures("strace")
 def test_a_failed_write_stops_the_node_and_loses_nothing(tmp_path):
-    """Of the writes to the log, one fails with EIO."""
+    """One write to the log fails with EIO."""
     path = tmp_path / "data"
     raft.DurableStorage(path, voters=[1]).close()
     command = ["strace", "-f", "-o", str(tmp_path / "trace"), "-P", str(path / "0000000001.log")]
@@ -335,7 +335,8 @@ def test_a_failed_write_stops_the_node_and_loses_nothing(tmp_path):
     result = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
     assert result.returncode == 0, result.stderr
     counts = [int(line) for line in result.stdout.split()]
-    # It counts from zero, and after the failure from what was confirmed, or one more.
+    # The count starts at zero, and resumes after the failure at the last confirmed value or one
+    # above.
     restart = next(i for i in range(1, len(counts)) if counts[i] != counts[i - 1] + 1)
     assert counts[restart] == counts[restart - 1]
 
@@ -394,7 +395,7 @@ class Streams:
 
 @pytest.mark.parametrize("is_stream", [True, False])
 def test_a_member_that_is_behind_gets_a_snapshot(is_stream, tmp_path):
-    # Few and long: in its debug mode, asyncio records a traceback for each proposal.
+    # Use few, long entries: in debug mode, asyncio records a traceback for each proposal.
     lines = [b"line %200d" % n for n in range(300)]
 
     @run
@@ -432,7 +433,7 @@ def test_a_member_that_is_behind_gets_a_snapshot(is_stream, tmp_path):
             assert (len(machines[behind.id].received.data) < 100) == is_stream
 
     main()
-    # Each of them restarts from its snapshot.
+    # Each member restarts from its snapshot.
     for i in (1, 2, 3):
         with raft.DurableStorage(tmp_path / str(i)) as storage:
             machine = Machine(storage)
@@ -442,13 +443,13 @@ def test_a_member_that_is_behind_gets_a_snapshot(is_stream, tmp_path):
             ) as node:
                 assert node.status().last_index > len(lines)
                 assert (machine.received is not None) == (storage.snapshot().index > 0)
-                # It may have applied what comes after the snapshot by now.
+                # The member may already have applied entries after the snapshot.
                 assert machine.received is None or machine.log[: len(lines)] == lines
 
 
 @pytest.mark.parametrize("is_durable", [True, False])
 def test_entries_in_the_snapshot_are_not_applied_again(is_durable, tmp_path):
-    """The log keeps some, for members that are a little behind."""
+    """The log keeps some entries below the snapshot, for members that lag slightly."""
     memory = raft.MemoryStorage(voters=[1])
 
     @run
@@ -579,5 +580,5 @@ asyncio.run(main())
 
 
 @pytest.mark.skipif(sys.platform == "win32", reason="needs a limit of file descriptors")
-def test_a_node_without_descriptors_waits_and_loses_nothing(tmp_path):
+def test_a_node_out_of_file_descriptors_waits_and_loses_nothing(tmp_path):
     subprocess.run([sys.executable, "-P", "-c", NO_DESCRIPTORS, tmp_path], check=True, timeout=60)

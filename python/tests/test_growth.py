@@ -148,8 +148,8 @@ async def threads(count):
     ],
     ids=lambda value: getattr(value, "__name__", None),
 )
-def test_cost_grows_like_the_work(operation, count):
-    # The least of several runs is the one that was disturbed least.
+def test_cpu_time_grows_linearly_with_the_work(operation, count):
+    # The fastest of several runs was disturbed least by other load.
     small, large = (
         min(asyncio.run(operation(size)) for _ in range(3)) for size in (count, 10 * count)
     )

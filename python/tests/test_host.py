@@ -1,4 +1,4 @@
-"""The host: three of them in this process, on this machine."""
+"""Tests of the host, with up to three hosts in this process."""
 
 import contextlib
 import errno
@@ -43,7 +43,7 @@ def cluster(tmp_path):
 
 @pytest.fixture
 def alone(cluster):
-    """A group of one."""
+    """A single-member group."""
     return cluster.start(1, members=[1])
 
 
@@ -64,7 +64,7 @@ def test_every_member_answers_commands_and_reads(cluster):
     assert jobs == [{"job": place} for place in range(1, 7)]
 
 
-def test_a_group_goes_on_where_it_was_after_all_hosts_were_closed(cluster):
+def test_a_group_keeps_its_state_after_all_hosts_restart(cluster):
     cluster.start(1, 2, 3)
     cluster.groups[1].propose("kept")
     for host in cluster.hosts.values():
@@ -73,14 +73,14 @@ def test_a_group_goes_on_where_it_was_after_all_hosts_were_closed(cluster):
     assert cluster.groups[2].read(lambda jobs: jobs.jobs) == ["kept"]
 
 
-def test_what_a_read_returns_is_a_copy(alone):
+def test_a_read_returns_a_copy(alone):
     alone.propose("a")
     before = alone.read(lambda jobs: jobs.jobs)
     alone.propose("b")
     assert before == ["a"]
 
 
-def test_apply_gets_a_number_and_a_time_that_grow(alone):
+def test_apply_gets_an_increasing_index_and_time(alone):
     first, second = alone.propose("at"), alone.propose("at")
     assert (first[0], second[0]) == (1, 2)
     assert abs(first[1] - time.time()) < 60
@@ -88,7 +88,7 @@ def test_apply_gets_a_number_and_a_time_that_grow(alone):
 
 
 @pytest.mark.parametrize("reason", ["no space", "", 5, b"\xff", b"no", b"", {"free": 0}, None])
-def test_a_rejection_travels_to_the_caller(alone, reason):
+def test_a_rejection_is_raised_to_the_caller(alone, reason):
     with pytest.raises(raft.Rejected) as caught:
         alone.propose(["refuse", reason])
     assert caught.value.reason == reason
@@ -106,7 +106,7 @@ def test_an_exception_in_apply_stops_the_member_and_is_the_cause(alone, caplog):
     assert "in apply" in caplog.text  # the traceback
 
 
-def test_a_result_that_is_not_plain_is_an_error_of_the_caller_alone(alone):
+def test_a_non_plain_result_fails_the_call_but_not_the_member(alone):
     with pytest.raises(TypeError, match=r"applied, but .*object is not a plain type"):
         alone.propose("odd")
     with pytest.raises(TypeError, match="not a plain type"):
@@ -122,7 +122,7 @@ def test_an_exception_in_a_read_is_raised_to_its_caller(alone):
     assert alone.propose("next") == 1
 
 
-def test_a_call_that_would_wait_for_itself_fails_at_once(cluster):
+def test_a_reentrant_call_raises_instead_of_deadlocking(cluster):
     group = cluster.start(1, members=[1])
     cluster.machines[1].group = group
     with pytest.raises(raft.ReentryError):
@@ -132,13 +132,13 @@ def test_a_call_that_would_wait_for_itself_fails_at_once(cluster):
     assert isinstance(caught.value.__cause__, raft.ReentryError)
 
 
-def test_without_a_quorum_a_call_ends_in_time_and_names_who_is_silent(cluster):
+def test_without_a_quorum_a_call_times_out_and_names_the_silent_hosts(cluster):
     cluster.start(1, 2, 3).propose("a")
     cluster.hosts[2].close()
     cluster.hosts[3].close()
     # A host counts as silent an election timeout after its last bytes were read.
     wait_until(lambda: cluster.hosts[1].metric_values().connections == 0)
-    # While it still believes to lead, the outcome is unknown.
+    # As long as the host still considers itself the leader, the outcome is unknown.
     while True:
         with pytest.raises((raft.NotAccepted, raft.OutcomeUnknown)) as caught:
             cluster.groups[1].propose("b", timeout=0.5)
@@ -149,7 +149,7 @@ def test_without_a_quorum_a_call_ends_in_time_and_names_who_is_silent(cluster):
         cluster.groups[1].read(len, timeout=0.5)
 
 
-def test_the_first_start_says_for_whom_it_waits(cluster):
+def test_the_first_start_reports_the_missing_founders(cluster):
     group = cluster.start(1)
     with pytest.raises(raft.NotAccepted, match="waits for its founders"):
         group.propose("early", timeout=0.5)
@@ -179,14 +179,14 @@ def is_removed(group, host):
     return True
 
 
-def test_members_come_go_and_lead(cluster):
+def test_members_are_added_removed_and_given_leadership(cluster):
     group = cluster.start(1, 2, 3)
     group.propose("before")
     group.add_member(4, cluster.addresses[4])
     joined = cluster.start(4)
     assert joined.read(lambda jobs: jobs.jobs) == ["before"]
     wait_until(lambda: [m.host for m in group.status().members if m.is_voter] == [1, 2, 3, 4])
-    # A busy machine can cause an election, or let the leader take live voters for dead ones.
+    # On a busy machine, an election may occur, or the leader may consider live voters dead.
     wait_until(lambda: group.transfer_leadership(4) or joined.status().is_leader)
     wait_until(lambda: is_removed(joined, 3))
     wait_until(lambda: [m.host for m in joined.status().members] == [1, 2, 4])
@@ -195,7 +195,7 @@ def test_members_come_go_and_lead(cluster):
 
 
 class Streamed(Jobs):
-    """Writes its snapshot as a text, one line for each job."""
+    """Writes its snapshot as text, one line for each job."""
 
     save = restore = None
 
@@ -208,7 +208,7 @@ class Streamed(Jobs):
 
 
 class Frozen(Streamed):
-    """Writes it while commands go on."""
+    """Writes its snapshot in the background, through `freeze`."""
 
     def freeze(self):
         jobs = "".join(f"{job}\n" for job in self.jobs)
@@ -216,7 +216,7 @@ class Frozen(Streamed):
 
 
 @pytest.mark.parametrize("machine", [Jobs, Streamed, Frozen])
-def test_a_member_that_was_away_gets_a_snapshot(cluster, machine):
+def test_a_member_that_was_down_gets_a_snapshot(cluster, machine):
     events = []
     options = {"machine": machine, "snapshot_entries": 20, "on_event": events.append}
     group = cluster.start(1, 2, 3, **options)
@@ -279,7 +279,7 @@ def test_a_state_machine_without_its_methods_is_refused_at_once(cluster):
                 cluster.hosts[1].group(machine, id=2)
 
 
-def test_what_is_wrong_with_the_options_is_said(cluster, tmp_path):
+def test_invalid_options_raise_a_descriptive_error(cluster, tmp_path):
     cluster.start(1, members=[1])
     address = {1: cluster.addresses[1]}
     with pytest.raises(raft.StoppedError, match=f"os error {errno.EADDRINUSE}"):
@@ -294,7 +294,7 @@ def test_what_is_wrong_with_the_options_is_said(cluster, tmp_path):
         raft.Host(tmp_path / "other", id=1, members={1: "127.0.0.1:0"}, timeout=-1)
 
 
-def test_a_closed_host_answers_with_errors(cluster):
+def test_calls_on_a_closed_host_raise(cluster):
     group = cluster.start(1, members=[1])
     host = cluster.hosts[1]
     host.close()
@@ -307,8 +307,8 @@ def test_a_closed_host_answers_with_errors(cluster):
         host.metrics()
 
 
-def test_calls_that_wait_while_the_host_is_closed_end(cluster):
-    # There is room for four commands, so the refusal of the fifth shows that they wait.
+def test_closing_the_host_fails_pending_calls(cluster):
+    # The queue holds four commands, so the rejection of a fifth proves that they are waiting.
     group = cluster.start(1, max_waiting_bytes=35_000)
     with ThreadPoolExecutor(5) as pool:
         calls = [pool.submit(group.propose, "x" * 10_000) for _ in range(5)]
@@ -330,7 +330,7 @@ def test_events_and_their_log_lines_name_the_leader(cluster, caplog):
     assert f"host 1: {leader}" in caplog.messages
 
 
-def test_an_event_receiver_that_raises_disturbs_nobody(cluster, caplog):
+def test_an_exception_in_on_event_does_not_affect_the_host(cluster, caplog):
     def receive(event):
         raise ZeroDivisionError("in the receiver")
 
@@ -339,7 +339,7 @@ def test_an_event_receiver_that_raises_disturbs_nobody(cluster, caplog):
     assert "in the receiver" in caplog.text
 
 
-def test_metrics_are_a_text_for_prometheus(alone, cluster):
+def test_metrics_use_the_prometheus_text_format(alone, cluster):
     alone.propose("a")
     wait_until(lambda: 'raftcore_host_commands{group="1"} 1\n' in cluster.hosts[1].metrics())
 
@@ -377,7 +377,7 @@ def test_no_save_begins_after_close(cluster):
     assert len(saves) == begun
 
 
-def test_close_reports_a_receiver_that_hangs_and_succeeds_after_it(cluster):
+def test_close_raises_while_on_event_hangs_and_succeeds_afterwards(cluster):
     may_return = threading.Event()
     cluster.start(1, members=[1], on_event=lambda event: may_return.wait(60)).propose("a")
     with pytest.raises(raft.StoppedError, match="hangs"):
@@ -400,7 +400,7 @@ class Failing(Jobs):
 
 
 def fill_until(cluster, machine, text):
-    """Start a group of one, and propose commands until an event has this text."""
+    """Start a single-member group, and propose commands until an event contains `text`."""
     events = []
     options = {"members": [1], "snapshot_entries": 5, "on_event": events.append}
     group = cluster.start(1, machine=machine, **options)
@@ -408,7 +408,7 @@ def fill_until(cluster, machine, text):
     return group
 
 
-def test_the_text_of_an_error_from_save_or_restore_arrives(cluster):
+def test_an_error_message_from_save_or_restore_is_reported(cluster):
     fill_until(cluster, functools.partial(Failing, "save"), "save is out of order")
     cluster.hosts[1].close()
     fill_until(cluster, Jobs, "made, ")
@@ -446,13 +446,13 @@ def test_a_wrong_type_names_the_argument(tmp_path, wrong, text):
 
 
 @pytest.mark.parametrize("name", list(inspect.signature(raft.Host).parameters))
-def test_every_argument_of_a_host_is_named_when_it_is_wrong(tmp_path, name):
+def test_a_type_error_names_each_invalid_host_argument(tmp_path, name):
     right = {"path": tmp_path, "id": 1, "members": {1: "127.0.0.1:0"}}
     with pytest.raises(TypeError, match=f"^argument '{name}' must be .*, not object"):
         raft.Host(**right | {name: object()})
 
 
-def test_a_wrong_argument_of_a_call_is_named(alone, cluster):
+def test_the_error_for_an_invalid_call_argument_names_it(alone, cluster):
     for kind, name, call in [
         (TypeError, "timeout", lambda: alone.propose("a", timeout="1")),
         (ValueError, "timeout", lambda: alone.propose("a", timeout=-1)),
@@ -478,7 +478,7 @@ def test_a_wrong_argument_of_a_call_is_named(alone, cluster):
             call()
 
 
-def test_a_reason_that_is_not_plain_does_not_claim_that_the_command_was_applied(tmp_path):
+def test_a_non_plain_rejection_reason_reports_the_command_as_rejected(tmp_path):
     class Refusing(Jobs):
         def apply(self, command, at):
             raise raft.Rejected(object())

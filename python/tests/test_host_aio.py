@@ -36,7 +36,7 @@ def host(path, id=1, members=None, **options):
 
 
 @run
-async def test_three_hosts_in_one_loop_answer(tmp_path):
+async def test_three_hosts_in_one_event_loop_serve_calls(tmp_path):
     addresses = free_addresses(3)
     hosts = [host(tmp_path, i, addresses, timeout=30) for i in addresses]
     async with hosts[0], hosts[1], hosts[2]:
@@ -71,7 +71,7 @@ async def test_errors_and_rejections_are_raised(tmp_path):
 
 @pytest.mark.parametrize("kind", [StopIteration, type("Derived", (StopIteration,), {})])
 @run
-async def test_an_answer_that_a_future_refuses_loses_no_other(tmp_path, kind):
+async def test_a_future_that_rejects_its_result_does_not_affect_other_calls(tmp_path, kind):
     def stop(jobs):
         raise kind
 
@@ -82,7 +82,7 @@ async def test_an_answer_that_a_future_refuses_loses_no_other(tmp_path, kind):
         functions = [stop, *[lambda jobs: len(jobs.jobs)] * 5, lambda jobs: was_read.set()]
         calls = [asyncio.ensure_future(group.read(function)) for function in functions]
         await asyncio.sleep(0)
-        # The loop is blocked, so the answers gather in one batch.
+        # The loop is blocked, so the results accumulate in one batch.
         assert was_read.wait(30)
         failed, *others = await asyncio.gather(*calls, return_exceptions=True)
         assert type(failed) is RuntimeError
@@ -91,7 +91,7 @@ async def test_an_answer_that_a_future_refuses_loses_no_other(tmp_path, kind):
 
 
 @run
-async def test_calls_that_wait_do_not_keep_the_host_from_closing(tmp_path):
+async def test_pending_calls_do_not_block_close(tmp_path):
     asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(1))
     async with host(tmp_path, members=free_addresses(2), timeout=300) as lonely:
         group = await lonely.group(Jobs())
@@ -102,7 +102,7 @@ async def test_calls_that_wait_do_not_keep_the_host_from_closing(tmp_path):
 
 
 @run
-async def test_a_cancelled_call_disturbs_no_other(tmp_path):
+async def test_a_cancelled_call_does_not_affect_other_calls(tmp_path):
     async with host(tmp_path) as alone:
         group = await alone.group(gated := Gated())
         await group.propose("there is a leader")
@@ -114,7 +114,7 @@ async def test_a_cancelled_call_disturbs_no_other(tmp_path):
         gated.may_return.set()
         results = await asyncio.gather(*calls, return_exceptions=True)
         assert all(isinstance(result, asyncio.CancelledError) for result in results[::2])
-        # They were applied: to cancel a call is to wait no longer.
+        # The cancelled commands were still applied: cancelling only stops the wait.
         assert results[1::2] == list(range(3, 23, 2))
         gated.may_return.clear()
         with pytest.raises(TimeoutError):
@@ -125,7 +125,7 @@ async def test_a_cancelled_call_disturbs_no_other(tmp_path):
 
 
 @run
-async def test_a_cancelled_start_leaves_the_folder_free(tmp_path):
+async def test_a_cancelled_start_leaves_the_folder_unlocked(tmp_path):
     async def start():
         async with host(tmp_path):
             await asyncio.sleep(60)
@@ -167,7 +167,7 @@ async def test_the_loop_runs_while_calls_wait(tmp_path):
 
 
 class Unwatching(asyncio.SelectorEventLoop):
-    """A loop that watches no sockets, as that of Windows."""
+    """An event loop without `add_reader`, like the default loop on Windows."""
 
     def add_reader(self, fd, callback, *args):
         raise NotImplementedError
@@ -176,7 +176,7 @@ class Unwatching(asyncio.SelectorEventLoop):
         raise NotImplementedError
 
 
-def test_a_loop_that_watches_no_sockets_gets_its_answers(tmp_path):
+def test_a_loop_without_add_reader_still_gets_results(tmp_path):
     async def call():
         async with host(tmp_path) as alone:
             group = await alone.group(Jobs())
@@ -198,7 +198,7 @@ def test_a_closed_host_keeps_neither_its_loop_nor_its_sockets(tmp_path):
         gc.collect()
 
 
-def test_a_host_that_is_opened_again_in_another_loop_answers(tmp_path):
+def test_a_host_reopened_in_another_loop_serves_calls(tmp_path):
     alone = host(tmp_path, timeout=30)
 
     async def call():

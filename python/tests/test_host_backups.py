@@ -19,7 +19,7 @@ from raftcore import aio
 
 ALONE = {"id": 1, "members": {1: "127.0.0.1:0"}, "timeout": 60}
 NEW = {"id": 1, "members": {1: "127.0.0.1:7001"}}
-# Several chunks of the stream.
+# Large enough to span several chunks of the backup stream.
 JOB = random.Random(0).randbytes(1_500_000)
 
 
@@ -50,7 +50,7 @@ def jobs_in(folder):
 
 
 class Watched(io.BytesIO):
-    """Calls a function before its second use, and notes the threads that use it."""
+    """A file that calls a hook before its second access, and records the threads that use it."""
 
     def __init__(self, data=b"", before_second=lambda: None):
         super().__init__(data)
@@ -86,7 +86,7 @@ def test_a_backup_goes_through_gzip(group, out):
     assert jobs_in(out / "new") == [JOB]
 
 
-def test_files_that_take_and_give_a_part_get_everything_in_the_calling_thread(group, out):
+def test_short_writes_and_reads_are_completed_in_the_calling_thread(group, out):
     class Narrow(Watched):
         def write(self, data):
             return super().write(data[:50_000])
@@ -124,7 +124,7 @@ def test_a_path_keeps_the_earlier_backup_when_the_disk_fails(group, out, monkeyp
     assert [(it.name, it.read_bytes()) for it in out.iterdir()] == [("backup", b"earlier")]
 
 
-def test_a_closed_group_leaves_no_file(group, out):
+def test_a_backup_of_a_closed_group_leaves_no_file(group, out):
     group.close()
     with pytest.raises((raft.StoppedError, raft.UsageError)):
         group.backup(out / "backup")
@@ -146,7 +146,7 @@ def ctrl_c():
 @pytest.mark.parametrize(
     ("fail", "raised"), [(lambda: 1 / 0, ZeroDivisionError), (interrupt, KeyboardInterrupt)]
 )
-def test_an_exception_of_the_file_ends_the_call(group, backup, out, ctrl_c, fail, raised):
+def test_an_exception_from_the_file_object_fails_the_call(group, backup, out, ctrl_c, fail, raised):
     with pytest.raises(raised):
         group.backup(written := Watched(before_second=fail))
     with pytest.raises(raised):
@@ -195,7 +195,7 @@ def test_a_cancelled_backup_that_waits_leaves_no_file(tmp_path, out):
     asyncio.run(main())
 
 
-def test_a_cancelled_call_ends_only_when_the_file_is_free(tmp_path, backup, out):
+def test_a_cancelled_call_returns_only_when_the_file_is_no_longer_in_use(tmp_path, backup, out):
     async def cancel_in_second_use(call):
         is_inside, may_return = threading.Event(), threading.Event()
         file = Watched(backup, lambda: (is_inside.set(), may_return.wait(120)))
@@ -220,7 +220,7 @@ def test_a_cancelled_call_ends_only_when_the_file_is_free(tmp_path, backup, out)
     asyncio.run(main())
 
 
-def test_the_file_may_close_the_host(tmp_path):
+def test_the_file_object_may_close_the_host_during_a_backup(tmp_path):
     with raft.Host(tmp_path, **ALONE) as host:
         group = host.group(Jobs())
         group.propose(JOB)
@@ -228,13 +228,13 @@ def test_the_file_may_close_the_host(tmp_path):
             group.backup(Watched(before_second=host.close))
 
 
-def test_a_cut_backup_is_refused(backup, out):
+def test_a_truncated_backup_is_refused(backup, out):
     with pytest.raises(raft.UsageError):
         raft.restore_backup(io.BytesIO(backup[:-1]), out / "new", **NEW)
     assert os.listdir(out) == []
 
 
-def test_what_is_no_blocking_binary_file_is_refused(group, out):
+def test_only_blocking_binary_files_are_accepted(group, out):
     class Stalled(io.RawIOBase):
         def write(self, data):
             return None

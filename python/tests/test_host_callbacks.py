@@ -1,4 +1,5 @@
-"""What a callback of the host finds, what it may keep, and what it must not forget."""
+"""Host callbacks: their context, the lifetime of snapshot files, and accidentally empty
+snapshots."""
 
 import contextvars
 import decimal
@@ -74,7 +75,7 @@ def test_a_simulation_gives_each_call_its_own_context():
         assert set(simulation.group(1).read(Jobs.save)) == {UNTOUCHED}
 
 
-# Files that are lent.
+# The lifetime of snapshot files.
 
 
 class Keeper(Jobs):
@@ -93,7 +94,7 @@ class Keeper(Jobs):
 
 
 @pytest.mark.parametrize("fails", [False, True])
-def test_a_file_that_is_kept_after_save_to_is_closed(host, fails):
+def test_the_file_is_closed_after_save_to_even_if_it_is_kept(host, fails):
     machine = Keeper()
     machine.fails = fails
     group = host.group(machine)
@@ -107,7 +108,7 @@ def test_a_file_that_is_kept_after_save_to_is_closed(host, fails):
         machine.file.write(b"late")
 
 
-def test_a_file_that_is_kept_after_restore_from_is_closed(host):
+def test_the_file_is_closed_after_restore_from_even_if_it_is_kept(host):
     group = host.group(Keeper())
     group.propose("job")
     group.snapshot()
@@ -134,14 +135,14 @@ def test_a_wrapper_that_is_kept_after_save_to_is_flushed(host, size):
     assert host.group(Text()).read(lambda it: len(it.jobs[0])) == size
 
 
-def test_a_simulation_closes_the_file_that_it_lends():
+def test_a_simulation_closes_the_snapshot_file_after_the_callback():
     with Simulation(Keeper, replay=False) as simulation:
         simulation.group(1).propose("job")
         with pytest.raises(ValueError, match="closed file"):
             simulation.machine(1).file.write(b"late")
 
 
-# Snapshots that a mistake leaves empty.
+# Snapshots that are empty because of a bug in the state machine.
 
 
 def decorated(method):
@@ -213,7 +214,7 @@ MISTAKES = {
 
 
 @pytest.mark.parametrize("machine", MISTAKES)
-def test_a_snapshot_that_a_mistake_leaves_empty_fails_and_the_log_is_kept(host, machine):
+def test_an_accidentally_empty_snapshot_fails_and_the_log_is_kept(host, machine):
     group = host.group(machine())
     group.propose("job")
     with pytest.raises(raft.RaftError, match=MISTAKES[machine]):
@@ -223,7 +224,7 @@ def test_a_snapshot_that_a_mistake_leaves_empty_fails_and_the_log_is_kept(host, 
 
 
 @pytest.mark.parametrize("machine", [NoReturn, ReturnsInsteadOfWriting, FrozenReturns])
-def test_a_simulation_finds_a_snapshot_that_a_mistake_leaves_empty(machine):
+def test_a_simulation_detects_an_accidentally_empty_snapshot(machine):
     with (
         Simulation(machine, replay=False) as simulation,
         pytest.raises(SimulationFailure, match=MISTAKES[machine]),
@@ -292,7 +293,7 @@ def test_a_state_that_is_none_or_empty_is_saved_without_a_warning(host, machine,
     assert "None" not in caplog.text
 
 
-def test_a_save_that_says_return_none_is_believed(host):
+def test_an_explicit_return_none_in_save_is_accepted(host):
     class Forgets(Jobs):
         def save(self):
             return None
@@ -302,7 +303,7 @@ def test_a_save_that_says_return_none_is_believed(host):
     assert group.snapshot() == 1
 
 
-def test_a_save_that_passes_on_none_for_its_attributes_causes_a_warning(host, caplog):
+def test_a_save_that_returns_none_despite_attributes_logs_a_warning(host, caplog):
     class Sorted(Jobs):
         def save(self):
             return self.jobs.sort()
@@ -322,7 +323,7 @@ def test_a_method_that_is_a_generator_is_refused(host, name):
         host.group(type("Lazy", (Jobs,), {name: method})())
 
 
-def test_a_restore_that_only_makes_a_coroutine_stops_the_member(host):
+def test_a_restore_that_returns_a_coroutine_stops_the_member(host):
     class Lazy(Jobs):
         @decorated
         async def restore(self, snapshot):

@@ -1,4 +1,4 @@
-"""How a host ends with its process: each case runs in an interpreter of its own."""
+"""Hosts at process exit, on signals and after forks. Each case runs in its own interpreter."""
 
 import os
 import signal
@@ -39,7 +39,7 @@ def start(members={1: "127.0.0.1:0"}, **options):
 
 
 def run(tmp_path, program, seconds=60, prefix=""):
-    """Run the program to its end, which must come in time."""
+    """Run the program to completion, within the timeout."""
     command = [
         sys.executable,
         "-X",
@@ -65,14 +65,14 @@ def test_a_host_opens_under_a_debugger_that_reads_local_variables(tmp_path):
     assert result.returncode == 0, result.stderr
 
 
-def test_a_host_that_is_never_closed_ends_with_its_program(tmp_path):
+def test_an_unclosed_host_is_closed_at_exit(tmp_path):
     program = "host, group = start()\nprint(group.propose(5))"
     for total in (5, 10):
         result = run(tmp_path, program)
         assert (result.returncode, result.stdout) == (0, f"{total}\n"), result.stderr
 
 
-def test_a_host_that_is_forgotten_is_closed_with_a_warning(tmp_path):
+def test_a_garbage_collected_host_is_closed_with_a_warning(tmp_path):
     program = """
         group = start()[1]
         print(group.propose(1))  # the group keeps its host
@@ -86,7 +86,7 @@ def test_a_host_that_is_forgotten_is_closed_with_a_warning(tmp_path):
 
 
 @pytest.mark.parametrize("threads", ["daemon=True", "daemon=False"])
-def test_threads_that_wait_do_not_hold_the_program(tmp_path, threads):
+def test_threads_with_pending_calls_do_not_block_the_exit(tmp_path, threads):
     program = f"""
         host, group = start(timeout=2)
         def call():
@@ -105,7 +105,7 @@ def test_threads_that_wait_do_not_hold_the_program(tmp_path, threads):
 
 
 @pytest.mark.parametrize("command", ["loop", "sleep"])
-def test_a_state_machine_that_hangs_does_not_hold_the_program(tmp_path, command):
+def test_a_hung_state_machine_does_not_block_the_exit(tmp_path, command):
     program = f"""
         host, group = start(timeout=3)
         group.propose(1, timeout=20)
@@ -119,7 +119,7 @@ def test_a_state_machine_that_hangs_does_not_hold_the_program(tmp_path, command)
     assert "the host is not closed yet: a state machine, " in result.stderr
 
 
-# The state machine runs on while the interpreter ends, for which `Slow` gives it time.
+# The state machine keeps running during interpreter shutdown, which `Slow` prolongs.
 EXIT_DURING = """
     import atexit, contextlib
     signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -147,7 +147,7 @@ SLEEP = "time.sleep(0.001)"
 EARLY_HANDLER = "import atexit; atexit.register(print, 'cleaned up')\n"
 
 
-def test_an_exit_during_a_long_save_does_the_clean_up_of_the_program(tmp_path):
+def test_an_exit_during_a_long_save_still_runs_the_programs_cleanup(tmp_path):
     program = EXIT_DURING.format(call="group.snapshot()", work=SLEEP, before_exit="")
     result = run(tmp_path, program, prefix=EARLY_HANDLER)
     assert (result.returncode, result.stdout) == (7, "cleaned up\n"), result.stderr
@@ -161,9 +161,7 @@ def test_an_exit_during_a_long_save_does_the_clean_up_of_the_program(tmp_path):
         ("group.read(work)", "print(end='.', file=sys.stderr, flush=True)"),
     ],
 )
-def test_ctrl_c_while_the_exit_waits_for_a_host_ends_the_program_in_order(
-    tmp_path, monkeypatch, call, work
-):
+def test_ctrl_c_while_the_exit_waits_for_a_host_exits_cleanly(tmp_path, monkeypatch, call, work):
     monkeypatch.delenv("PYTHONUNBUFFERED", raising=False)
     interrupt = """
     def interrupt():
@@ -179,7 +177,7 @@ def test_ctrl_c_while_the_exit_waits_for_a_host_ends_the_program_in_order(
 
 
 @pytest.mark.parametrize("held", ["Sum._raftcore_codec = Codec()", "command = 'fail'"])
-def test_a_handle_that_has_a_codec_or_an_exception_lets_files_be_flushed(tmp_path, held):
+def test_files_are_flushed_at_exit_while_a_handle_holds_a_codec_or_exception(tmp_path, held):
     program = f"""
         import contextlib
         class Codec(raftcore.Codec):
@@ -266,7 +264,7 @@ def test_a_host_that_is_used_while_it_closes_does_not_deadlock(tmp_path, user):
     assert (result.returncode, result.stderr) == (0, "")
 
 
-def test_a_founder_that_waits_says_so_without_any_set_up(tmp_path):
+def test_a_waiting_founder_warns_even_without_logging_configuration(tmp_path):
     program = """
         told = threading.Event()
         members = {1: "127.0.0.1:0", 2: "127.0.0.1:1", 3: "127.0.0.1:2"}
@@ -311,7 +309,7 @@ def test_an_exit_in_apply_stops_the_member_and_not_the_program(tmp_path):
     assert (result.returncode, result.stdout) == (0, "SystemExit(3)\n"), result.stderr
 
 
-def test_after_a_fork_calls_fail_and_the_parent_goes_on(tmp_path):
+def test_after_a_fork_calls_fail_in_the_child_and_work_in_the_parent(tmp_path):
     program = """
         import warnings
         warnings.simplefilter("ignore", DeprecationWarning)
@@ -371,7 +369,7 @@ def test_children_that_are_forked_during_reads_do_not_hang(tmp_path):
     assert result.stdout == "False\n", result.stderr
 
 
-def test_a_fork_handler_that_is_older_than_the_import_does_not_wait_for_the_host(tmp_path):
+def test_a_fork_handler_registered_before_the_import_does_not_deadlock(tmp_path):
     program = """
         host, group = start()
         print(exit_code(os.fork() or os._exit(0)), group.propose(1))
@@ -382,7 +380,7 @@ def test_a_fork_handler_that_is_older_than_the_import_does_not_wait_for_the_host
     assert "ForkedError" in result.stderr
 
 
-def test_a_child_leaves_the_asyncio_host_of_its_parent_and_opens_its_own(tmp_path):
+def test_a_forked_child_exits_its_parents_asyncio_host_and_opens_its_own(tmp_path):
     program = """
         async def use(host):
             async with host:
@@ -404,7 +402,7 @@ def test_a_child_leaves_the_asyncio_host_of_its_parent_and_opens_its_own(tmp_pat
     assert result.stdout == "5 1\n", result.stderr
 
 
-def test_a_child_that_returns_from_a_callback_ends(tmp_path):
+def test_a_child_forked_in_a_callback_exits_when_the_callback_returns(tmp_path):
     program = """
         host, group = start()
         print(exit_code(group.read(lambda _: os.fork())), group.propose(1))
@@ -452,7 +450,7 @@ def test_ctrl_c_interrupts_a_call_that_waits(tmp_path, call):
     assert (result.returncode, result.stdout) == (0, "interrupted\n"), result.stderr
 
 
-def test_terminated_while_it_waits_a_program_ends_at_once(tmp_path):
+def test_sigterm_during_a_blocking_call_exits_immediately(tmp_path):
     program = 'start({1: "127.0.0.1:0", 2: "127.0.0.1:1"}, timeout=120)[1].propose(1)'
     command = [sys.executable, "-c", PROGRAM + program, tmp_path / "1"]
     process = subprocess.Popen(command, cwd=tmp_path)

@@ -36,7 +36,7 @@ class Order:
 
 
 class Tags:
-    """Only its codec knows this class."""
+    """A class that only its custom codec can encode."""
 
     def __init__(self, names):
         self.names = set(names)
@@ -108,8 +108,8 @@ def test_different_values_have_different_digests():
     assert digest_of(TagsHolder(tags=Tags("a"))) != digest_of(TagsHolder(tags=Tags("b")))
 
 
-def test_the_form_of_a_digest_does_not_change():
-    """Members of different releases compare it."""
+def test_the_digest_format_is_stable():
+    """Members with different releases compare digests with each other."""
     assert (
         digest({"b": {2, 1.5}, "ä": (None, [b"x"])})
         == rb"dict('value':dict('\xe4':tuple(None,list(b'x')),'b':set(0x2,1.5)))"
@@ -135,7 +135,7 @@ def test_verify_accepts_a_restored_member_and_names_one_that_differs():
         assert simulation.group(2).verify() == raft.Verification(2, [3], [])
 
 
-def test_a_state_machine_chooses_what_is_compared():
+def test_state_digest_selects_the_data_that_verify_compares():
     class Streaming(Jobs):
         def save_to(self, file):
             file.write(b"state")
@@ -150,7 +150,7 @@ def test_a_state_machine_chooses_what_is_compared():
     assert [digest_of(machine), digest_of(machine)] == [b"set(0x1,0x2)", b"as they are"]
 
 
-def test_a_member_whose_digest_fails_is_silent_and_goes_on(tmp_path, caplog):
+def test_a_member_whose_digest_fails_is_reported_as_silent_and_keeps_running(tmp_path, caplog):
     class Broken(Jobs):
         def state_digest(self):
             raise KeyError("no digest")
@@ -194,7 +194,7 @@ class StockWithoutOrders(Stock, codec=MsgspecCodec()):
 
 
 def stopped(group):
-    """Wait for the status of a member that stops."""
+    """Wait until the member has stopped, and return its status."""
     end = time.monotonic() + 60
     while (status := group.status()).stopped is None:
         assert time.monotonic() < end
@@ -203,7 +203,8 @@ def stopped(group):
 
 
 class Tolerant(Stock):
-    """Applies everything. It notes where batches end: the host asks for the deadline there."""
+    """Applies every command. It records the ends of batches, where the host calls
+    `next_deadline`."""
 
     def __init__(self):
         super().__init__()
@@ -217,14 +218,15 @@ class Tolerant(Stock):
 
 
 def folder_with(tmp_path, command):
-    """Return a folder in which this is command 3 of 5, in one batch with those beside it."""
+    """Return a folder whose log has `command` as the third of five commands in one batch."""
 
     options = {"members": free_addresses(2), "timeout": 60}
 
     async def propose_together():
         async with aio.Host(tmp_path / "1", id=1, **options) as host:
             group = await host.group(machine := Tolerant())
-            # They wait for a leader, which the group has only when its second founder starts.
+            # The proposals queue up, because the group has no leader until its second founder
+            # starts.
             calls = asyncio.gather(*map(group.propose, ["a", "b", command, "d", "e"]))
             await asyncio.sleep(0)
             async with aio.Host(tmp_path / "2", id=2, **options) as other:
@@ -267,7 +269,7 @@ def test_no_command_of_a_batch_is_blamed_when_next_deadline_fails(tmp_path):
         assert status.failed_command is None
 
 
-def test_a_deadline_that_fails_is_an_empty_command(tmp_path):
+def test_a_failed_on_deadline_is_reported_as_an_empty_command(tmp_path):
     with raft.Host(tmp_path, **ALONE) as host:
         group = host.group(Stock())
         group.propose({"due": 1})
@@ -275,7 +277,7 @@ def test_a_deadline_that_fails_is_an_empty_command(tmp_path):
         assert group.failed_command() == b""
 
 
-def test_a_skipped_command_is_rejected_with_a_text(tmp_path):
+def test_a_skipped_command_is_rejected_with_a_message(tmp_path):
     with raft.Host(tmp_path, **ALONE) as host:
         group = host.group(Stock())
         with pytest.raises(raft.OutcomeUnknown):

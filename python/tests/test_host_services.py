@@ -1,4 +1,5 @@
-"""What Python adds to the calls of tests/host/languages: timers, `lead`, opening, and threads."""
+"""Python-specific host features beyond tests/host/languages: timers, `lead`, opening, and
+threads."""
 
 import asyncio
 import gc
@@ -56,13 +57,13 @@ def test_a_status_as_json_has_the_values_of_its_fields(tmp_path):
     assert [member["address"] for member in shown["members"]] == [status.members[0].address]
 
 
-def test_a_request_is_the_same_whatever_the_order_of_its_set(host):
+def test_a_retried_request_matches_regardless_of_set_order(host):
     group, one, other = host.group(Jobs()), {0, 8}, {8, 0} - {0} | {0}
     assert list(one) != list(other)
     assert group.propose_once("id", one) == group.propose_once(b"id", other) == 1
 
 
-def test_a_request_id_with_another_command_raises_a_usage_error_that_says_so(host):
+def test_a_request_id_reused_for_another_command_sets_is_request_id_reused(host):
     group = host.group(Jobs())
     group.propose_once("id", "a")
     with pytest.raises(raft.UsageError) as reused:
@@ -89,13 +90,13 @@ class Alarm(raft.ReplicatedObject):
         self.set(None)
 
 
-def test_the_deadline_of_the_first_state_comes_without_a_command(host):
+def test_a_deadline_of_the_initial_state_fires_without_a_command(host):
     group = host.group(Alarm(-1))
     assert group.wait_for_newer(0) == 1
     assert group.read(lambda alarm: alarm.rung) == [(1, True)]
 
 
-def test_a_deadline_comes_once_and_not_early(host):
+def test_a_deadline_fires_once_and_not_early(host):
     group = host.group(alarm := Alarm())
     alarm.set(float("inf"))
     alarm.set(time.time() + 0.0501234)
@@ -104,13 +105,13 @@ def test_a_deadline_comes_once_and_not_early(host):
 
 
 @pytest.mark.parametrize("due", ["soon", float("nan")])
-def test_a_deadline_that_is_no_time_stops_the_member(host, due):
+def test_an_invalid_next_deadline_result_stops_the_member(host, due):
     host.group(alarm := Alarm())
     with pytest.raises(raft.OutcomeUnknown, match="next_deadline must return seconds"):
         alarm.set(due)
 
 
-def test_a_method_that_only_shares_the_name_is_no_timer(host, caplog):
+def test_one_of_the_two_timer_methods_alone_does_not_enable_timers(host, caplog):
     class Older(Jobs):
         def next_deadline(self, job):
             raise AssertionError
@@ -119,7 +120,7 @@ def test_a_method_that_only_shares_the_name_is_no_timer(host, caplog):
     assert "no method on_deadline" in caplog.text
 
 
-def test_a_read_that_hangs_ends_at_its_timeout_and_holds_no_other_group(host):
+def test_a_hung_read_times_out_and_blocks_no_other_group(host):
     groups, inside, may_return = host.groups({1: Jobs(), 2: Jobs()}), *events(2)
     groups[1].propose("there is a leader")
     try:
@@ -132,7 +133,7 @@ def test_a_read_that_hangs_ends_at_its_timeout_and_holds_no_other_group(host):
 
 
 def store_group(host, id):
-    """Only a group that exists calls its state machine while it opens."""
+    """Create a stored group: only an existing group calls its state machine while it opens."""
     group = host.group(Jobs(), id=id)
     group.barrier()
     group.close()
@@ -163,7 +164,7 @@ def test_a_read_function_that_never_runs_and_a_closed_machine_are_released(host)
     end = time.monotonic() + 60
     while left:
         assert time.monotonic() < end
-        # A call applies the releases that other threads have left to the interpreter.
+        # Any native call makes PyO3 release the references that other threads have dropped.
         host.metrics()
         gc.collect()
 
@@ -206,7 +207,7 @@ def test_a_group_whose_opening_was_interrupted_is_returned_by_the_next_call(host
     assert host.group(slow).propose("a") == 1
 
 
-def test_groups_that_fail_to_open_name_the_cause_and_leave_none_open(host):
+def test_a_failed_groups_call_names_the_cause_and_leaves_no_group_open(host):
     class Broken(Jobs):
         def persisted(self):
             raise ZeroDivisionError
@@ -249,7 +250,7 @@ def test_asyncio_opens_groups_while_its_executor_is_busy(tmp_path):
     assert asyncio.run(main()) == [1, 1]
 
 
-def test_closing_leader_work_stops_it_and_waits_for_it(host):
+def test_closing_leader_work_sets_stop_and_waits_for_the_thread(host):
     group, seen = host.group(Jobs()), queue.SimpleQueue()
 
     def work(term, stop):
@@ -270,7 +271,7 @@ def test_leader_work_that_failed_starts_again_in_the_next_term(tmp_path, caplog)
         raise ZeroDivisionError
 
     options = {"members": free_addresses(2), "first_start": "found", "timeout": 60}
-    # It is longer than the pauses of a busy machine, so only the test changes the leader.
+    # The timeout exceeds the pauses of a busy machine, so only the test changes the leader.
     options["election_timeout"] = 5
     with (
         raft.Host(tmp_path / "1", id=1, **options) as one,
@@ -289,7 +290,7 @@ def test_leader_work_that_failed_starts_again_in_the_next_term(tmp_path, caplog)
 
 
 @pytest.mark.parametrize("end", ["cancel", "close"])
-def test_the_task_of_lead_has_ended_when_lead_ends(tmp_path, end):
+def test_the_leader_task_has_finished_when_lead_returns(tmp_path, end):
     async def main():
         started, steps = asyncio.Event(), []
 
@@ -345,7 +346,7 @@ def test_the_only_voter_starts_a_failed_task_again_in_a_later_term(tmp_path, fai
     asyncio.run(asyncio.wait_for(main(), 60))
 
 
-def test_cancelled_reads_give_their_places_back(tmp_path):
+def test_cancelled_reads_free_their_queue_slots(tmp_path):
     async def main():
         async with aio.Host(tmp_path, max_waiting_bytes=1000, **ALONE) as host:
             group = await host.group(Jobs())
@@ -361,7 +362,7 @@ def test_cancelled_reads_give_their_places_back(tmp_path):
 
 
 class Stalling:
-    """A group whose host misses the deadline of a watch, before and during a term."""
+    """A fake group whose `watch_leadership` times out, both before and during a term."""
 
     def __init__(self):
         overdue = raft.OutcomeUnknown("the host does not answer")
@@ -376,13 +377,13 @@ class Stalling:
         return future
 
 
-def test_leader_work_outlasts_a_host_that_stalls():
+def test_leader_work_survives_a_stalled_host():
     terms = queue.SimpleQueue()
     with LeaderWork(Stalling(), lambda term, stop: terms.put(term)):
         assert [terms.get(timeout=60), terms.get(timeout=60)] == [3, 4]
 
 
-def test_the_task_of_lead_outlasts_a_host_that_stalls():
+def test_the_asyncio_leader_task_survives_a_stalled_host():
     stalling, terms = Stalling(), []
 
     class Group(aio.Group):
@@ -400,7 +401,7 @@ def test_the_task_of_lead_outlasts_a_host_that_stalls():
     assert terms == [3, 4]
 
 
-def test_a_state_machine_serves_one_opening(host):
+def test_reusing_a_state_machine_object_is_refused(host):
     group = host.group(used := Jobs())
     group.propose("a")
     with pytest.raises(raft.UsageError, match="open already"):
@@ -412,7 +413,7 @@ def test_a_state_machine_serves_one_opening(host):
     assert host.group(unused).read(lambda it: it.jobs) == used.jobs == ["a"]
 
 
-def test_a_state_machine_that_a_released_program_could_reuse_gets_a_warning(host, caplog):
+def test_state_machine_reuse_that_earlier_releases_allowed_only_warns(host, caplog):
     host.group(shared := Jobs(), id=1)
     host.group(shared, id=2)
     assert "make a new state machine" in caplog.text
@@ -429,7 +430,7 @@ def test_a_coroutine_function_is_refused_where_a_thread_would_call_it(host, tmp_
             host.group(kind())
     with pytest.raises(TypeError, match=r"'work' .* `async def`"):
         host.group(Jobs()).lead(never)
-    # The first release has accepted this.
+    # An earlier release accepted this callback, so it must not raise.
     raft.Host(tmp_path / "other", on_event=never, **ALONE).close()
     assert "'on_event' runs in a thread" in caplog.text
 
@@ -469,7 +470,7 @@ def test_an_on_event_that_keeps_failing_is_logged_once(tmp_path, caplog):
     assert caplog.text.count("on_event failed") == 1
 
 
-def test_a_uuid_is_the_same_request_id_as_its_text(host):
+def test_a_uuid_is_the_same_request_id_as_its_string_form(host):
     group, id = host.group(Jobs()), uuid.uuid4()
     assert group.propose_once(id, "a") == group.propose_once(str(id), "a") == 1
     with pytest.raises(TypeError, match="bytes, a str or a UUID, not int"):

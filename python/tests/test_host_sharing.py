@@ -10,7 +10,7 @@ import raftcore as raft
 
 
 class Jobs(raft.ReplicatedObject):
-    """Has each job in two places."""
+    """Stores each job in two containers."""
 
     def __init__(self):
         self.by_name, self.queue = {}, []
@@ -26,7 +26,7 @@ class Jobs(raft.ReplicatedObject):
 
 
 class FrozenJobs(Jobs):
-    """Saves a copy of itself while commands go on."""
+    """Saves a copy of itself in the background, through `freeze`."""
 
     def freeze(self):
         picture = Jobs()
@@ -46,7 +46,7 @@ def test_a_restored_member_changes_a_shared_container_as_the_others_do(tmp_path,
         one = first.group(jobs := kind())
         with start(2, on_event=events.append) as second:
             second.group(kind())
-            # The last snapshot is late enough to be of the new format version.
+            # Wait for several snapshots, so that the last one uses the new format version.
             while sum(event.kind == "snapshot" for event in events) < 5:
                 assert len(jobs.queue) < 5000
                 jobs.add(len(jobs.queue))

@@ -15,7 +15,7 @@ ALONE = {"id": 1, "members": {1: "127.0.0.1:0"}, "timeout": 30}
 
 
 class Noting(raft.StateMachine):
-    """Notes for each method its thread, and a value in the storage of that thread."""
+    """Records the thread of each method call, and a thread-local value."""
 
     local = threading.local()
 
@@ -68,7 +68,7 @@ def test_a_single_thread_runs_every_method_and_keeps_its_local_values(tmp_path):
     assert len({thread for _, thread in seen}) == 1
 
 
-def test_asyncio_has_the_single_thread_too(tmp_path):
+def test_the_asyncio_host_supports_single_thread(tmp_path):
     seen = []
 
     async def main():
@@ -83,7 +83,7 @@ def test_asyncio_has_the_single_thread_too(tmp_path):
     assert len({thread for _, thread in seen}) == 1
 
 
-def test_a_call_ends_at_its_timeout_while_the_single_thread_hangs(tmp_path):
+def test_a_call_times_out_while_the_single_thread_hangs(tmp_path):
     released = threading.Event()
     with raft.Host(tmp_path, single_thread=True, **ALONE) as host:
         group = host.group(Noting([]))
@@ -120,7 +120,7 @@ class Database(raft.StateMachine):
     ],
     ids=["apply", "read", "save", "local"],
 )
-def test_an_error_about_the_wrong_thread_names_the_option(tmp_path, call):
+def test_a_wrong_thread_error_suggests_single_thread(tmp_path, call):
     machine = Database()
     with raft.Host(tmp_path, **ALONE) as host:
         group = host.group(machine)
@@ -130,7 +130,7 @@ def test_an_error_about_the_wrong_thread_names_the_option(tmp_path, call):
     machine.db.close()
 
 
-def test_another_error_does_not_name_the_option(tmp_path):
+def test_an_unrelated_error_does_not_suggest_single_thread(tmp_path):
     with raft.Host(tmp_path, **ALONE) as host, pytest.raises(ZeroDivisionError) as caught:
         host.group(Noting([])).read(lambda _: 1 / 0)
     assert not hasattr(caught.value, "__notes__")
@@ -175,7 +175,7 @@ thread.join()
 
 
 @pytest.mark.parametrize(("levels", "stack"), [(450, 0), (4000, 64 << 20)])
-def test_a_state_machine_has_the_stack_of_a_thread_of_python(tmp_path, levels, stack):
+def test_a_state_machine_gets_the_stack_size_of_a_python_thread(tmp_path, levels, stack):
     command = [sys.executable, "-P", "-c", DEEP, tmp_path, str(levels), str(stack)]
     done = subprocess.run(command, capture_output=True, text=True, timeout=100, check=False)
     assert (done.returncode, done.stdout) == (0, f"{stack}\n"), done.stderr

@@ -13,7 +13,8 @@ import raftcore as raft
 
 
 def write_certificate(path, issuer=None):
-    """Write the files of an authority, or those of a host on this machine that it has signed."""
+    """Write the certificate and key of a CA, or, with `issuer`, of a local host that the CA
+    signs."""
     key = ec.generate_private_key(ec.SECP256R1())
     name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, path.name)])
     issuer_name, issuer_key = issuer or (name, key)
@@ -68,7 +69,7 @@ def test_hosts_with_certificates_of_one_authority_form_a_group(tmp_path):
             assert second.read(lambda jobs: jobs.jobs) == ["a"]
 
 
-def test_the_metrics_say_when_the_certificates_expire(tmp_path):
+def test_the_metrics_report_when_the_certificates_expire(tmp_path):
     write_certificate(tmp_path / "host", write_certificate(tmp_path / "authority"))
     alone = {"id": 1, "members": {1: "127.0.0.1:0"}}
     with raft.Host(tmp_path / "1", tls=files(tmp_path, "host"), **alone) as host:
@@ -79,6 +80,6 @@ def test_the_metrics_say_when_the_certificates_expire(tmp_path):
         assert host.metric_values().certificate_days is None
 
 
-def test_files_that_are_missing_are_named(tmp_path):
+def test_the_error_names_a_missing_tls_file(tmp_path):
     with pytest.raises(raft.UsageError, match=r"authority\.pem"):
         raft.Host(tmp_path / "1", id=1, members={1: "127.0.0.1:0"}, tls=files(tmp_path, "missing"))

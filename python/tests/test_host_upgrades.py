@@ -114,7 +114,7 @@ def test_an_exception_in_on_version_stops_the_member_and_is_the_cause(tmp_path):
         assert isinstance(caught.value.__cause__, KeyError)
 
 
-def test_a_deadline_that_on_version_sets_comes_without_a_command(tmp_path):
+def test_a_deadline_set_by_on_version_fires_without_a_command(tmp_path):
     class Ringing(Cents):
         has_rung = False
 
@@ -131,7 +131,7 @@ def test_a_deadline_that_on_version_sets_comes_without_a_command(tmp_path):
 
 
 @pytest.mark.parametrize("value", [2, lambda _: "1.2", lambda _: -1, lambda _: 2**32])
-def test_a_machine_version_that_is_no_version_is_a_warning(tmp_path, caplog, value):
+def test_an_invalid_machine_version_logs_a_warning(tmp_path, caplog, value):
     with raft.Host(tmp_path, **ALONE) as host:
         assert host.group(type("Older", (Euros,), {"machine_version": value})()).upgrade() == 1
     assert "Older supports only version 1" in caplog.text
@@ -167,7 +167,7 @@ def test_members_are_upgraded_one_by_one():
         assert (found.differing, found.silent) == ((), ())
 
 
-def test_the_kit_applies_each_command_again_in_its_version():
+def test_the_simulation_replays_each_command_with_its_machine_version():
     with Simulation(HashesInVersionTwo) as simulation:
         simulation.machine(1).pay(1)
         simulation.group(1).upgrade()
@@ -184,7 +184,7 @@ class HashesInVersionTwo(Cents):
 
 
 @pytest.mark.parametrize("machine", [ConvertsTwice, ConvertsAtRandom])
-def test_the_kit_finds_a_wrong_conversion(machine):
+def test_the_simulation_detects_a_faulty_version_conversion(machine):
     with Simulation(machine, replay=False) as simulation:
         simulation.machine(1).pay(5)
         simulation.group(1).upgrade()

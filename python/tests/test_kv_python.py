@@ -1,5 +1,5 @@
-"""The service in examples/core/kv-python: what only it can do wrong. What it shares with the
-services in C and Go is tested in tests/services/requests."""
+"""Python-specific tests of the service in examples/core/kv-python. The behaviour that it shares
+with the services in C and Go is tested in tests/services/requests."""
 
 import gzip
 import http.server
@@ -19,7 +19,7 @@ SERVICE = EXAMPLES / "kv-python"
 
 @pytest.fixture
 def start(monkeypatch, tmp_path):
-    """Start a cluster of one with these options, after some code that runs in its process."""
+    """Start a single-node cluster with these options, after running setup code in its process."""
     monkeypatch.syspath_prepend(str(EXAMPLES / "demo"))
     from cluster import Cluster
 
@@ -48,7 +48,7 @@ def test_a_body_with_a_content_encoding_is_stored_as_it_was_sent(start):
         assert node.ask("GET", "/key").body == value
 
 
-def test_a_key_may_be_as_long_as_the_option_says(start):
+def test_a_key_may_have_the_configured_maximum_length(start):
     node = start("--max-key", "65535")
     for size, status in ((65_535, 204), (65_536, 413)):
         key = quote(b"\xff" * size)
@@ -88,7 +88,7 @@ FAILURES = {
 
 
 @pytest.mark.parametrize("before", FAILURES.values(), ids=FAILURES)
-def test_a_node_whose_memory_is_exhausted_ends(start, before):
+def test_a_node_that_runs_out_of_memory_exits(start, before):
     node = start(before=before)
     try:
         answer = node.ask("PUT", "/large", b"large")
@@ -144,12 +144,12 @@ def test_writes_are_served_while_a_snapshot_is_made(start, tmp_path):
     status = node.status()
     assert status["keys"] == count
     assert status["first_index"] > 1
-    # The snapshot has the state of its index, not what was written since.
+    # The snapshot must have the state at its index, without later writes.
     node.kill()
     assert status["snapshot_index"] < status["applied"]
 
 
-def test_a_large_store_is_not_written_for_a_few_changes(start):
+def test_a_few_changes_do_not_trigger_a_snapshot_of_a_large_store(start):
     node = start("--snapshot-entries", "10", "--catch-up-entries", "5")
 
     def wait_for(made):
@@ -158,7 +158,7 @@ def test_a_large_store_is_not_written_for_a_few_changes(start):
             time.sleep(0.05)
         assert node.status()["snapshots"]["made"] == made
 
-    # After 8 and after 18 of them.
+    # Snapshots are due after 8 and after 18 of these writes.
     for i in range(22):
         assert node.ask("PUT", f"/large-{i}", b"x" * 1_000_000).status == 204
     wait_for(2)
@@ -170,7 +170,7 @@ def test_a_large_store_is_not_written_for_a_few_changes(start):
     wait_for(3)
 
 
-def test_a_client_that_stops_in_the_middle_is_disconnected(start):
+def test_a_client_that_stalls_mid_request_is_disconnected(start):
     node = start(before="import requests\nrequests.BODY_SECONDS = 0.5")
     with socket.create_connection(("127.0.0.1", node.client_port), timeout=10) as stream:
         stream.sendall(b"PUT /key HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\nhalf")

@@ -1,4 +1,4 @@
-"""The misuse table: each row ends in a documented exception and a node that is as it was."""
+"""Misuse of the API: each case raises a documented exception, and leaves the node unchanged."""
 
 import array
 import concurrent.futures
@@ -27,7 +27,7 @@ def unchanged(node, call, *errors):
 
 
 @pytest.mark.parametrize("data", [[1, 2, 3], "text", 5, None, object(), {"a": 1}, 1.5])
-def test_what_is_no_buffer_is_no_payload(leader, data):
+def test_a_payload_that_is_not_a_buffer_is_refused(leader, data):
     node = leader.node
     for call in (node.propose, node.forward, node.read_index, node.step):
         unchanged(node, lambda call=call: call(data), TypeError)
@@ -35,14 +35,14 @@ def test_what_is_no_buffer_is_no_payload(leader, data):
     unchanged(node, lambda: node.step_many([data]), TypeError)
 
 
-def test_any_buffer_is_a_payload(leader):
+def test_any_buffer_is_accepted_as_a_payload(leader):
     for data in (array.array("I", [1, 2]), memoryview(b"abcdef")[::2], bytearray()):
         leader.node.propose(data)
     leader.settle()
     assert leader.applied[1] == [array.array("I", [1, 2]).tobytes(), b"ace"]
 
 
-def test_no_payloads_are_no_batch(leader):
+def test_an_empty_batch_is_refused(leader):
     error = unchanged(leader.node, lambda: leader.node.propose_many([]), raft.InvalidMessage)
     assert error.reason is raft.RefusalReason.NO_ENTRIES
     unchanged(leader.node, lambda: leader.node.propose_many(7), TypeError)
@@ -81,8 +81,8 @@ def test_hostile_lengths_are_refused_without_allocating(leader):
                 kind.decode(b"\xff" + data)
 
 
-def test_a_local_message_from_outside_is_refused(leader):
-    # A MsgHup from 2 to 1: no member may tell another to campaign.
+def test_a_local_message_type_from_a_peer_is_refused(leader):
+    # A MsgHup from 2 to 1. This message type is local, so a peer must not send it.
     error = unchanged(
         leader.node,
         lambda: leader.node.step(b"\x08\x00\x10\x01\x18\x02"),
@@ -91,7 +91,7 @@ def test_a_local_message_from_outside_is_refused(leader):
     assert error.reason is raft.RefusalReason.LOCAL_KIND
 
 
-def test_a_foreign_ready_is_refused():
+def test_a_ready_of_another_node_is_refused():
     one, two = Group([1]), Group([1])
     one.nodes[1].campaign()
     two.nodes[1].campaign()
@@ -125,21 +125,21 @@ def test_a_second_ready_before_the_advance_is_refused(leader):
     leader.node.advance(ready)
 
 
-def test_what_is_not_persisted_is_not_advanced(leader):
+def test_advancing_an_unpersisted_ready_is_refused(leader):
     node = leader.node
     node.propose(b"x")
     ready = node.ready()
     for _ in range(3):
         error = unchanged(node, lambda: node.advance(ready), raft.ReadyOrderError)
         assert "not in the storage" in str(error)
-    # The same one is still outstanding; done properly it goes through.
+    # The same Ready is still outstanding, and advances once it is persisted.
     leader.storage.persist(ready)
     node.advance(ready)
     leader.settle()
 
 
 @pytest.mark.parametrize("number", [-1, 2**64, 10**30])
-def test_numbers_that_are_no_64_bit_numbers(leader, number):
+def test_numbers_outside_the_64_bit_range_are_refused(leader, number):
     node = leader.node
     unchanged(node, lambda: node.transfer_leader(number), OverflowError)
     unchanged(node, lambda: node.report_unreachable(number), OverflowError)
@@ -157,7 +157,7 @@ def test_numbers_that_are_no_64_bit_numbers(leader, number):
 
 
 @pytest.mark.parametrize("number", [0, 2**64 - 1, 2**64 - 2])
-def test_numbers_that_are_no_ids(leader, number):
+def test_reserved_member_ids_are_refused(leader, number):
     with pytest.raises(raft.ConfigError):
         raft.Config(id=number)
     for call in (leader.node.transfer_leader, leader.node.report_unreachable):
@@ -177,14 +177,14 @@ def test_numbers_that_are_no_ids(leader, number):
         {"read_only": raft.ReadOnly.LEASE_BASED, "check_quorum": False},
     ],
 )
-def test_impossible_configurations(fields):
+def test_invalid_configurations_are_refused(fields):
     with pytest.raises(raft.ConfigError):
         raft.Config(id=1, **fields)
     with pytest.raises(raft.ConfigError):
         raft.Config(id=1).replace(**fields)
 
 
-def test_unknown_and_positional_fields_of_a_configuration():
+def test_unknown_and_positional_config_arguments_are_refused():
     for make in (
         lambda: raft.Config(1),
         raft.Config,
@@ -201,7 +201,7 @@ def test_unknown_and_positional_fields_of_a_configuration():
         raft.ConfChange(9, 1)
 
 
-def test_a_configuration_that_contradicts_the_storage():
+def test_a_configuration_that_contradicts_the_storage_is_refused():
     with pytest.raises(raft.ConfigError, match="applied"):
         raft.RawNode(raft.Config(id=1, applied=5), raft.MemoryStorage(voters=[1]))
     storage = raft.MemoryStorage(voters=[1], hard_state=raft.HardState(1, 1, 9))
@@ -214,7 +214,7 @@ class Broken(Exception):
 
 
 @pytest.mark.parametrize("method", ["initial_state", "first_index", "last_index"])
-def test_a_storage_that_raises_makes_no_node(method):
+def test_a_storage_exception_fails_the_node_constructor(method):
     storage = PythonStorage()
 
     def hook(name):
@@ -234,7 +234,7 @@ def test_a_storage_that_raises_makes_no_node(method):
     assert functions[-1] == "hook"
 
 
-def test_a_storage_that_raises_leaves_the_node_as_it_was():
+def test_a_storage_exception_leaves_the_node_unchanged():
     storage = PythonStorage()
     group = Group([1], storage=lambda: storage)
     node = group.elect()
@@ -247,7 +247,7 @@ def test_a_storage_that_raises_leaves_the_node_as_it_was():
 
     storage.hook = hook
     for _ in range(2):
-        # status reads the storage too, so it is compared without the hook.
+        # `status` reads the storage too, so it is compared with the failure hook disabled.
         with pytest.raises(raft.StorageError) as caught:
             node.advance(ready)
         assert type(caught.value.__cause__) is Broken
@@ -257,7 +257,7 @@ def test_a_storage_that_raises_leaves_the_node_as_it_was():
     assert group.applied[1] == [b"x"]
 
 
-def test_ctrl_c_in_a_storage_is_not_the_storages_failure():
+def test_ctrl_c_in_a_storage_is_not_wrapped_in_a_storage_error():
     storage = PythonStorage()
 
     def hook(name):
@@ -280,14 +280,14 @@ def test_ctrl_c_in_a_storage_is_not_the_storages_failure():
         ("term", "one"),
     ],
 )
-def test_a_storage_that_answers_nonsense(method, lie):
+def test_invalid_results_from_a_storage_raise_an_error(method, lie):
     storage = PythonStorage()
     setattr(storage, method, lambda *arguments: lie)
     with pytest.raises((raft.StorageError, raft.ConfigError)):
         raft.RawNode(raft.Config(id=1), storage)
 
 
-def test_a_storage_that_lies_later_faults_at_most_its_own_node():
+def test_a_storage_that_turns_inconsistent_faults_at_most_its_own_node():
     storage = PythonStorage([1, 2])
     node = raft.RawNode(raft.Config(id=1, seed=1), storage)
     storage.last_index = lambda: 10**9
@@ -305,7 +305,7 @@ def test_a_storage_that_lies_later_faults_at_most_its_own_node():
     assert isinstance(node.status(), raft.Status)
 
 
-def test_what_is_no_storage():
+def test_an_object_without_the_storage_methods_is_refused():
     for storage in (None, object(), {}, raft.MemoryStorage):
         with pytest.raises(TypeError):
             raft.RawNode(raft.Config(id=1), storage)
@@ -338,7 +338,7 @@ def test_a_storage_that_calls_its_node_is_refused():
     assert group.applied[1] == [b"x"]
 
 
-def test_many_threads_on_one_node(leader):
+def test_many_threads_can_use_one_node(leader):
     node, stop = leader.node, threading.Event()
     proposed = []
 
@@ -396,7 +396,7 @@ def test_a_thread_waits_while_another_is_in_the_storage():
         assert looking.result(timeout=30).commit == 2
 
 
-def test_use_after_close(leader):
+def test_calls_after_close_raise_closed_error(leader):
     node, ready = leader.node, leader.readies[1][0]
     node.close()
     node.close()
@@ -426,13 +426,13 @@ def test_a_node_can_be_neither_copied_nor_pickled(leader):
 
 
 def test_a_panic_becomes_an_ordinary_exception(leader, capfd):
-    with pytest.raises(raft.FaultedError, match="asked for by a test"):
+    with pytest.raises(raft.FaultedError, match="deliberate test panic"):
         leader.node._panic()
     with pytest.raises(raft.FaultedError):
         leader.node.tick()
     assert "panic" in leader.node.fault()
     assert leader.node.status().role is raft.Role.LEADER
-    assert "asked for by a test" in capfd.readouterr().err
+    assert "deliberate test panic" in capfd.readouterr().err
 
 
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="this system has no fork")
@@ -455,12 +455,12 @@ def test_a_forked_node_belongs_to_the_parent(leader):
 
 
 def run(program):
-    # -P: the installed package, not the sources in this folder.
+    # `-P` makes Python import the installed package, not the sources in this folder.
     command = [sys.executable, "-P", "-X", "dev", "-W", "error", "-c", textwrap.dedent(program)]
     return subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
 
 
-def test_the_interpreter_ends_with_nodes_alive():
+def test_the_interpreter_exits_cleanly_with_open_nodes():
     result = run(
         """
         import logging, threading, time
@@ -489,7 +489,7 @@ def test_the_interpreter_ends_with_nodes_alive():
     assert "panicked" not in result.stderr
 
 
-def test_importing_is_quick_and_starts_nothing():
+def test_importing_loads_no_slow_module_and_starts_no_thread():
     result = run(
         """
         import sys

@@ -1,4 +1,4 @@
-"""The forms of plain values: shared containers, other libraries, and hosts of format version 1."""
+"""The encoding of plain values: shared containers, other libraries, and format version 1."""
 
 import io
 import sys
@@ -21,7 +21,7 @@ def restored(state):
 
 
 @pytest.mark.parametrize("shared", [[], [1], {"done": False}, {1, (2, 3)}])
-def test_a_container_in_several_places_stays_one(shared):
+def test_a_shared_container_stays_shared_after_decoding(shared):
     state = {"before": [[], {}, set()], "a": shared, "b": (0, shared), "equal": shared.copy()}
     back = restored(state)
     assert back == state
@@ -29,7 +29,7 @@ def test_a_container_in_several_places_stays_one(shared):
     assert back["a"] is not back["equal"]
 
 
-def test_a_state_that_contains_itself_comes_back():
+def test_a_state_that_contains_itself_round_trips():
     root = {"children": []}
     root["children"].append(({"parent": root},))
     back = restored(root)
@@ -38,7 +38,7 @@ def test_a_state_that_contains_itself_comes_back():
 
 @settings(deadline=None, max_examples=50)
 @given(st.lists(st.lists(st.integers(0, 7), max_size=4), min_size=8, max_size=8))
-def test_any_graph_of_lists_comes_back(edges):
+def test_any_graph_of_lists_round_trips(edges):
     nodes = [[] for _ in edges]
     for node, targets in zip(nodes, edges, strict=True):
         node.extend(nodes[target] for target in targets)
@@ -55,7 +55,7 @@ def test_save_to_and_restore_from_keep_shared_containers():
     assert other.jobs[0] is other.jobs[1]
 
 
-def test_format_version_1_writes_copies_and_says_so():
+def test_format_version_1_duplicates_shared_containers_and_reports_it():
     shared = [1]
     data, copied = _encode_state([[], shared, shared], 1)
     assert data == MARK + b"\x93\x90\x91\x01\x91\x01"
@@ -63,7 +63,7 @@ def test_format_version_1_writes_copies_and_says_so():
     assert _encode_state([[1], [1], (), ()], 1)[1] is None
 
 
-def test_a_reference_has_these_bytes_and_is_refused_in_a_command():
+def test_a_back_reference_has_a_stable_encoding_and_is_refused_in_a_command():
     data = MARK + b"\x92\x90\xc7\x01\x05\x01"
     assert _encode_state([[]] * 2, 2)[0] == data
     with pytest.raises(raft.DecodeError, match="reference"):
@@ -73,18 +73,18 @@ def test_a_reference_has_these_bytes_and_is_refused_in_a_command():
 @pytest.mark.parametrize(
     "data", ["c7010500", "91c7010501", "91c70005", "91c70105ff", "91c702050000", "81c701050001"]
 )
-def test_a_reference_that_makes_no_sense_is_refused(data):
+def test_an_invalid_back_reference_is_refused(data):
     with pytest.raises(raft.DecodeError):
         _decode(MARK + bytes.fromhex(data))
 
 
 @pytest.mark.parametrize("size", [0, 1, 2, 4, 8, 16, 255, 256])
-def test_hosts_of_format_version_1_read_what_is_written(size):
+def test_the_encoding_is_readable_by_hosts_of_format_version_1(size):
     value = [(1,) * size, set(range(size)), 1 << 8 * size, 2**63, 200, -200, 1.5]
     assert _decode(_encode(value), 1) == value
 
 
-def test_what_hosts_of_format_version_1_wrote_is_read():
+def test_data_from_hosts_of_format_version_1_is_decoded():
     data = "95d100c8c709040000000000000080" "00c702010102c7010203c7010304"  # fmt: skip
     assert _decode(MARK + bytes.fromhex(data)) == [200, 2**63, (1, 2), {3}, frozenset({4})]
 
@@ -103,7 +103,7 @@ def test_what_hosts_of_format_version_1_wrote_is_read():
         ("c70cff1dcd6500fffffffffffffffe", -1.5),
     ],
 )
-def test_messagepack_of_other_libraries_is_read_once_all_members_can(data, value):
+def test_messagepack_from_other_libraries_is_accepted_from_format_version_2(data, value):
     data = MARK + bytes.fromhex(data)
     assert _decode(data) == _decode(data, 2) == value
     with pytest.raises(raft.DecodeError, match="format version 1"):
@@ -116,6 +116,6 @@ def test_an_integer_of_64_bits_is_standard_messagepack():
 
 @pytest.mark.skipif(sys.platform != "linux" or sys.maxsize < 2**32, reason="it would take memory")
 def test_a_length_of_4_gib_is_refused():
-    # Nothing touches these pages.
+    # The memory of this buffer is never touched, so it is never really allocated.
     with pytest.raises(ValueError, match="4 GiB"):
         _encode([bytes(2**32)])

@@ -34,7 +34,7 @@ def test_a_buffer_is_read_once_and_may_change_afterwards(leader):
     assert leader.applied[1] == [b"before"]
 
 
-def test_proposing_elsewhere_names_the_leader(group):
+def test_proposing_on_a_follower_raises_not_leader_with_the_leader_id(group):
     with pytest.raises(raft.NotLeader) as caught:
         group.nodes[2].propose(b"early")
     assert caught.value.leader_id is None
@@ -47,7 +47,7 @@ def test_proposing_elsewhere_names_the_leader(group):
     assert group.applied[3] == [b"passed on"]
 
 
-def test_step_many_takes_what_it_can_and_tells_the_rest(group):
+def test_step_many_processes_valid_messages_and_returns_errors_for_the_rest(group):
     node = group.elect()
     node.propose(b"x")
     ready = node.ready()
@@ -128,7 +128,7 @@ def test_a_ready_stays_valid(group):
     assert raft.Message.decode(ready.outgoing[0][1]) == messages[0]
 
 
-def test_a_snapshot_catches_up_who_joins():
+def test_a_new_member_catches_up_from_a_snapshot():
     group = Group([1, 2])
     node = group.elect()
     for n in range(10):
@@ -154,7 +154,7 @@ def test_a_snapshot_catches_up_who_joins():
     assert group.applied[3] == [b"after"]
 
 
-def test_storage_threads_take_the_place_of_advance():
+def test_async_storage_writes_use_storage_responses_instead_of_advance():
     storage = raft.MemoryStorage(voters=[1])
     config = raft.Config(id=1, seed=1, async_storage_writes=True)
     node = raft.RawNode(config, storage)
@@ -183,7 +183,7 @@ def test_storage_threads_take_the_place_of_advance():
     assert applied == [b"", b"async"]
 
 
-def test_a_storage_in_python_serves_as_well_as_the_memory_one():
+def test_a_storage_written_in_python_works_like_memory_storage():
     group = Group([1, 2, 3], storage=lambda: PythonStorage([1, 2, 3]))
     node = group.elect()
     for n in range(20):
@@ -197,7 +197,7 @@ def test_a_storage_in_python_serves_as_well_as_the_memory_one():
     assert again.ready().committed[0].index == 6
 
 
-def test_a_node_and_its_storage_are_collected_together():
+def test_a_cycle_of_node_and_storage_is_garbage_collected():
     class Holder(PythonStorage):
         node = None
 
@@ -219,7 +219,7 @@ def test_a_memory_storage_serves_one_node_at_a_time():
     raft.RawNode(raft.Config(id=1), storage).close()
 
 
-def test_metrics_and_status_show_what_happened(group):
+def test_metrics_and_status_reflect_the_activity_of_the_node(group):
     node = group.elect()
     node.propose(b"x")
     group.settle()
@@ -231,7 +231,7 @@ def test_metrics_and_status_show_what_happened(group):
     assert status.progress[1].state is raft.ProgressState.REPLICATE
 
 
-def test_the_logger_hears_of_it_after_the_lock_is_released(group, caplog):
+def test_events_are_logged_after_the_node_lock_is_released(group, caplog):
     import logging
 
     class CallsBack(logging.Handler):

@@ -1,4 +1,4 @@
-"""Restarts from the state of the application, and after the quorum was lost for good."""
+"""Restarts from the application's own state, and recovery from a lost quorum."""
 
 import asyncio
 
@@ -20,7 +20,7 @@ def survivor_storage():
     return storage
 
 
-def test_a_node_makes_itself_the_only_member():
+def test_recover_lost_quorum_makes_the_node_the_only_member():
     survivor = Group([2], survivor_storage)
     node = survivor.nodes[2]
     node.recover_lost_quorum()
@@ -43,7 +43,7 @@ def test_an_empty_storage_has_no_group_to_recover():
         node.recover_lost_quorum()
 
 
-def test_the_nodes_for_asyncio_and_threads_recover_when_they_start():
+def test_the_asyncio_and_threading_nodes_recover_a_lost_quorum_at_start():
     options = {"apply": lambda entry: entry.data, "tick_seconds": 0.01, "recover_lost_quorum": True}
 
     async def main():
@@ -59,7 +59,7 @@ def test_the_nodes_for_asyncio_and_threads_recover_when_they_start():
 
 
 def founder_storage():
-    """A group of one that added a member; the stored membership is the one before that."""
+    """A single-member group that added a member. The stored membership predates that change."""
     change = raft.ConfChange(raft.ConfChangeKind.ADD_VOTER, 2)
     kind = raft.EntryKind.CONF_CHANGE
     entries = [raft.Entry(1, 1), raft.Entry(1, 2, change.encode(), kind)]
@@ -113,7 +113,7 @@ def before_change(request, tmp_path):
         yield storage
 
 
-def test_a_snapshot_after_a_veto_has_the_members_of_the_release_and_warns(before_change, caplog):
+def test_a_snapshot_after_a_veto_keeps_the_released_behaviour_and_warns(before_change, caplog):
     is_durable = isinstance(before_change, raft.DurableStorage)
     voters, verb = ((1,), "leaves out") if is_durable else ((1, 2), "took")
     assert before_change.create_snapshot(2, b"state").conf_state.voters == voters
@@ -140,7 +140,7 @@ def add_learners(storage, *, stores):
 
 
 @pytest.mark.parametrize("stores", [False, True])
-def test_a_snapshot_in_a_folder_has_the_members_that_the_node_had(tmp_path, caplog, stores):
+def test_a_durable_snapshot_has_the_nodes_membership_at_its_index(tmp_path, caplog, stores):
     with raft.DurableStorage(tmp_path / "log", voters=[1]) as storage:
         add_learners(storage, stores=stores)
         made = [storage.create_snapshot(index, b"").conf_state.learners for index in (1, 2, 3)]
@@ -149,7 +149,7 @@ def test_a_snapshot_in_a_folder_has_the_members_that_the_node_had(tmp_path, capl
         assert ("leaves out" in caplog.text) is not stores
 
 
-def test_a_snapshot_that_takes_a_later_membership_is_logged(tmp_path, caplog):
+def test_a_snapshot_with_a_later_membership_logs_a_warning(tmp_path, caplog):
     with raft.DurableStorage(tmp_path / "log", voters=[1]) as storage:
         add_learners(storage, stores=True)
     memory = raft.MemoryStorage(voters=[1])

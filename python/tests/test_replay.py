@@ -1,6 +1,6 @@
-"""The simulator's recorded schedules: same inputs, same outputs, byte for byte.
+"""Replays the simulator's recorded schedules, and expects byte-identical outputs.
 
-The form is raft-sim/SCHEDULES.md.
+The format is described in raft-sim/SCHEDULES.md.
 """
 
 import os
@@ -19,7 +19,7 @@ CAN = {"async-storage-writes", "conf-state", "reads-fail", "snapshot-busy", "not
 
 
 class Hash:
-    """FNV-1a."""
+    """The FNV-1a hash function."""
 
     def __init__(self):
         self.value = 0xCBF29CE484222325
@@ -47,7 +47,8 @@ class Hash:
 
 
 class FailingStorage:
-    """A memory storage whose reads can be made to fail: also the way through Python's storages."""
+    """A storage whose reads can be made to fail. It also exercises the path for storages in
+    Python."""
 
     def __init__(self):
         self.memory = raft.MemoryStorage()
@@ -73,7 +74,7 @@ class FailingStorage:
 
 
 class Member:
-    """A node, its storage, and what it was told to do."""
+    """A node, its storage, and its pending work."""
 
     def __init__(self, config, plain):
         self.config = config
@@ -98,7 +99,7 @@ def persist(memory, work):
 
 
 def outcome(call):
-    """How a call ended, as the number that is hashed, and its result."""
+    """Return the outcome of a call as the code that is hashed, and the call's result."""
     try:
         return 0, call()
     except (raft.InvalidMessage, raft.DecodeError):
@@ -106,7 +107,7 @@ def outcome(call):
     except (raft.ProposalDropped, raft.NotLeader):
         return 2, None
     except raft.ConfChangeRefused as error:
-        # Replaced is taken: the log has an empty entry instead.
+        # A replaced change counts as accepted: the log has an empty entry instead.
         return 3 if error.reason is raft.ConfChangeRefusal.INVALID else 0, None
     except raft.UsageError:
         return 3, None
@@ -271,7 +272,7 @@ class Replay:
 
 @pytest.fixture
 def schedules() -> list[Path]:
-    """The simulator writes them, unless RAFTCORE_SCHEDULES says where it has done so."""
+    """Generate the schedules with the simulator, unless RAFTCORE_SCHEDULES names existing ones."""
     folder = os.environ.get("RAFTCORE_SCHEDULES")
     if not folder:
         if not shutil.which("cargo") or not (ROOT / "raft-sim/tests").is_dir():
@@ -293,7 +294,7 @@ def check_schedule(path: Path) -> None:
     assert first == "raft-schedule 2"
     needed = set(needs.split()[1:])
     assert needed <= CAN
-    # Reads can be made to fail only in a storage of one's own.
+    # Only a custom storage can inject read failures.
     replay = Replay(plain=not needed & {"reads-fail", "snapshot-busy"})
     for line in lines:
         command, *words = line.split(" ")

@@ -1,4 +1,4 @@
-"""Replicated methods, and the plain values that travel in their place."""
+"""Replicated methods, and the encoding of their arguments as plain values."""
 
 import asyncio
 import math
@@ -24,7 +24,7 @@ class Ledger(raft.ReplicatedObject):
 
     @raft.replicated
     def pay(self, account, amount, *, note=None):
-        """Pay into an account, or from it."""
+        """Deposit to an account, or withdraw from it."""
         if self.accounts.get(account, 0) + amount < 0:
             raise raft.Rejected("not enough money")
         self.accounts[account] = self.accounts.get(account, 0) + amount
@@ -41,7 +41,7 @@ class Ledger(raft.ReplicatedObject):
         return self.at.time
 
 
-def test_calls_of_any_member_change_all_of_them(tmp_path):
+def test_a_replicated_call_on_any_member_changes_all_members(tmp_path):
     addresses = free_addresses(3)
     hosts = {i: raft.Host(tmp_path / str(i), id=i, members=addresses) for i in addresses}
     ledgers = {i: Ledger() for i in addresses}
@@ -58,7 +58,7 @@ def test_calls_of_any_member_change_all_of_them(tmp_path):
         host.close()
 
 
-def test_a_call_that_does_not_fit_is_refused_before_it_is_replicated(tmp_path):
+def test_a_call_with_wrong_arguments_is_refused_before_it_is_replicated(tmp_path):
     ledger = Ledger()
     with pytest.raises(raft.UsageError, match="in no group yet"):
         ledger.pay("ann", 1)
@@ -97,7 +97,7 @@ def test_the_state_is_saved_with_all_attributes_and_no_others():
     assert vars(other) == {"currency": "EUR", "accounts": {"ann": 3}}
 
 
-def test_a_replicated_method_belongs_to_a_replicated_object():
+def test_the_replicated_decorator_requires_a_replicated_object():
     with pytest.raises((TypeError, RuntimeError)) as caught:
 
         class Plain:
@@ -142,30 +142,30 @@ VALUES = st.recursive(
 
 @settings(deadline=None, max_examples=50)
 @given(VALUES)
-def test_a_plain_value_comes_back_as_it_was(value):
+def test_a_plain_value_round_trips(value):
     decoded = _decode(_encode(value))
     assert decoded == value
     assert type(decoded) is type(value)
 
 
 @pytest.mark.parametrize("size", [0, 15, 16, 31, 32, 255, 256, 65535, 65536])
-def test_lengths_of_every_form_come_back(size):
+def test_values_of_every_length_encoding_round_trip(size):
     for value in ("x" * size, b"x" * size, [1] * size, (1,) * size, dict.fromkeys(range(size))):
         assert _decode(_encode(value)) == value
         assert _decode(_encode([value])) == [value]
 
 
 @pytest.mark.parametrize("bits", [5, 7, 8, 15, 16, 31, 32, 63, 64, 65, 200, 5000])
-def test_integers_of_every_size_come_back(bits):
+def test_integers_of_every_size_round_trip(bits):
     for value in (2**bits, 2**bits - 1, -(2**bits), -(2**bits) - 1):
         assert _decode(_encode(value)) == value
 
 
-def test_bytes_stay_as_they_are_and_others_are_messagepack():
+def test_bytes_are_stored_unchanged_and_other_values_as_messagepack():
     assert _encode(b"abc") == b"abc"
     assert _encode("abc") == b"\xc1py1\xa3abc"
     assert _encode({"a": [1, -1, None]}) == b"\xc1py1\x81\xa1a\x93\x01\xff\xc0"
-    # Bytes that look like another value are marked, too.
+    # Bytes that start with the encoding's prefix must be escaped.
     assert _encode(b"\xc1py1\x01") == b"\xc1py1\xc4\x05\xc1py1\x01"
     assert _decode(_encode(b"\xc1py1\x01")) == b"\xc1py1\x01"
     assert math.isnan(_decode(_encode(math.nan)))
@@ -173,7 +173,7 @@ def test_bytes_stay_as_they_are_and_others_are_messagepack():
 
 @settings(deadline=None)
 @given(st.binary())
-def test_bytes_of_a_peer_are_a_value_or_refused(data):
+def test_arbitrary_bytes_decode_to_a_value_or_raise_an_error(data):
     try:
         value = _decode(b"\xc1py1" + data)
     except raft.DecodeError:
@@ -181,7 +181,7 @@ def test_bytes_of_a_peer_are_a_value_or_refused(data):
     assert _decode(_encode(value)) == value or "nan" in repr(value)
 
 
-def test_what_is_not_plain_is_refused():
+def test_a_non_plain_value_is_refused():
     loop = []
     loop.append(loop)
     deep = []
@@ -205,4 +205,4 @@ def test_attributes_in_slots_get_a_warning_because_no_snapshot_has_them(tmp_path
 
     with raft.Host(tmp_path, id=1, members={1: "127.0.0.1:0"}) as host:
         host.group(Slotted())
-    assert "Slotted has __slots__, whose attributes are in no snapshot" in caplog.text
+    assert "Slotted has __slots__, whose attributes are not in snapshots" in caplog.text

@@ -51,7 +51,7 @@ def test_a_learner_joins_an_idle_group_is_promoted_and_leads(snapshot_entries):
 
 
 @by_log_and_snapshot
-def test_all_founders_are_removed_the_joiners_restart_and_go_on(snapshot_entries):
+def test_added_members_restart_and_continue_after_all_founders_are_removed(snapshot_entries):
     cluster = founded(snapshot_entries)
     for joiner in (4, 5):
         change(cluster, ADD_VOTER, joiner)
@@ -67,7 +67,7 @@ def test_all_founders_are_removed_the_joiners_restart_and_go_on(snapshot_entries
     assert len(cluster.machine(4).log) == len(cluster.machine(5).log) == 9
 
 
-def test_a_removed_member_still_runs_and_answers_late_the_group_converges():
+def test_the_group_converges_despite_late_responses_from_a_removed_member():
     cluster = founded()
     cluster.delay(1, 4)
     removed = next(i for i in cluster.members if i != cluster.leader())
@@ -79,7 +79,7 @@ def test_a_removed_member_still_runs_and_answers_late_the_group_converges():
 
 
 def random_run(seed):
-    """Change the members under faults, then end the faults."""
+    """Change the membership under random faults, then remove the faults."""
     dice = random.Random(seed)
     cluster = SimCluster(
         dice.choice([1, 3]),
@@ -125,15 +125,16 @@ def random_run(seed):
 
 
 @pytest.mark.parametrize("seed", [*range(30), *OVERTAKEN])
-def test_members_change_under_faults_they_agree_and_the_run_is_replayed(seed):
+def test_membership_changes_under_faults_converge_and_replay(seed):
     cluster = random_run(seed)
     state = members(cluster, cluster.leader())
     assert {members(cluster, i) for i in (*state.voters, *state.learners)} == {state}
     SimCluster.replay(cluster.to_json())
 
 
-def test_a_run_without_a_version_is_replayed_by_the_rules_of_its_release():
-    """Release a6b41e6 wrote it: a member joins by a late snapshot, and the leader is removed."""
-    text = Path(__file__).with_name("sim_run_a6b41e6.json").read_text()
+def test_a_run_recorded_by_release_0_1_2_replays_by_its_rules():
+    """Release 0.1.2 recorded this run: a member joins by a late snapshot, and the leader is
+    removed."""
+    text = Path(__file__).with_name("sim_run_0.1.2.json").read_text()
     cluster = SimCluster.replay(text)
     assert SimCluster.replay(cluster.to_json()).trace == json.loads(text)["trace"]

@@ -1,4 +1,4 @@
-"""The test kit: what it finds in state machines, and what it accepts."""
+"""The test kit: the bugs that it finds in state machines, and the code that it accepts."""
 
 import dataclasses
 import subprocess
@@ -124,7 +124,7 @@ class Raises(Workers):
         (Raises, r"has stopped: .*on purpose.*\n  command \d+: 'job'"),
     ],
 )
-def test_a_mistake_is_found(simulate, machine, report):
+def test_the_simulation_detects_a_buggy_state_machine(simulate, machine, report):
     with pytest.raises(SimulationFailure, match=report) as raised:
         simulate(machine, seed=3).run(100, client)
     assert raised.value.seed == 3
@@ -205,7 +205,7 @@ def test_wrong_calls_are_refused():
         simulation.heal()
 
 
-def test_the_fixture_checks_what_the_test_has_not(pytester):
+def test_the_fixture_calls_check_if_the_test_did_not(pytester):
     pytester.makepyfile("""
         import time, raftcore
 
@@ -236,7 +236,7 @@ def test_a_program_ends_cleanly_with_an_open_simulation(tmp_path):
     assert (done.returncode, done.stdout.strip(), done.stderr) == (0, b"0", b"")
 
 
-def test_a_read_that_changes_the_state_is_named(simulate):
+def test_a_read_that_changes_the_state_is_reported(simulate):
     def next_worker(workers):
         return workers.take()
 

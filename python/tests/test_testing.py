@@ -38,7 +38,7 @@ def run_faults(cluster):
 
 
 @pytest.mark.parametrize("seed", range(40))
-def test_a_group_survives_and_agrees(seed, sim_cluster):
+def test_a_group_converges_after_faults(seed, sim_cluster):
     cluster = run_faults(sim_cluster(3, seed=seed, snapshot_entries=3 if seed % 2 else 0))
     logs = {tuple(cluster.machine(i).log) for i in cluster.members}
     (log,) = logs
@@ -46,7 +46,7 @@ def test_a_group_survives_and_agrees(seed, sim_cluster):
     assert b"lost" not in log
 
 
-def test_the_same_seed_is_the_same_run():
+def test_the_same_seed_gives_the_same_trace():
     one, other = run_faults(SimCluster(seed=7)), run_faults(SimCluster(seed=7))
     assert one.trace == other.trace
     assert one.trace != run_faults(SimCluster(seed=8)).trace
@@ -73,7 +73,7 @@ def test_members_join_and_leave():
     assert cluster.machine(4).log[:10] == [b"%d" % n for n in range(10)]
 
 
-def test_a_run_is_drawn():
+def test_a_run_is_drawn_as_svg():
     svg = run_faults(SimCluster(seed=2)).svg()
     root = ET.fromstring(svg)
     titles = [element.text for element in root.iter("{http://www.w3.org/2000/svg}title")]
@@ -82,7 +82,7 @@ def test_a_run_is_drawn():
     assert "\u2715" in svg
 
 
-def test_what_takes_too_long_names_the_seed():
+def test_a_run_until_timeout_reports_the_seed():
     cluster = SimCluster(3, seed=11)
     cluster.partition()
     with pytest.raises(AssertionError, match="seed=11"):
@@ -105,7 +105,7 @@ class SendsBeforeSync(Sabotaged):
 
 class NeverWrites(Sabotaged):
     def _write(self, member, ready):
-        # On a leader the core itself notices.
+        # Sabotage only followers: on a leader, the core itself would detect the fault.
         if not ready.entries or member == self.leader():
             super()._write(member, ready)
 
@@ -148,14 +148,14 @@ class LeavesOneOut(Sabotaged):
 
 
 class Draws(RegisterMachine):
-    """Not a function of its log."""
+    """A nondeterministic state machine."""
 
     def apply(self, data):
         super().apply(data + bytes([id(self) % 251]))
 
 
 class Forgetful(RegisterMachine):
-    """Not a function of its log: it forgets over a snapshot."""
+    """A state machine that loses state across a snapshot."""
 
     def restore(self, data):
         super().restore(data)
@@ -163,7 +163,7 @@ class Forgetful(RegisterMachine):
 
 
 def crowded(cluster):
-    """Elections, a crash, a new leader."""
+    """Run a scenario with an election, a crash and a new leader."""
     cluster.slow_disks(0, 2)
     for _ in range(3):
         cluster.run_until(SimCluster.leader)
@@ -190,7 +190,7 @@ def crowded(cluster):
         (LeavesOneOut, "applied_in_order_once_without_gap"),
     ],
 )
-def test_a_broken_application_is_found_by_name(cluster, check):
+def test_a_broken_application_fails_the_expected_invariant_check(cluster, check):
     crowded(SimCluster(seed=9))
     made = cluster(seed=9)
     with pytest.raises(Violation, match=f"^{check}: node ") as caught:
@@ -211,7 +211,7 @@ def test_a_state_machine_that_diverges_is_found(machine, options):
         crowded(cluster)
 
 
-def test_reads_are_checked_and_a_call_of_ones_own_is_too():
+def test_invariant_checks_cover_reads_and_direct_calls_on_a_node():
     cluster = SimCluster(seed=3)
     cluster.run_until(SimCluster.leader)
     leader = cluster.leader()
@@ -222,17 +222,17 @@ def test_reads_are_checked_and_a_call_of_ones_own_is_too():
     assert cluster.machine(leader).log == [b"x", b"y"]
 
 
-def test_members_are_as_many_as_can_be_checked():
-    with pytest.raises(ValueError, match="ids end at 7"):
+def test_more_members_than_the_checks_support_are_refused():
+    with pytest.raises(ValueError, match="the highest supported id is 7"):
         SimCluster(8)
     cluster = SimCluster(7, seed=1)
     cluster.run_until(SimCluster.leader)
-    with pytest.raises(ValueError, match="ids end at 7"):
+    with pytest.raises(ValueError, match="the highest supported id is 7"):
         cluster.change(raft.ConfChangeKind.ADD_LEARNER, 8)
 
 
 class OwnStorage(PythonStorage):
-    """A good storage: the conformance suite accepts it."""
+    """A correct storage, which the conformance suite must accept."""
 
     def __init__(self, members):
         super().__init__()
@@ -281,7 +281,7 @@ class OwnStorage(PythonStorage):
             self.hard_state = ready.hard_state
 
 
-def test_a_good_storage_passes():
+def test_check_storage_accepts_a_correct_storage():
     check_storage(OwnStorage, OwnStorage.write, reopen=lambda storage: storage)
 
 
@@ -320,12 +320,12 @@ class LosesOnReopen(OwnStorage):
 
 
 @pytest.mark.parametrize("bad", [KeepsTail, ForgetsVote, NoLimit, KeepsLogAfterSnapshot])
-def test_a_bad_storage_is_found(bad):
+def test_check_storage_detects_a_faulty_storage(bad):
     with pytest.raises((AssertionError, raft.RaftError)):
         check_storage(bad, bad.write)
 
 
-def test_a_storage_that_loses_something_is_found():
+def test_check_storage_detects_data_loss():
     with pytest.raises(AssertionError, match="opened again"):
         check_storage(LosesOnReopen, LosesOnReopen.write, reopen=LosesOnReopen.reopened)
 
@@ -340,7 +340,7 @@ Small.TestCase.settings = hypothesis.settings(
 TestStateful = Small.TestCase
 
 
-def test_a_failing_test_shows_the_run(pytester):
+def test_the_report_of_a_failing_test_includes_the_trace(pytester):
     pytester.makepyfile(
         """
         pytest_plugins = ["raftcore.testing.plugin"]

@@ -1,4 +1,5 @@
-"""An exception from a transport is a lost message and a warning, and stops no node."""
+"""An exception from a transport loses the message and logs a warning, but does not stop the
+node."""
 
 import asyncio
 import queue
@@ -53,7 +54,7 @@ class FailsForFirstStream(FailsForFirstSnapshot):
 
 
 class FailingCluster(Cluster):
-    """No timeout elects another leader or repeats a snapshot."""
+    """A cluster whose timeouts are too long to elect another leader or resend a snapshot."""
 
     def __init__(self, transport=Failing, error=KeyError):
         self.transports = {}
@@ -82,7 +83,7 @@ class FailingCluster(Cluster):
 
 
 @pytest.mark.parametrize("error", [KeyError, OSError, raft.StoppedError, asyncio.CancelledError])
-def test_send_raises_for_one_member_the_others_commit_and_it_catches_up_later(error):
+def test_a_member_whose_sends_fail_does_not_block_commits_and_catches_up_later(error):
     @run
     async def main():
         async with FailingCluster(error=error) as cluster:
@@ -96,7 +97,7 @@ def test_send_raises_for_one_member_the_others_commit_and_it_catches_up_later(er
     main()
 
 
-def test_send_keeps_raising_each_member_gets_one_warning_in_a_period(caplog):
+def test_repeated_send_errors_log_one_warning_per_member_and_period(caplog):
     @run
     async def main():
         transport = Failing(None, KeyError)
@@ -116,7 +117,7 @@ def test_send_keeps_raising_each_member_gets_one_warning_in_a_period(caplog):
 
 
 @pytest.mark.parametrize("transport", [FailsForFirstSnapshot, FailsForFirstStream])
-def test_sending_a_snapshot_raises_the_leader_repeats_it(transport, caplog):
+def test_the_leader_retries_a_snapshot_whose_send_raised(transport, caplog):
     @run
     async def main():
         async with FailingCluster(transport, OSError) as cluster:
@@ -132,7 +133,7 @@ def test_sending_a_snapshot_raises_the_leader_repeats_it(transport, caplog):
     assert len(warnings(caplog)) == 1
 
 
-def test_send_raises_in_the_node_for_threads_it_goes_on(caplog):
+def test_the_threading_node_keeps_running_when_send_raises(caplog):
     class Unknown:
         asked = queue.SimpleQueue()
 

@@ -54,7 +54,7 @@ def test_a_repr_of_plain_fields_evaluates_to_the_value(value):
         assert eval(text, vars(raft)) == value
 
 
-def test_values_match():
+def test_values_support_pattern_matching():
     match raft.Position(2, 7):
         case raft.Position(term, index):
             assert (term, index) == (2, 7)
@@ -90,20 +90,20 @@ def test_entries_are_a_sequence():
             entries[place]
 
 
-def test_encodings_come_back():
+def test_wire_encodings_round_trip():
     one = raft.ConfChange(raft.ConfChangeKind.REMOVE, 300, b"why", 7)
     many = raft.ConfChangeV2([raft.ConfChangeSingle(raft.ConfChangeKind.ADD_LEARNER, 4)])
     snapshot = raft.Snapshot(9, 3, CONF, b"state")
     for value in (raft.HardState(3, None, 9), CONF, snapshot, one, many, raft.ConfChangeV2()):
         assert type(value).decode(value.encode()) == value
-    # As etcd's raftpb.ConfChange has it: type, node and context.
+    # The encoding matches etcd's raftpb.ConfChange: type, node and context.
     assert one.encode() == bytes.fromhex("0807100118ac02") + b"\x22\x03why"
     for kind in (raft.ConfChange, raft.ConfChangeV2):
         with pytest.raises(raft.DecodeError):
             kind.decode(b"\xff")
 
 
-def test_enumerations_are_those_of_the_core():
+def test_python_enums_match_the_core():
     names = _raftcore._numbered_names()
     assert names.keys() == {"MessageKind", "RefusalReason"}
     for name, members in names.items():
@@ -117,11 +117,11 @@ def test_enumerations_are_those_of_the_core():
             assert [member.value for member in enumeration] == list(range(len(enumeration)))
 
 
-def test_the_defaults_are_those_of_the_core():
+def test_config_defaults_match_the_core():
     assert raft.Config(id=1, seed=0) == _raftcore._config_defaults()
 
 
-def test_a_configuration_is_replaced_field_by_field():
+def test_config_replace_changes_only_the_given_fields():
     config = raft.Config(id=1, seed=5).replace(id=2, pre_vote=False)
     assert (config.id, config.seed, config.pre_vote) == (2, 5, False)
     assert raft.Config(id=1).seed != raft.Config(id=1).seed

@@ -1,4 +1,5 @@
-"""What a type checker must accept, and what it must refuse: each ignore is needed."""
+"""Code that a type checker must accept, and code that it must reject: each `type: ignore` is
+required."""
 
 from io import BytesIO, StringIO, TextIOWrapper
 from pathlib import Path
@@ -29,7 +30,7 @@ def accepted(node: raft.RawNode, storage: raft.MemoryStorage) -> None:
 
 
 def durable(path: Path, ready: raft.Ready) -> None:
-    """Show the storage on disk in the places of the one in memory."""
+    """Show that DurableStorage is accepted wherever MemoryStorage is."""
     with raft.DurableStorage(path, voters=[1]) as storage:
         storage.persist(ready, records={1: b"one", 2: bytearray(b"two")})
         reading: raft.Storage = storage
@@ -101,7 +102,7 @@ def hosted(path: Path) -> None:
 
 
 def of_any_machine(group: raft.Group, other: aio.Group | None = None) -> None:
-    """Show that an annotation needs no state machine."""
+    """Show that `Group` can be used in annotations without a type argument."""
     group.propose(group.read(lambda it: it.anything))
 
 
@@ -121,7 +122,7 @@ async def hosted_with_asyncio(path: Path) -> None:
 
 
 def refused(node: raft.RawNode) -> None:
-    """Show what is a mistake."""
+    """Show calls that the type checker must reject."""
     node.propose("text")  # type: ignore[arg-type]
     node.propose([1, 2, 3])  # type: ignore[arg-type]
     raft.Config(1)  # type: ignore[call-arg]
