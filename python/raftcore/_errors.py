@@ -200,5 +200,4 @@ class TransferFailed(RaftError):
 
 
 class StoppedError(RaftError):
-    """The node or host has stopped, or cannot start. After a failure, `__cause__` has the
-    reason."""
+    """The node or host has stopped, or cannot start. `__cause__` has the failure, if any."""

@@ -9,8 +9,7 @@ _CO_ASYNC_GENERATOR = 0x200
 
 
 def check_not_async(name: str, function: object, cure: str = "use `def`") -> None:
-    """Raise TypeError for an `async def` function: called from a thread, its body would never
-    run."""
+    """Raise TypeError for an `async def` function: in a thread, its body would never run."""
     if _has_flag(function, _CO_COROUTINE):
         raise TypeError(f"{name} runs in a thread, so it cannot be `async def`: {cure}")
 

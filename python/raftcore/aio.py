@@ -734,8 +734,7 @@ class LocalNetwork:
         return _LocalTransport(self, sender)
 
     def isolate(self, *members: int) -> None:
-        """Isolate these members from all others. Call it without arguments to reconnect all
-        members."""
+        """Isolate these members from all others. Without arguments, reconnect all members."""
         self._cut = set(members)
 
     def _post(self, sender: int, to: int, messages: Sequence[bytes]) -> None:

@@ -121,8 +121,7 @@ class MsgspecCodec(Codec):
         return value
 
     def decode(self, plain: Any) -> Any:
-        """Reverse `encode`. Raises for an unknown class, or an unknown field with a non-default
-        value."""
+        """Reverse `encode`. Raises for an unknown class, or an unknown non-default field."""
         items: list[Any] = [*plain, None, None, None]
         name, fields, unset, defaults, nodes = items[:5]
         if nodes is not None:

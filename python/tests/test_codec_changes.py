@@ -24,8 +24,7 @@ STYLES = ["dataclass", "struct", "model", "hook", "strict struct", "array", "str
 
 
 def job(style, **defaults):
-    """Create a class Job with a field `name` and further fields. A callable is a default
-    factory."""
+    """Create a class Job with `name` and further fields. A callable is a default factory."""
     make = {"struct": msgspec.field, "array": msgspec.field, "model": pydantic.Field}
     make = make.get(style.split()[-1], dataclasses.field)
     fields = [("name", str)] + [

@@ -100,8 +100,7 @@ ODD = [True, Text("a"), datetime(2030, 1, 2), OrderedDict(a=1), Counter("aab"), 
 
 
 class Generator:
-    """Generates random classes and values. Each type is paired with a function that creates a
-    value."""
+    """Generates random classes, each with a function that creates a random value."""
 
     def __init__(self, seed):
         self.random = random.Random(seed)

@@ -27,8 +27,7 @@ def test_importing_takes_little_more_than_starting_python():
 
 
 def test_idle_nodes_take_less_than_a_hundredth_of_a_core():
-    """Subtract the cost of asyncio's own wake-ups, which alone reaches the limit on some
-    machines."""
+    """Subtract asyncio's own wake-ups, which alone reach the limit on some machines."""
     tick_seconds, ticks = 0.1, 40  # as by default, for four seconds
 
     async def bare():

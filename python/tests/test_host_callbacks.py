@@ -1,5 +1,4 @@
-"""Host callbacks: their context, the lifetime of snapshot files, and accidentally empty
-snapshots."""
+"""Host callbacks: their context, their snapshot files, and accidentally empty snapshots."""
 
 import contextvars
 import decimal

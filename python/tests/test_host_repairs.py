@@ -203,8 +203,7 @@ def stopped(group):
 
 
 class Tolerant(Stock):
-    """Applies every command. It records the ends of batches, where the host calls
-    `next_deadline`."""
+    """Applies every command, and records batch ends, where the host calls `next_deadline`."""
 
     def __init__(self):
         super().__init__()

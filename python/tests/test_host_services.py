@@ -1,5 +1,4 @@
-"""Python-specific host features beyond tests/host/languages: timers, `lead`, opening, and
-threads."""
+"""Host features that tests/host/languages does not cover: timers, `lead`, opening, threads."""
 
 import asyncio
 import gc

@@ -13,8 +13,7 @@ import raftcore as raft
 
 
 def write_certificate(path, issuer=None):
-    """Write the certificate and key of a CA, or, with `issuer`, of a local host that the CA
-    signs."""
+    """Write the certificate and key of a CA, or of a local host that `issuer` signs."""
     key = ec.generate_private_key(ec.SECP256R1())
     name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, path.name)])
     issuer_name, issuer_key = issuer or (name, key)

@@ -47,8 +47,7 @@ class Hash:
 
 
 class FailingStorage:
-    """A storage whose reads can be made to fail. It also exercises the path for storages in
-    Python."""
+    """A storage whose reads can be made to fail. It also exercises storages in Python."""
 
     def __init__(self):
         self.memory = raft.MemoryStorage()

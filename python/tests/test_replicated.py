@@ -205,4 +205,4 @@ def test_attributes_in_slots_get_a_warning_because_no_snapshot_has_them(tmp_path
 
     with raft.Host(tmp_path, id=1, members={1: "127.0.0.1:0"}) as host:
         host.group(Slotted())
-    assert "Slotted has __slots__, whose attributes are not in snapshots" in caplog.text
+    assert "Slotted has __slots__, which snapshots do not store" in caplog.text

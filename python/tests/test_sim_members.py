@@ -133,8 +133,7 @@ def test_membership_changes_under_faults_converge_and_replay(seed):
 
 
 def test_a_run_recorded_by_release_0_1_2_replays_by_its_rules():
-    """Release 0.1.2 recorded this run: a member joins by a late snapshot, and the leader is
-    removed."""
+    """Release 0.1.2 recorded a run with a join by a late snapshot, and the leader's removal."""
     text = Path(__file__).with_name("sim_run_0.1.2.json").read_text()
     cluster = SimCluster.replay(text)
     assert SimCluster.replay(cluster.to_json()).trace == json.loads(text)["trace"]

@@ -1,5 +1,4 @@
-"""An exception from a transport loses the message and logs a warning, but does not stop the
-node."""
+"""A transport's exception loses the message and logs a warning, but does not stop the node."""
 
 import asyncio
 import queue

@@ -1,5 +1,4 @@
-"""Code that a type checker must accept, and code that it must reject: each `type: ignore` is
-required."""
+"""Code that a type checker must accept or reject. Each `type: ignore` is required."""
 
 from io import BytesIO, StringIO, TextIOWrapper
 from pathlib import Path

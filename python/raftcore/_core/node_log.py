@@ -66,8 +66,7 @@ def _is_retryable(error: FolderError) -> bool:
 
 
 class NodeLog:
-    """The log of one node: in memory, on disk, or in memory and mirrored to the program's
-    `Storage`.
+    """The log of one node: in memory, on disk, or in memory and in the program's `Storage`.
 
     All calls that may wait for a disk run sequentially in one worker thread.
     """
@@ -168,8 +167,7 @@ class NodeLog:
         self._changes.append((index, before))
 
     def create_snapshot(self, index: int, data: Buffer, present: ConfState) -> Snapshot:
-        """Store a snapshot with the membership at `index`, which may differ from the current
-        one."""
+        """Store a snapshot with the membership at `index`, not necessarily the current one."""
         later = [change for change in self._changes if change[0] > index]
         snapshot = self.read.create_snapshot(index, data, later[0][1] if later else present)
         self._changes = later

@@ -35,8 +35,7 @@ class Storage(Protocol):
         ...
 
     def first_index(self) -> int:
-        """Return the index of the first entry, or the snapshot's index plus one if the log is
-        empty."""
+        """Return the first entry's index, or the snapshot's index + 1 if the log is empty."""
         ...
 
     def last_index(self) -> int:

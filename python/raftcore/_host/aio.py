@@ -95,8 +95,7 @@ class _Options(TypedDict, total=False):
 async def _to_the_end(
     call: Callable[[], _Result], on_cancel: Callable[[], None] = lambda: None
 ) -> tuple[_Result, bool]:
-    """Run a call in a thread to completion. Return its result, and whether this task was
-    cancelled."""
+    """Run a call in a thread to completion. Also return whether this task was cancelled."""
     work = asyncio.get_running_loop().run_in_executor(None, call)
     is_cancelled = False
     while not work.done():
@@ -129,8 +128,7 @@ async def restore_backup(
     id: int,
     members: Mapping[int, str],
 ) -> Restored:
-    """The coroutine version of `raftcore.restore_backup`. File objects work as in
-    `Group.backup`."""
+    """The coroutine form of `raftcore.restore_backup`. For file objects, see `Group.backup`."""
     return await _until_cancelled(partial(backups.restore, file, folder, id, members))
 
 
@@ -274,8 +272,7 @@ class Group(Generic[_Machine_co]):
                 return
 
     async def _next_term(self, known: int) -> int | None:
-        """Wait until the term differs from `known`. Return None if the group is closed or
-        stopped."""
+        """Wait until the term differs from `known`. None means the group closed or stopped."""
         while True:
             try:
                 return await self.watch_leadership(known, timeout=WATCH_SECONDS)

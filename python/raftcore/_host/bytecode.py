@@ -71,8 +71,7 @@ def has_return(function: object) -> bool | None:
 
 
 def uses_argument(function: Any) -> bool | None:
-    """Whether a function or bound method uses its first argument, other than comparing it to
-    None."""
+    """Whether a function or bound method uses its first argument, beyond a check for None."""
     place = int(isinstance(function, MethodType))
     if (code := _code(function)) is None or code.co_argcount <= place:
         return None

@@ -21,8 +21,7 @@ _LONGEST_TEXT = 100
 
 
 def digest_of(machine: StateMachine) -> bytes | None:
-    """Return the digest for `Group.verify`, or None to let the host hash the output of
-    `save_to`."""
+    """Return the digest for `Group.verify`. With None, the host hashes `save_to`'s output."""
     value = machine.state_digest()
     if value is None:
         if type(machine).save_to is not StateMachine.save_to:
@@ -94,8 +93,7 @@ class _Tree:
 
 
 class _Graph(_Tree):
-    """Serializes a cyclic value. Lists and dicts are numbered in the order in which they are
-    found."""
+    """Serializes a cyclic value. Lists and dicts are numbered in order of discovery."""
 
     def __init__(self, codec: Codec | None) -> None:
         super().__init__(codec)
@@ -134,8 +132,7 @@ class _TypedGraph(_Graph):
 
 
 def _typed(value: object, codec: Codec) -> str:
-    """Serialize a typed value as `restore` would get it: the codec's output may order sets
-    arbitrarily."""
+    """Serialize a typed value after a round trip: the codec may order sets arbitrarily."""
     try:
         return _Tree(None).text(codec._as_digested(value))
     except (TypeError, _Cycle) as error:

@@ -83,8 +83,7 @@ class LeaderWork:
             log_failure(error, f"group {self._group.id}: {FAILED}")
 
     def close(self) -> None:
-        """Set the work's `stop` event, and wait for the work, unless called from the work
-        itself."""
+        """Set the work's `stop` event, and wait for the work, unless the work is the caller."""
         if self._process != os.getpid():
             return
         self._is_closed.set()

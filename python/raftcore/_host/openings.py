@@ -24,8 +24,7 @@ _used: dict[int, weakref.ref[StateMachine]] = {}
 
 
 def _claim(group: int, machine: StateMachine, *, is_strict: bool) -> bool:
-    """Mark a state machine as used, and return whether it was new. Reuse would apply the log
-    twice."""
+    """Mark a state machine as used, and return whether it was new. Reuse would replay the log."""
     key, forget = id(machine), _used.pop
     mine = weakref.ref(machine, lambda _: forget(key, None))
     if _used.setdefault(key, mine) is mine:
@@ -65,8 +64,7 @@ class Openings:
         self._counts: dict[int, int] = {}
 
     def abandoned(self, machines: _Machines) -> list[_Opening]:
-        """Return the interrupted calls that involve any of these groups. Wait for them before
-        `begin`."""
+        """Return the interrupted calls for any of these groups. Wait for them before `begin`."""
         calls = self._abandoned.copy().items()
         return [opening for opening, first in calls if not first.keys().isdisjoint(machines)]
 
@@ -112,8 +110,7 @@ class Openings:
             self._counts[id] = self._counts.get(id, 0) + change
 
     def abandon(self, opening: _Opening, machines: _Machines, error: BaseException) -> None:
-        """Handle a call that raised: keep it for a retry if it was interrupted, else roll it
-        back."""
+        """Keep an interrupted call for a retry, or roll back a call that the host failed."""
         if not isinstance(error, RaftError):
             self._abandoned[opening] = dict(machines)
         else:

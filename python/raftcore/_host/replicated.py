@@ -153,7 +153,7 @@ class ReplicatedObject(StateMachine):
             StateMachine.save_to,
         ):
             log_warning(
-                f"{kind.__qualname__} has __slots__, whose attributes are not in snapshots: if they "
+                f"{kind.__qualname__} has __slots__, which snapshots do not store: if they "
                 "are part of the state, remove __slots__, or a member that restores one diverges"
             )
         for name, value in vars(self).items():

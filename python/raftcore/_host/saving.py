@@ -88,8 +88,7 @@ def write_snapshot(write: Callable[[BinaryIO], object], native: _SnapshotOutput)
 
 
 def write_and_flush(write: Callable[[BinaryIO], object], file: BinaryIO) -> object:
-    """Call `write`, then flush any wrapper of the file that it has kept, such as a
-    TextIOWrapper."""
+    """Call `write`, then flush any wrapper that it kept, such as a TextIOWrapper."""
     references = sys.getrefcount(file)
     result = write(file)
     # `gc.get_referrers` is slow, so call it only if the file has gained a reference.
@@ -129,8 +128,7 @@ def read_snapshot(machine: _Machine, native: _SnapshotInput) -> None:
 
 
 def check_has_run(name: str, result: object) -> None:
-    """Raise TypeError if a function returned a coroutine or generator instead of running its
-    body."""
+    """Raise TypeError if a function returned a coroutine or generator instead of running."""
     kind = type(result)
     if kind in (CoroutineType, GeneratorType, AsyncGeneratorType):
         if isinstance(result, CoroutineType):

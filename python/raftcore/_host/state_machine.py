@@ -110,16 +110,14 @@ class StateMachine:
         return None
 
     def on_deadline(self, at: At) -> None:
-        """Handle everything that is due at `at.time`, so that `next_deadline` moves on or returns
-        None.
+        """Handle all work due at `at.time`, so that `next_deadline` is then later or None.
 
         The call counts as a command: all members run it at the same log index. An exception stops
         this member.
         """
 
     def machine_version(self) -> int:
-        """Return the latest version that this program supports. Called once, when the group
-        opens."""
+        """Return the latest version that this program supports. Called once, at opening."""
         return 1
 
     def on_version(self, version: int) -> None:
@@ -147,8 +145,7 @@ class StateMachine:
 
 
 def supported_version(machine: StateMachine) -> int:
-    """Call `machine_version`, and tolerate an older program that uses the name for something
-    else."""
+    """Call `machine_version`. Older programs may use that name for something else."""
     method: Any = machine.machine_version
     version = method() if callable(method) else None
     if not isinstance(version, int) or not 0 <= version < 2**32:
@@ -164,8 +161,7 @@ def supported_version(machine: StateMachine) -> int:
 
 
 def has_timers(machine: StateMachine) -> bool:
-    """Whether the class has both timer methods. An older program may use one name for something
-    else."""
+    """Whether the class has both timer methods. Older programs may use one of the names."""
     kind, names = type(machine), ("next_deadline", "on_deadline")
     missing = [name for name in names if getattr(kind, name) is getattr(StateMachine, name)]
     if len(missing) == 1:

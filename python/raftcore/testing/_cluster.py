@@ -219,8 +219,7 @@ class SimCluster:
     # Requests.
 
     def propose(self, data: bytes, member: int | None = None) -> Position | None:
-        """Propose on a member, by default the leader. Return None if the proposal is not
-        accepted."""
+        """Propose on a member, by default the leader. Return None if that is not accepted."""
         with self._action("propose", data.hex(), member):
             node = self._node(member or self.leader())
             try:

@@ -70,8 +70,7 @@ def describe_state(machine: StateMachine, digest: Callable[[Any], object] | None
 
 
 def reorder_sets(machine: StateMachine, member: int) -> None:
-    """Give the sets in a state a different iteration order on each member, as in separate
-    processes.
+    """Give a state's sets a different iteration order on each member, as processes would.
 
     The order of a set follows from the size of its table, and from the order of insertion.
     """

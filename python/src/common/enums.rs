@@ -60,8 +60,8 @@ macro_rules! int_enum {
         pub(crate) struct $name(pub(crate) i32);
 
         impl $name {
-            fn cache() -> &'static $crate::common::enums::Members {
-                static CACHE: $crate::common::enums::Members = $crate::common::enums::Members::new();
+            fn cache() -> &'static Members {
+                static CACHE: Members = Members::new();
                 &CACHE
             }
         }

@@ -1,5 +1,4 @@
-//! The host: a replicated service from a state machine in Python. `raftcore/_host/blocking.py` has the
-//! class that programs use.
+//! The native classes of the host. `raftcore/_host/blocking.py` has the public class `Host`.
 
 mod arguments;
 mod backups;

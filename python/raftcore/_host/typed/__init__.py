@@ -1,2 +1,4 @@
-"""Typed values: the `Codec` interface, and the implementation of `raftcore.codecs.MsgspecCodec`.
-Only `codec`, `compare` and `parts` may be used without msgspec."""
+"""Typed values: the `Codec` interface, and the implementation of `MsgspecCodec`.
+
+The modules `codec`, `compare` and `parts` work without msgspec.
+"""

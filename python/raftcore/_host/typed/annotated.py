@@ -55,8 +55,7 @@ def from_plain(kind: Any, plain: Any) -> Any:
 
 
 def decode_model(kind: Any, plain: Any) -> Any:
-    """Decode a deque or pydantic model. It is the `dec_hook` for classes that msgspec does not
-    support."""
+    """Decode a deque or pydantic model. This is msgspec's `dec_hook` for unknown classes."""
     if (get_origin(kind) or kind) is deque:
         items: Any = list
         return deque[Any](from_plain(items[get_args(kind) or Any], plain))
@@ -186,8 +185,7 @@ def merged(plain: Any, defaults: Defaults) -> Any:
 
 
 def paths(plain: Any, defaults: Defaults = None, path: str = "") -> Iterator[tuple[str, Any]]:
-    """Yield the non-default parts with their paths. Paths omit list positions, because sets are
-    unordered."""
+    """Yield the non-default parts with paths. Paths omit positions, as sets are unordered."""
     yield path, plain
     own, inner = defaults or _NO_DEFAULTS
     if plain.__class__ is dict:

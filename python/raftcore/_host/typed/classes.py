@@ -45,8 +45,7 @@ class Classes:
         self.leaves = dict(sorted(self.leaves.items(), key=lambda it: (-len(it[1].__mro__), it[0])))
 
     def _add_all(self, pending: list[type]) -> list[type]:
-        """Register classes and their field types. Return the classes found behind aliases and
-        TypedDicts."""
+        """Register classes and their field types. Return those behind aliases and TypedDicts."""
         behind_names: list[type] = []
         while pending:
             kind = pending.pop()

@@ -72,8 +72,7 @@ def check_identical(
 
 
 def check_same_behaviour(before: object, after: object) -> None:
-    """Like `check_identical`, but a fixed-offset time zone may change class, as with pydantic's
-    UTC."""
+    """Like `check_identical`, but a fixed-offset time zone may change its class."""
     _check(_Behaviour(False, False).difference(before, after))
 
 
@@ -184,8 +183,7 @@ class _Equality:
         return before is after or (before == after) is True or bool(self._same_state(before, after))
 
     def _same_state(self, before: Any, after: Any) -> bool | None:
-        """Compare the internal states of two objects. Return None if the class does not expose its
-        state."""
+        """Compare the internal states of two objects. Return None if they are not accessible."""
         try:
             old, new = _state(before), _state(after)
         except TypeError:
@@ -279,8 +277,7 @@ def _state(value: Any) -> object:
 
 
 class _Behaviour(_Identity):
-    """The comparison for a program's own codec. It is more lenient, because a difference fails a
-    snapshot."""
+    """The more lenient comparison for custom codecs, where a difference fails a snapshot."""
 
     def difference(self, before: Any, after: Any) -> _Difference:
         if isinstance(before, tzinfo) and isinstance(after, tzinfo):

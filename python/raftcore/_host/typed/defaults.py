@@ -1,5 +1,4 @@
-"""Decides whether a default is constant by inspecting its code: calling it could have side
-effects."""
+"""Inspects a default's code to see if it is constant: calling it could have side effects."""
 
 from __future__ import annotations
 
@@ -45,8 +44,7 @@ def is_constant(factory: object) -> bool:
 
 
 def is_varying(factory: object) -> bool:
-    """Return whether a factory uses the clock, randomness or the OS, even if two calls may
-    agree."""
+    """Whether a factory uses the clock, randomness or the OS, even if two calls may agree."""
     for used in _reachable(factory, {}):
         name = used if isinstance(used, _Attribute) else getattr(used, "__name__", None)
         module = name if isinstance(used, ModuleType) else getattr(used, "__module__", None)

@@ -1,5 +1,4 @@
-"""The exact form of a value: every part with its type. It is read without annotations or
-validators.
+"""The exact form of a value: every part with its type, readable without annotations.
 
 The form is a list of nodes, and the first node is the value. A node is a list: its kind, then its
 items. An item is None, a bool, number, str or bytes, or a list with the index of another node. So
@@ -90,8 +89,7 @@ class NoExactForm(TypeError):
 
 
 def write(value: object, classes: Classes, *, keeps_sharing: bool) -> list[Any]:
-    """Return the exact form of a value, or raise an exception that names the failing path and a
-    fix."""
+    """Return the exact form of a value, or raise an error with the failing path and a fix."""
     writer = _Writer(value, classes, keeps_sharing)
     writer.item(value)
     # Read a snapshot back once: the log is compacted afterwards, so the snapshot must be readable.

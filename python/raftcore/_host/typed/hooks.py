@@ -52,8 +52,7 @@ def assigned_by(hook: Any, kind: type) -> frozenset[str]:
 
 
 def _skipped(value: Any, trace: TracebackType | None) -> Iterator[str]:
-    """Yield the attributes that the failed functions in the traceback had not yet set on
-    `value`."""
+    """Yield the attributes that the functions in the traceback had not yet set on `value`."""
     while trace := trace and trace.tb_next:
         frame = trace.tb_frame
         if any(it is value for it in frame.f_locals.values()):
@@ -67,8 +66,7 @@ def _skipped(value: Any, trace: TracebackType | None) -> Iterator[str]:
 def _made_by(
     code: CodeType, start: int, value: Any, names: dict[str, Any], seen: set[CodeType]
 ) -> Iterator[str]:
-    """Yield the attributes that `code` may set or fill, following methods and same-module
-    functions."""
+    """Yield the attributes that `code` may set, also through methods and module functions."""
     others = other_attributes(value, {}).items()
     mutable = {name for name, it in others if it.__class__.__hash__ is None}
     is_setting = False

@@ -77,8 +77,7 @@ def _slots(kind: type) -> list[str]:
 
 
 def parts(value: Any) -> Iterator[tuple[str, Any, Any]]:
-    """Yield each direct child of a value as (format string of the path step, its argument,
-    child)."""
+    """Yield each direct child as (format string of the path step, its argument, child)."""
     kind = value.__class__
     if issubclass(kind, dict):
         for key, item in value.items():
@@ -103,8 +102,7 @@ def path_to_cycle(value: object) -> str | None:
 
 
 def _search(value: Any, path: str, is_open: dict[int, bool]) -> Iterator[tuple[str, Any, bool]]:
-    """Yield each part with its path, and whether it closes a cycle. Descend into each part only
-    once."""
+    """Yield each part with its path, and whether it closes a cycle. Enter each part once."""
     yield path, value, is_open.get(id(value), False)
     if id(value) not in is_open:
         is_open[id(value)] = True

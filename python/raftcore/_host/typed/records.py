@@ -186,8 +186,7 @@ def _fields(kind: Any) -> list[Field]:
 
 
 def _converted(annotation: Any, default: Any) -> Any:
-    """Convert a default to its field's type, if that differs, without running the program's
-    code."""
+    """Convert a default to its field's type, without running the program's code."""
     if default is not NO_DEFAULT and default is not None and default.__class__ is not annotation:
         with suppress(Exception):
             if not _has_code_or_rules(adapter(annotation).core_schema):

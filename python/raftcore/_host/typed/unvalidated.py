@@ -40,8 +40,7 @@ def accepted(kind: type, plain: Any) -> Any:
 
 @contextmanager
 def _attempt() -> Generator[None]:
-    """Suppress every exception except Unmade, which is more informative than a validator's
-    error."""
+    """Suppress every exception except Unmade, which is more informative than a validator's."""
     try:
         yield
     except Exception as error:
@@ -50,8 +49,7 @@ def _attempt() -> Generator[None]:
 
 
 def _unvalidated(kind: type, plain: Any) -> Any:
-    """Decode without validators, and raise an exception unless the value encodes to `plain`
-    again."""
+    """Decode without validators, and raise unless the value encodes to `plain` again."""
     value = _value(kind, plain, from_plain)
     # A validator may have been needed to reverse a serializer's transformation.
     if _leaves(plain) - _leaves(to_plain(value)):
