@@ -85,9 +85,12 @@ class ProgressState(IntEnum):
 class SnapshotStatus(IntEnum):
     """The outcome of sending a snapshot."""
 
+    # The snapshot was delivered.
     FINISHED = 0
+    # The snapshot was not delivered.
     FAILED = 1
-    SENDING = 2  # Not decided yet: the leader does not repeat it.
+    # The transfer is still in progress, so the leader does not resend the snapshot.
+    SENDING = 2
 
 
 class DropReason(IntEnum):
@@ -122,6 +125,7 @@ class FolderErrorReason(IntEnum):
     # Stored data is corrupt. Replace this member. Restore a backup only if the group has no other
     # member.
     DAMAGED = 3
+    # A file of the folder is missing.
     MISSING_FILE = 4
     # Another process, or another StorageFolder in this process, has the folder open.
     LOCKED = 5
@@ -129,8 +133,11 @@ class FolderErrorReason(IntEnum):
     FOREIGN_FOLDER = 6
     # A newer release of raftcore wrote the folder.
     NEWER_FORMAT = 7
+    # The folder, or a file in it, cannot be written.
     READ_ONLY = 8
+    # The folder has no group with this id.
     UNKNOWN_GROUP = 9
+    # The folder already has a group with this id.
     GROUP_EXISTS = 10
     # The snapshot was replaced by a newer one, or was never stored in this folder.
     UNKNOWN_SNAPSHOT = 11

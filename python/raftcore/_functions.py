@@ -24,6 +24,6 @@ def check_not_generator(name: str, function: object) -> None:
 def _has_flag(function: object, flags: int) -> bool:
     # Avoid `inspect`: it is slow to import, and the import may fail after a program has dropped its
     # privileges.
-    function = getattr(function, "func", function)  # Of a functools.partial.
+    function = getattr(function, "func", function)  # Unwrap a functools.partial.
     codes = (getattr(it, "__code__", None) for it in (function, type(function).__call__))
     return any(isinstance(code, CodeType) and code.co_flags & flags for code in codes)

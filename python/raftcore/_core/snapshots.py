@@ -22,7 +22,7 @@ class SnapshotWriter(io.BufferedIOBase):
     was stored or installed.
     """
 
-    name = "<snapshot>"  # io.TextIOWrapper shows it
+    name = "<snapshot>"  # io.TextIOWrapper shows this name in its repr.
 
     def __init__(self, native: _SnapshotWriter) -> None:
         super().__init__()

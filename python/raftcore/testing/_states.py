@@ -99,7 +99,7 @@ def reorder_sets(machine: StateMachine, member: int) -> None:
 
 def describe_function(function: object) -> str:
     """Return the name of a function, and its source location if it has one."""
-    function = getattr(function, "func", function)  # Of a functools.partial.
+    function = getattr(function, "func", function)  # Unwrap a functools.partial.
     name: str = getattr(function, "__qualname__", type(function).__qualname__)
     code = getattr(function, "__code__", None)
     return name if code is None else f"{name} ({code.co_filename}:{code.co_firstlineno})"

@@ -48,7 +48,7 @@ class Codec:
             cure = "Give" if self._checks_itself() else "Make the codec keep it exactly, or give"
             raise TypeError(
                 f"this {name} cannot be encoded and decoded again: {error}. {cure} that part a "
-                'type that the codec keeps: see "Python: typed values" in the guide'
+                'type that the codec keeps: see "Typed values in Python" in the guide'
             ) from error
         finally:
             IS_COMMAND.reset(token)
