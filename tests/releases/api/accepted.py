@@ -8,7 +8,7 @@ INTERNAL_CONSTRUCTOR = (
     "Programs get a session from `Group.session`. "
     "The constructor is not documented, and takes the native object behind it."
 )
-AIO_SESSION = "raftcore._aio_host.Session.__init__"
+AIO_SESSION = "raftcore._host.aio.Session.__init__"
 STEP_DOWN = {
     "raftcore._raftcore.Config.__new__: Parameter default was changed step_down_on_removal": (
         "With the old default, a leader that had removed itself led forever and dropped every "

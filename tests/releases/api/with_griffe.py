@@ -19,9 +19,19 @@ def load(folder: str) -> griffe.Object | griffe.Alias:
     )
 
 
+def has_only_moved_bases(breakage: griffe.Breakage) -> bool:
+    """griffe compares base classes by their private modules, which programs do not see."""
+    if breakage.kind is not griffe.BreakageKind.CLASS_REMOVED_BASE:
+        return False
+    bases = breakage.obj.bases if isinstance(breakage.obj, griffe.Class) else []
+    return set(map(str, breakage.old_value)) <= set(map(str, bases))
+
+
 def main() -> None:
     old, new = map(load, sys.argv[1:])
     for breakage in griffe.find_breaking_changes(old, new):
+        if has_only_moved_bases(breakage):
+            continue
         values = (breakage.old_value, breakage.new_value)
         parameters = {value.name for value in values if isinstance(value, griffe.Parameter)}
         print(f"{breakage.obj.path}: {breakage.kind.value}", *sorted(parameters))
