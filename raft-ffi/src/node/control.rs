@@ -112,7 +112,7 @@ pub unsafe extern "C" fn raftcore_node_bootstrap(
 /// persisted completely, call it again; on a node that is the only member already, it does nothing.
 ///
 /// Raft's guarantees end here: acknowledged entries that this node does not have are lost, and the
-/// removed members must never run again. The page "When the quorum is lost for good" of the guide
+/// removed members must never run again. The page "Recovering a lost quorum" of the guide
 /// says how to choose the node.
 ///
 /// Fails with RAFTCORE_ERR_NOT_NEW when the node was used already, RAFTCORE_ERR_NO_GROUP when the
