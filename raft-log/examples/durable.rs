@@ -1,10 +1,10 @@
-//! A group of one that survives a crash of its process. The crate `raftcore-log` writes what a
-//! Ready says, and reads it back at the next start.
+//! A single-member group that survives a crash of its process. The crate `raftcore-log` persists
+//! each Ready, and reads the log back at the next start.
 //!
 //! Run it with `cargo run -p raftcore-log --example durable`. A program with a database of its own
 //! stores the same there, as `examples/core/kv-c` does.
 //!
-//! The lines that say ANCHOR mark what the guide in `docs` prints.
+//! The ANCHOR comments mark the excerpts that the guide in `docs` includes.
 
 use std::error::Error;
 use std::path::Path;
@@ -26,7 +26,7 @@ fn main() -> Result<()> {
     println!("first run: applied {:?}", first.applied);
     drop(first);
 
-    // Nothing is left in memory.
+    // The second run has only the files on disk to start from.
     let mut second = Member::start(&folder)?;
     second.node.propose("four")?;
     second.run()?;
@@ -43,7 +43,7 @@ struct Member {
 
 impl Member {
     // ANCHOR: start
-    /// Founds a group of one in a new folder, and continues from what is stored otherwise.
+    /// Bootstraps a single-member group in a new folder, or resumes from the stored log.
     fn start(folder: &Path) -> Result<Self> {
         let storage = raftcore_log::open(folder, ConfState::default())?;
         let mut node = Node::new(&Config::new(1, 42), storage)?;
@@ -51,9 +51,9 @@ impl Member {
             node.bootstrap(&[Peer { id: node.id(), context: Bytes::new() }])?;
         }
         let mut member = Self { node, applied: Vec::new() };
-        // A node campaigns only when it has applied the changes that add the members.
+        // A node can campaign only after it has applied the membership changes of the bootstrap.
         member.run()?;
-        // Alone, it need not wait for an election timeout.
+        // The only voter need not wait for an election timeout.
         member.node.campaign()?;
         member.run()?;
         Ok(member)

@@ -1,5 +1,5 @@
-//! The thread that does a real disk's slow work. It never outlives its folder, so a program may
-//! unload the library or check for leaks as soon as the folder is closed.
+//! The background thread for a real disk's slow work. It never outlives its folder, so a program
+//! may unload the library or check for leaks as soon as the folder is closed.
 
 use std::thread::{Builder, JoinHandle};
 
@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 
 use crate::process::this_process;
 
-/// Runs one piece of work at a time. Dropping it waits for that work.
+/// Runs one background job at a time. Dropping it waits for the running job.
 #[derive(Debug, Default)]
 pub(crate) struct Background {
     /// The latest thread, and the process that started it.
@@ -15,7 +15,8 @@ pub(crate) struct Background {
 }
 
 impl Background {
-    /// Starts the work when the previous work has ended. Drops it if no thread can be started.
+    /// Starts the job after the previous one has finished. Drops the job if no thread can be
+    /// started.
     pub(crate) fn spawn(&self, work: Box<dyn FnOnce() + Send>) {
         let mut latest = self.thread.lock();
         join(latest.take());
@@ -33,10 +34,10 @@ impl Drop for Background {
 fn join(thread: Option<(JoinHandle<()>, u32)>) {
     let Some((thread, process)) = thread else { return };
     if process == this_process() {
-        // The panic hook has reported a panic.
+        // A panic of the thread can be ignored: the panic hook has already reported it.
         let _ = thread.join();
     } else {
-        // A forked child has no such thread: it can neither join nor detach it.
+        // The thread does not exist in a forked child, which can neither join nor detach it.
         std::mem::forget(thread);
     }
 }
@@ -49,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn all_work_has_ended_in_order_after_the_drop() {
+    fn drop_waits_for_all_jobs_and_they_run_in_order() {
         let ended = Arc::new(Mutex::new(Vec::new()));
         let background = Background::default();
         for pause in [40, 20] {

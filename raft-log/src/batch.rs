@@ -1,8 +1,8 @@
 //! Batches: sealing the pending records into a batch, and the size limits of a batch.
 //!
-//! A batch has its length in 32 bits, and it may have to carry the summary of all groups. Every
-//! write asks for room first. If the pending batch has none, that batch is sealed and the write
-//! begins the next one. A write that no batch can hold is refused.
+//! A batch's length field has 32 bits, and a batch may have to include the summary of all groups.
+//! So every write first checks for room. If the pending batch is too full, it is sealed and the
+//! write starts the next batch. A write that is too large for any batch is rejected.
 
 use raftcore::Index;
 
@@ -11,7 +11,7 @@ use crate::folder::State;
 use crate::record::{self, BATCH_HEADER, MAX_INDEX};
 use crate::sector::{self, PAYLOAD};
 
-/// The longest payload of a batch.
+/// The maximum payload size of a batch.
 pub(crate) const MAX_BATCH_BYTES: u64 = u32::MAX as u64;
 
 /// The records that one disk write makes durable.
@@ -19,37 +19,39 @@ pub(crate) struct Batch {
     pub(crate) payload: Vec<u8>,
     pub(crate) number: u64,
     pub(crate) address: u64,
-    /// Whether it begins a file, and so also has a summary of every group.
+    /// Whether the batch is the first of a log file, and so includes a summary of every group.
     pub(crate) begins_segment: bool,
-    /// The log before this address can be deleted once this batch is durable. Finding the address
-    /// takes a pass over all groups, so most batches have none.
+    /// The log before this address can be deleted once this batch is durable. Computing the address
+    /// takes a pass over all groups, so this is `None` for most batches.
     pub(crate) oldest_needed: Option<u64>,
-    /// Files of snapshots that are no longer needed then.
+    /// The snapshot files that can be deleted once this batch is durable.
     pub(crate) replaced: Vec<u64>,
 }
 
-/// Upper bounds of what one write adds, in bytes.
+/// Upper bounds on the bytes that one write adds to a batch.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct WriteSize {
-    /// Records that no summary repeats, or whose place in the summary has a constant size.
+    /// Bytes of records that do not grow the summary: it omits them or has a fixed-size slot for
+    /// them.
     pub(crate) once: u64,
-    /// Snapshots and memberships: each takes the place of an older one in the summary.
+    /// Bytes of snapshot and membership records, each of which replaces an older one in the
+    /// summary.
     pub(crate) replacing: u64,
-    /// Groups and program records: these can grow the summary without a limit.
+    /// Bytes of new groups and program records, which can grow the summary without bound.
     pub(crate) lasting: u64,
 }
 
 impl WriteSize {
-    /// One record of a constant size.
+    /// The size of a write of one fixed-size record.
     pub(crate) const FIXED: Self = Self { once: record::FIXED_BYTES, replacing: 0, lasting: 0 };
 }
 
-/// Refuses an index that the log would not read back.
+/// Rejects an index above `MAX_INDEX`, which the decoder would not accept.
 pub(crate) fn check_index(id: u64, index: Index) -> Result<(), Error> {
     if index.0 <= MAX_INDEX {
         return Ok(());
     }
-    Err(too_large(id, format!("the index {index} is above the highest one, {MAX_INDEX}")))
+    Err(too_large(id, format!("index {index} is above the maximum of {MAX_INDEX}")))
 }
 
 #[cold]
@@ -62,17 +64,19 @@ impl State {
         self.pending.len() > BATCH_HEADER
     }
 
-    /// Fails if no batch can hold the write. Otherwise the pending batch then has room for it.
+    /// Ensures that the pending batch has room for the write. Fails if it is too large for any
+    /// batch.
     pub(crate) fn make_room(&mut self, id: u64, size: WriteSize) -> Result<(), Error> {
         let max = self.max_batch_bytes;
-        // The other half is for entries, votes and compactions, which must stay possible.
+        // Half of a batch stays available for entries, votes and compactions, which must always
+        // fit.
         if size.lasting > 0 && self.summary_bytes + size.lasting > max / 2 {
-            let limit = format!("groups and program records may take {} bytes together", max / 2);
+            let limit = format!("groups and program records exceed {} bytes in total", max / 2);
             return Err(too_large(id, format!("{limit}; remove some, or store them in entries")));
         }
         let needed = size.once + 2 * (size.replacing + size.lasting) + self.summary_bytes;
         if BATCH_HEADER as u64 + needed > max {
-            let limit = format!("one write needs {needed} bytes, and a batch holds {max}");
+            let limit = format!("a write of {needed} bytes exceeds the batch limit of {max}");
             return Err(too_large(id, format!("{limit}; write fewer or smaller entries at once")));
         }
         if self.pending.len() as u64 + needed > max {
@@ -82,8 +86,8 @@ impl State {
         Ok(())
     }
 
-    /// Takes everything that is pending as one batch. `room` is what its file has left, in
-    /// sectors; `memory` is used for the next batch.
+    /// Takes all pending records as one batch. `room` is the number of sectors left in the current
+    /// file; `memory` becomes the buffer of the next batch.
     pub(crate) fn take_batch(&mut self, mut memory: Vec<u8>, room: u64) -> Batch {
         memory.clear();
         memory.resize(BATCH_HEADER, 0);
@@ -111,7 +115,7 @@ impl State {
     }
 }
 
-/// The limit is lowered here, because reaching the real one takes 8 GiB of memory.
+/// These tests lower the batch size limit, because reaching the real one takes 8 GiB of memory.
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
@@ -131,7 +135,7 @@ mod tests {
         folder
     }
 
-    /// Two entries, which must stay together.
+    /// A Ready with two entries, which must end up in the same batch.
     fn pair(first: u64, bytes: usize) -> Ready {
         let data = |index| vec![index as u8; bytes].into();
         let entry = |index| Entry {
@@ -158,7 +162,7 @@ mod tests {
 
             let storage = open(&disk.restart(PowerLoss::WholeSectors)).group(1).unwrap();
             let last = storage.last_index().unwrap();
-            assert_eq!(last.0 % 2, 0, "a write is in one batch");
+            assert_eq!(last.0 % 2, 0, "a write must not span batches");
             for entry in storage.entries(Index(1), last.next(), u64::MAX).unwrap().iter() {
                 assert_eq!(entry.data, vec![entry.index.0 as u8; 1500]);
             }
@@ -171,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn a_summary_that_would_fill_a_batch_is_refused_and_the_log_goes_on() {
+    fn oversized_summary_is_rejected_and_the_log_stays_usable() {
         let disk = SimDisk::new(1);
         let folder = open(&disk);
         let storage = folder.create_group(1, ConfState::default()).unwrap();

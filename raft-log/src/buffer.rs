@@ -1,4 +1,4 @@
-//! Memory that is written to the disk directly.
+//! Aligned buffers for direct I/O.
 
 use std::io;
 
@@ -20,7 +20,7 @@ impl AlignedBytes {
         Self { bytes: None }
     }
 
-    /// Returns this number of bytes, without clearing them.
+    /// Returns a slice of `len` bytes, without clearing it.
     pub(crate) fn get(&mut self, len: usize) -> io::Result<&mut [u8]> {
         let needed = len.next_multiple_of(HUGE_PAGE) + HUGE_PAGE;
         let bytes = match self.bytes.take().filter(|bytes| bytes.len() >= needed) {
@@ -32,7 +32,7 @@ impl AlignedBytes {
         Ok(&mut bytes[start..start + len])
     }
 
-    /// Returns this number of zero bytes.
+    /// Returns a slice of `len` zero bytes.
     pub(crate) fn zeros(&mut self, len: usize) -> io::Result<&mut [u8]> {
         let bytes = self.get(len)?;
         bytes.fill(0);

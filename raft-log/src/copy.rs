@@ -1,7 +1,7 @@
-//! A copy of a folder in a subfolder of it, for a program that is about to delete groups.
+//! Copies a log folder into its own subfolder, as a backup before a program deletes groups.
 //!
-//! The copy is a log with the same identity. Its identity file comes last, so a copy that was
-//! interrupted does not open. The log itself never reads or removes a subfolder.
+//! The copy is a log with the same identity. Its identity file is written last, so an interrupted
+//! copy cannot be opened. The log itself never reads or removes a subfolder.
 
 use std::io;
 use std::sync::Arc;
@@ -13,35 +13,35 @@ use crate::identity::{IDENTITY, NEW_IDENTITY};
 use crate::snapshot;
 use crate::writer::segment_name;
 
-/// The size of one read and write.
+/// The chunk size for copying a file.
 const PART_BYTES: u64 = 1 << 20;
 
 /// Opens a subfolder, and creates it if it does not exist.
 ///
 /// # Errors
-/// Those of the system.
+/// Any I/O error of the operating system.
 pub fn subfolder(disk: Arc<dyn Disk>, name: &str) -> io::Result<Arc<dyn Disk>> {
     let prefix = format!("{name}/");
     disk.subfolder(name).unwrap_or_else(|| Ok(Arc::new(Prefixed { disk, prefix })))
 }
 
 impl Folder {
-    /// Whether a file or a subfolder has this name.
+    /// Whether the folder contains a file or a subfolder with this name.
     #[doc(hidden)]
     pub fn has_name(&self, name: &str) -> Result<bool, Error> {
         let names = self.shared.disk.list().map_err(|it| self.shared.locate(Error::io("", it)))?;
         Ok(names.iter().any(|path| path.split('/').next() == Some(name)))
     }
 
-    /// Makes a durable copy of what is synced, in place of all files of the subfolder. Nothing may
-    /// be written meanwhile. A damaged snapshot stays as damaged as it is.
+    /// Replaces the subfolder's files with a durable copy of all synced data. The caller must not
+    /// write to the log meanwhile. A damaged snapshot is copied as it is.
     #[doc(hidden)]
     pub fn copy_to_subfolder(&self, name: &str) -> Result<(), Error> {
-        // The copy may need the space of the spare files that the last run has left.
+        // Delete spare files left by the last run, because the copy may need their space.
         self.set_max_spare_files(0);
         let failed = |error| self.shared.locate(Error::io(name, error));
         let to = subfolder(self.shared.disk.clone(), name).map_err(failed)?;
-        // The first error matters more than files that stay.
+        // On failure, return the copy's error and ignore errors of the cleanup.
         self.copy_files(&*to, name).inspect_err(|_| _ = clear(&*to)).map_err(failed)
     }
 
@@ -51,8 +51,8 @@ impl Folder {
         drop(state);
         clear(to)?;
         for name in from.list()?.iter().filter(|name| snapshot::number(name).is_some()) {
-            // A snapshot never changes, so a link is as good as a copy. It needs no space, and no
-            // read of a bad sector.
+            // A snapshot file is immutable, so a hard link is as good as a copy. A link needs no
+            // space and reads no bad sector.
             if from.link(name, subfolder).is_err() {
                 copy(&*from.open(name)?, &*to.create(name)?)?;
             }
@@ -87,7 +87,7 @@ fn copy(from: &dyn DiskFile, to: &dyn DiskFile) -> io::Result<()> {
     to.sync()
 }
 
-/// The subfolder of a disk that has none: the files whose names have a prefix.
+/// Emulates a subfolder with a file name prefix, on a disk without subfolders.
 struct Prefixed {
     disk: Arc<dyn Disk>,
     prefix: String,

@@ -1,7 +1,7 @@
-//! What the log needs of a disk: one folder with a few files.
+//! The disk interface of the log: one folder with a few files.
 //!
-//! The log reaches the disk through these two traits only, so that tests and simulations can put
-//! another one in its place: [`SimDisk`](crate::SimDisk) loses power, fills up and breaks.
+//! The log accesses the disk only through these two traits, so tests and simulations can replace
+//! it. [`SimDisk`](crate::SimDisk) simulates power losses, a full disk and I/O errors.
 
 use std::io;
 use std::path::Path;
@@ -9,54 +9,55 @@ use std::sync::Arc;
 
 /// A folder that belongs to one log.
 ///
-/// A change to the names in the folder is durable after [`sync`](Self::sync), and may be lost
-/// before, independently of the files' contents.
+/// Creating, renaming or removing a file is durable only after [`sync`](Self::sync). Until then a
+/// crash may undo it, independently of the files' contents.
 pub trait Disk: Send + Sync {
     /// The names of all files.
     ///
     /// # Errors
-    /// Those of the system, as for all other calls.
+    /// Any I/O error of the operating system.
     fn list(&self) -> io::Result<Vec<String>>;
 
     /// Opens a file that exists.
     ///
     /// # Errors
-    /// [`io::ErrorKind::NotFound`] if it does not.
+    /// [`io::ErrorKind::NotFound`] if the file does not exist.
     fn open(&self, name: &str) -> io::Result<Arc<dyn DiskFile>>;
 
     /// Creates an empty file, replacing an existing one.
     ///
     /// # Errors
-    /// Those of the system.
+    /// Any I/O error of the operating system.
     fn create(&self, name: &str) -> io::Result<Arc<dyn DiskFile>>;
 
     /// Renames a file, replacing an existing one. Open files stay usable.
     ///
     /// # Errors
-    /// Those of the system.
+    /// Any I/O error of the operating system.
     fn rename(&self, from: &str, to: &str) -> io::Result<()>;
 
     /// Removes a file. Open handles can still read it.
     ///
     /// # Errors
-    /// Those of the system.
+    /// Any I/O error of the operating system.
     fn remove(&self, name: &str) -> io::Result<()>;
 
-    /// Makes the names durable. A failure stops the log, so this must not need a new descriptor.
+    /// Syncs the folder's directory entries. A failure stops the log, so an implementation must not
+    /// open a new file descriptor for it.
     ///
     /// # Errors
-    /// Those of the system.
+    /// Any I/O error of the operating system.
     fn sync(&self) -> io::Result<()>;
 
     /// A random number, for the identity of a new folder.
     fn random(&self) -> u64;
 
-    /// The path that errors name, if the folder has one.
+    /// The folder's path for error messages, if it has one.
     fn path(&self) -> Option<&Path> {
         None
     }
 
-    /// How many more bytes the folder can take, if that is known.
+    /// The free space of the folder's file system in bytes, if known.
     #[doc(hidden)]
     fn free_bytes(&self) -> Option<u64> {
         None
@@ -70,7 +71,7 @@ pub trait Disk: Send + Sync {
         None
     }
 
-    /// Gives a file a second name: the same one in a subfolder.
+    /// Creates a hard link to a file, with the same name, in a subfolder.
     #[doc(hidden)]
     fn link(&self, name: &str, subfolder: &str) -> io::Result<()> {
         let _ = (name, subfolder);
@@ -86,35 +87,35 @@ pub trait Disk: Send + Sync {
 
 /// An open file.
 pub trait DiskFile: Send + Sync {
-    /// Its length.
+    /// The length of the file in bytes.
     ///
     /// # Errors
-    /// Those of the system.
+    /// Any I/O error of the operating system.
     fn bytes(&self) -> io::Result<u64>;
 
-    /// Fills `out` from this offset on.
+    /// Fills `out` with the bytes at `offset`.
     ///
     /// # Errors
-    /// [`io::ErrorKind::UnexpectedEof`] if the file ends before.
+    /// [`io::ErrorKind::UnexpectedEof`] if the file ends before `out` is full.
     fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()>;
 
     /// Writes without a sync.
     ///
     /// # Errors
-    /// Those of the system.
+    /// Any I/O error of the operating system.
     fn write(&self, offset: u64, bytes: &[u8]) -> io::Result<()>;
 
-    /// Writes and returns when these bytes are durable. Offset, length and address are multiples
-    /// of 4096, so that the write can go to the disk directly.
+    /// Writes the bytes and returns when they are durable. Offset, length and buffer address are
+    /// multiples of 4096, as direct I/O requires.
     ///
     /// # Errors
-    /// Those of the system. What the file then holds in this place is unknown.
+    /// Any I/O error. The contents of this range of the file are then unknown.
     fn write_synced(&self, offset: u64, bytes: &[u8]) -> io::Result<()>;
 
     /// Preallocates this number of bytes, where the file system can do that quickly.
     ///
     /// # Errors
-    /// [`io::ErrorKind::StorageFull`] and those of the system.
+    /// [`io::ErrorKind::StorageFull`] or another I/O error.
     fn reserve(&self, bytes: u64) -> io::Result<()> {
         let _ = bytes;
         Ok(())
@@ -124,13 +125,13 @@ pub trait DiskFile: Send + Sync {
     /// durable, and is allocated as far as the file system can guarantee that.
     ///
     /// # Errors
-    /// [`io::ErrorKind::StorageFull`] and those of the system.
+    /// [`io::ErrorKind::StorageFull`] or another I/O error.
     fn allocate(&self, bytes: u64) -> io::Result<()>;
 
     /// Makes everything that was written durable.
     ///
     /// # Errors
-    /// Those of the system. What was written since the last sync may then be lost, whatever a
-    /// later sync says.
+    /// Any I/O error. Data written since the last sync may then be lost, even if a later sync
+    /// succeeds.
     fn sync(&self) -> io::Result<()>;
 }

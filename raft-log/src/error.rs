@@ -1,4 +1,4 @@
-//! Errors: what happened, and in which folder and file, at which offset and in which group.
+//! The error type: its kind, and the folder, file, offset and group that it concerns.
 
 use std::error::Error as StdError;
 use std::fmt;
@@ -10,68 +10,70 @@ use raftcore::{Index, StorageError};
 
 use crate::platform;
 
-/// What kind of error it is, and so what to do about it. The numbers never change their meaning.
+/// The kind of an error, which tells the caller how to react. The numeric values are stable.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 #[non_exhaustive]
 #[repr(i32)]
 pub enum ErrorKind {
-    /// The operating system refused a call. The log is as it was. If the process is only out of
-    /// file descriptors or memory, [`Error::is_retryable`] says so.
+    /// A system call failed. The log is unchanged. [`Error::is_retryable`] is true if the process
+    /// only ran out of file descriptors or memory.
     Io = 1,
-    /// A write or a sync failed, so what the disk holds is unknown. The log accepts nothing more:
-    /// repair the cause (for example free some space) and open the folder again.
+    /// A write or a sync failed, so the contents of the disk are unknown. The log rejects all
+    /// further writes: fix the cause (for example, free some space) and reopen the folder.
     Stopped = 2,
-    /// The disk is full and nothing was written. What waits to be written stays in memory: free
-    /// some space, for example by compaction, and sync again.
+    /// The disk is full and nothing was written. Pending writes stay in memory: free some space,
+    /// for example by compaction, and sync again.
     Full = 3,
-    /// Stored data is not what was written. Replace this member. Restore the folder from a backup
-    /// only if the group has no other member.
+    /// Stored data is corrupt. Replace this member. Restore the folder from a backup only if the
+    /// group has no other member.
     Damaged = 4,
     /// A file of the folder is missing.
     MissingFile = 5,
-    /// Another process, or another handle of this one, has the folder open.
+    /// Another process, or another handle in this process, has the folder open.
     Locked = 6,
     /// The folder belongs to another program.
     ForeignFolder = 7,
-    /// A newer release wrote the folder in a format that this one does not know.
+    /// A newer release wrote the folder in a format that this release does not support.
     NewerFormat = 8,
     /// The folder or a file in it cannot be written.
     ReadOnly = 9,
     /// There is no such group.
     UnknownGroup = 10,
-    /// There is such a group already.
+    /// The group already exists.
     GroupExists = 11,
-    /// The call contradicts what is stored; the source says how. Nothing was changed.
+    /// The call conflicts with the stored log; [`Error::source`] has the details. Nothing was
+    /// changed.
     Refused = 12,
-    /// A snapshot is gone: a newer one took its place, or it was never stored here for this group.
+    /// The snapshot does not exist: a newer one replaced it, or it was never stored in this folder
+    /// for this group.
     UnknownSnapshot = 13,
     /// The folder was opened before this process was forked.
     Forked = 14,
-    /// Neither the stored snapshot nor the stored membership reaches up to the entries that were to
-    /// be dropped, so a restart would miss them: store a snapshot first. Nothing was changed.
+    /// Neither the stored snapshot nor the stored membership covers the entries to be compacted, so
+    /// a restart would need them: store a snapshot first. Nothing was changed.
     NeedsSnapshot = 15,
-    /// The format cannot hold what was to be written: about 4 GiB in one write, 2 GiB of groups and
+    /// The write exceeds a limit of the format: about 4 GiB in one write, 2 GiB of groups and
     /// program records in one folder, or an index of 2^63 or more. Nothing was changed.
     TooLarge = 16,
 }
 
-/// An error of the log. The text form names everything that is known.
+/// An error of the log. Its message includes the folder, file, offset and group, where known.
 #[derive(Clone, Debug)]
 pub struct Error {
-    /// What kind of error it is.
+    /// The kind of the error.
     pub kind: ErrorKind,
-    /// The file in question, by its name in the folder; empty when there is none.
+    /// The name of the affected file in the folder; empty if there is none.
     pub file: String,
-    /// Where in that file, in bytes.
+    /// The byte offset in that file.
     pub offset: Option<u64>,
-    /// The group in question, where it is known.
+    /// The affected group, if known.
     pub group: Option<u64>,
-    /// The cause. [`os_error`](Self::os_error) has the system's error with its code.
+    /// The cause. [`os_error`](Self::os_error) returns the operating system's error with its code.
     pub source: Option<Arc<dyn StdError + Send + Sync>>,
 }
 
-/// The folder of an error. It travels in the source, because programs build and destructure
-/// [`Error`] by its fields, so that no field can be added.
+/// The folder path of an error. It is stored in `source` because programs construct and destructure
+/// [`Error`] by its fields, so adding a field would break them.
 #[derive(Debug)]
 struct InFolder {
     folder: PathBuf,
@@ -104,7 +106,7 @@ impl Error {
         StdError::source(self)?.downcast_ref()
     }
 
-    /// The path of the folder, for every error that is about a real folder or a file in it.
+    /// The folder's path, if the error concerns a real folder or a file in it.
     #[must_use]
     pub fn folder(&self) -> Option<&Path> {
         Some(&self.place()?.folder)
@@ -118,14 +120,15 @@ impl Error {
         }
     }
 
-    /// Names the folder, unless the error has one or is only about the arguments of a call.
+    /// Attaches the folder's path, unless the error already has one or only concerns a call's
+    /// arguments.
     #[cold]
     pub(crate) fn in_folder(self, folder: Option<&Path>) -> Self {
         let is_wanted = self.kind != ErrorKind::Refused && self.place().is_none();
         let Some(folder) = folder.filter(|_| is_wanted) else { return self };
         let system = self.os_error().map(io::Error::kind);
         let place = InFolder { folder: folder.to_owned(), cause: self.source };
-        // A source that was an `io::Error` stays one, of the same kind.
+        // If the source was an `io::Error`, keep that type and its kind.
         let source: Arc<dyn StdError + Send + Sync> = match system {
             Some(kind) => Arc::new(io::Error::new(kind, place)),
             None => Arc::new(place),
@@ -133,7 +136,7 @@ impl Error {
         Self { source: Some(source), ..self }
     }
 
-    /// The same error with a sentence as its cause.
+    /// Returns the same error with `reason` as its source.
     pub(crate) fn because(self, reason: impl Into<String>) -> Self {
         Self { source: Some(Arc::from(Box::from(reason.into()))), ..self }
     }
@@ -161,7 +164,7 @@ impl Error {
 
     /// The error for a compaction up to `index` when the stored state covers only `known`.
     pub(crate) fn needs_snapshot(group: u64, index: Index, known: Index) -> Self {
-        let stored = format!("the stored snapshot or membership is that of {known}");
+        let stored = format!("the stored snapshot or membership only covers index {known}");
         let text = format!("cannot compact up to {index}: {stored}");
         Self::of_group(ErrorKind::NeedsSnapshot, group).because(text)
     }
@@ -175,7 +178,7 @@ impl Error {
         Self { file: file.to_owned(), ..Self::new(ErrorKind::MissingFile) }
     }
 
-    /// An error of the operating system that left no operation half done.
+    /// Converts an I/O error that left no operation partly done.
     pub(crate) fn io(file: &str, error: io::Error) -> Self {
         // The disk may have wrapped a more specific error.
         if let Some(own) = error.get_ref().and_then(|source| source.downcast_ref::<Self>()) {
@@ -194,8 +197,8 @@ impl Error {
         Self { file: file.to_owned(), source: Some(Arc::new(error)), ..Self::new(kind) }
     }
 
-    /// The same error with the kind `Stopped`, for a log that it has stopped. The error of a forked
-    /// child keeps its kind, because reopening the folder would not help.
+    /// Changes the kind to `Stopped`, for an error that has stopped the log. The kind `Forked` is
+    /// kept, because reopening the folder would not help.
     pub(crate) fn stopped(self) -> Self {
         let kind = if self.kind == ErrorKind::Forked { self.kind } else { ErrorKind::Stopped };
         Self { kind, ..self }
@@ -208,21 +211,21 @@ impl fmt::Display for Error {
             write!(f, "{}: ", folder.display())?;
         }
         f.write_str(match self.kind {
-            ErrorKind::Io => "the system refused a call",
+            ErrorKind::Io => "a system call failed",
             ErrorKind::Stopped => "the log has stopped, because a write or a sync failed",
             ErrorKind::Full => "the disk is full",
             ErrorKind::Damaged => "stored data is damaged",
             ErrorKind::MissingFile => "a file is missing",
             ErrorKind::Locked => "the folder is open elsewhere",
             ErrorKind::ForeignFolder => "the folder belongs to another program",
-            ErrorKind::NewerFormat => "the folder has a newer format than this release knows",
+            ErrorKind::NewerFormat => "the folder's format is too new: use a newer release",
             ErrorKind::ReadOnly => "the folder cannot be written",
             ErrorKind::UnknownGroup => "no such group",
-            ErrorKind::GroupExists => "the group exists already",
-            ErrorKind::Refused => "the call contradicts the stored log",
+            ErrorKind::GroupExists => "the group already exists",
+            ErrorKind::Refused => "the call conflicts with the stored log",
             ErrorKind::UnknownSnapshot => "no such snapshot",
             ErrorKind::Forked => "the folder was opened before this process was forked",
-            ErrorKind::NeedsSnapshot => "a restart would miss the entries",
+            ErrorKind::NeedsSnapshot => "compaction needs a newer snapshot",
             ErrorKind::TooLarge => "too large for the log",
         })?;
         if !self.file.is_empty() {
@@ -264,7 +267,7 @@ impl From<Error> for raftcore::Error {
     }
 }
 
-/// Converts the error for a node. A refusal keeps its original storage error.
+/// Converts the error for a node. The kind `Refused` yields the original storage error.
 impl From<Error> for StorageError {
     fn from(error: Error) -> Self {
         let source = error.source.as_ref().and_then(|source| source.downcast_ref::<Self>());

@@ -23,32 +23,32 @@ use crate::snapshot::SnapshotFiles;
 use crate::storage::{GroupStorage, Unsynced};
 use crate::writer::Writer;
 
-/// Receives a line of text about something that an operator should know.
+/// A callback that receives warnings for the operator, one line at a time.
 pub type LogLine = Arc<dyn Fn(&str) + Send + Sync>;
 
-/// How a folder is used. Start from the default and change what you need.
+/// Options for opening a folder. Start from the default and change what you need.
 #[derive(Clone)]
 #[non_exhaustive]
 pub struct Options {
-    /// The size of a log file. Old entries leave the disk file by file. Files are longer where a
-    /// batch or the summary of very many groups needs that. Default 16 MiB.
+    /// The size of a log file. Old entries are deleted one file at a time. A file is longer if a
+    /// batch, or the summary of very many groups, requires it. Default 16 MiB.
     pub segment_bytes: u64,
-    /// How much space is kept ready for what was accepted before the disk was full: at least as
-    /// much as all groups can have proposed and not yet written. Default 16 MiB.
+    /// The space that is preallocated for writes accepted before the disk became full. It should be
+    /// at least the size of all groups' proposed but unwritten entries. Default 16 MiB.
     pub reserve_bytes: u64,
-    /// How much of the recent entries stays in memory. Older ones are read from the disk when a
+    /// The memory limit for caching recent entries. Older entries are read from the disk when a
     /// node needs them. Default 64 MiB.
     pub memory_bytes: u64,
-    /// Whether a node that needs older entries waits for the disk. When off, it is told to ask
-    /// again, and [`Folder::fetch`] reads them. Default on.
+    /// Whether a node that needs uncached entries blocks on the disk. If false, the storage tells
+    /// the node to retry later, and [`Folder::fetch`] reads the entries. Default true.
     pub blocking_reads: bool,
-    /// Receives warnings: an unfinished write was cut off, the disk is almost full, or a file
+    /// Receives warnings: an incomplete write was discarded, the disk is almost full, or a file
     /// cannot be created or removed.
     pub log: Option<LogLine>,
-    /// Whether the reserve is filled up only if the next snapshot still has room then.
+    /// Whether to refill the reserve only if that leaves enough free space for the next snapshot.
     #[doc(hidden)]
     pub keeps_snapshot_room: bool,
-    /// Whether the folder opens although the file of a snapshot is missing or cut short.
+    /// Whether the folder may be opened although a snapshot file is missing or truncated.
     #[doc(hidden)]
     pub allows_lost_snapshots: bool,
 }
@@ -68,7 +68,7 @@ impl Default for Options {
 }
 
 impl Options {
-    /// How many files the reserve has.
+    /// The number of files in a full reserve.
     pub(crate) fn reserve_files(&self) -> usize {
         self.reserve_bytes.div_ceil(self.segment_bytes).max(1) as usize
     }
@@ -85,24 +85,24 @@ impl std::fmt::Debug for Options {
     }
 }
 
-/// Counters since the folder was opened, and its present size.
+/// Counters since the folder was opened, and its current size.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 #[non_exhaustive]
 pub struct Metrics {
-    /// Batches that were written and synced.
+    /// The number of batches written and synced.
     pub syncs: u64,
-    /// The payload of those batches, in bytes.
+    /// The total payload of the synced batches, in bytes.
     pub bytes_written: u64,
-    /// Unfinished writes that were cut off when the folder was opened.
+    /// The number of incomplete writes that were discarded when the folder was opened.
     pub unfinished_writes: u64,
-    /// Files of the log that are in use.
+    /// The number of log files in use.
     pub segments: u64,
-    /// What recent entries take in memory, in bytes.
+    /// The memory used by cached entries, in bytes.
     pub bytes_in_memory: u64,
 }
 
-/// A folder with the log of many groups. A clone is another handle of the same folder, which is
-/// closed with the last handle of it and of its groups.
+/// A folder with the log of many groups. A clone is another handle to the same folder. The folder
+/// is closed when its last handle and the last [`GroupStorage`] are dropped.
 #[derive(Clone)]
 pub struct Folder {
     pub(crate) shared: Arc<Shared>,
@@ -118,8 +118,8 @@ pub(crate) struct Shared {
 
 /// A file of the log.
 ///
-/// Everything in the log has an address: the amount of payload before it, in whole sectors, counted
-/// from the oldest file at the time when the folder was opened.
+/// An address is a position in the log: the number of payload bytes before it, with each batch
+/// rounded up to whole sectors, counted from the file that was oldest when the folder was opened.
 pub(crate) struct Segment {
     pub(crate) number: u64,
     pub(crate) file: Arc<dyn DiskFile>,
@@ -127,14 +127,14 @@ pub(crate) struct Segment {
     pub(crate) address: u64,
 }
 
-/// Entries of a group in memory, from the batch at this address.
+/// The cached entries that one group wrote in the batch at this address.
 pub(crate) struct InMemory {
     group: u64,
     batch: u64,
     bytes: u64,
 }
 
-/// A node's request for data that is on disk only.
+/// A node's request for data that is not cached and must be read from disk.
 #[derive(Default)]
 pub(crate) struct Request {
     pub(crate) entries: Option<Wanted>,
@@ -146,7 +146,8 @@ pub(crate) struct State {
     pub(crate) groups: Groups,
     /// The payload of the next batch.
     pub(crate) pending: Vec<u8>,
-    /// Batches before the pending one that reached the limit of their length before a sync came.
+    /// Batches that reached the size limit before a sync wrote them. They precede the pending
+    /// batch.
     pub(crate) sealed: VecDeque<Batch>,
     pub(crate) max_batch_bytes: u64,
     /// Invariant: the sum of [`Group::summary_bytes`].
@@ -158,25 +159,25 @@ pub(crate) struct State {
     /// Everything before this address is durable.
     pub(crate) synced_address: u64,
     pub(crate) segments: VecDeque<Segment>,
-    /// The entries in memory, the oldest first. Some may be gone already.
+    /// The eviction queue of cached entries, oldest first. Some may already be evicted.
     pub(crate) in_memory: VecDeque<InMemory>,
     /// Replaced snapshots, which can be deleted after the next sync.
     pub(crate) replaced: Vec<u64>,
     pub(crate) snapshot_files: SnapshotFiles,
     /// The pending read requests of nodes, by group.
     pub(crate) requests: BTreeMap<u64, Request>,
-    /// What [`GroupStorage::persist`] could not sync yet, by group.
+    /// The writes that [`GroupStorage::persist`] could not sync yet, by group.
     pub(crate) unsynced: BTreeMap<u64, Unsynced>,
-    /// Whether the reserve lacks a file, and whether a batch waits, because the disk is full.
+    /// Set when the disk is full: the reserve lacks a file; a batch is waiting for space.
     pub(crate) is_space_short: bool,
     pub(crate) is_batch_stuck: bool,
-    /// What the next batch can take without free space.
+    /// The preallocated bytes that the next batch can use without needing free disk space.
     pub(crate) allocated_bytes: u64,
-    /// What the reserve has beyond its size.
+    /// The bytes of spare files, which the reserve holds beyond its configured size.
     pub(crate) spare_bytes: u64,
-    /// The memory of entries that the program holds.
+    /// The memory of entries that the program holds. It counts towards the cache limit.
     pub(crate) lent_bytes: u64,
-    /// Why the log has stopped, if it has.
+    /// The error that stopped the log, if any.
     pub(crate) stopped: Option<Error>,
     pub(crate) metrics: Metrics,
 }
@@ -198,19 +199,20 @@ impl Shared {
         }
     }
 
-    /// Reports an error that no call returns.
+    /// Passes an error that no call can return to the warning callback.
     pub(crate) fn report_error(&self, what: &str, error: Error) {
         self.report(&format!("{what}: {}", self.locate(error)));
     }
 }
 
 impl State {
-    /// Writes a record and changes the state as it says. The caller has made room for it.
+    /// Appends a record to the pending batch and applies it. The caller has called `make_room`.
     pub(crate) fn write(&mut self, id: u64, record: Record) {
         record::put(&mut self.pending, id, &record);
         let group = self.groups.entry(id).or_default();
         if let Record::HardState(_) = record {
-            // Most writes have one, and it changes nothing that is counted below.
+            // Fast path: most writes include a hard state, which affects none of the counters
+            // below.
             group.apply(record, self.next_address);
             return;
         }
@@ -235,7 +237,7 @@ impl State {
         self.write(id, Record::Snapshot { snapshot, replaces_log });
     }
 
-    /// Everything that was written so far is durable once `synced_address` has reached this.
+    /// The end address of all writes so far. They are durable once `synced_address` reaches it.
     pub(crate) fn end_address(&self) -> u64 {
         self.next_address + u64::from(self.has_pending())
     }
@@ -250,7 +252,7 @@ impl State {
         self.stopped.clone().map_or(Ok(()), Err)
     }
 
-    /// The file with this address, the batches in it, and the address at which they end.
+    /// The log file that contains this address, and the address range of its batches.
     pub(crate) fn segment_of(&self, address: u64) -> Option<(&Segment, Range<u64>, u64)> {
         let after = self.segments.partition_point(|segment| segment.address <= address);
         let segment = self.segments.get(after.checked_sub(1)?)?;
@@ -261,7 +263,7 @@ impl State {
         Some((segment, segment.first_batch..next_batch, end))
     }
 
-    /// Writes entries. They stay in memory until newer ones need the space.
+    /// Appends entries to the pending batch, and caches them until newer entries evict them.
     pub(crate) fn write_entries(&mut self, id: u64, entries: Entries) {
         if entries.is_empty() {
             return;
@@ -275,7 +277,7 @@ impl State {
         self.keep(id, entries, bytes);
     }
 
-    /// Copies a run into the next batch, unless it has changed since it was read.
+    /// Copies a run of entries into the next batch, unless the run has changed since it was read.
     pub(crate) fn move_run(&mut self, id: u64, old: &Run, entries: Entries) {
         let Some(group) = self.groups.get_mut(&id) else { return };
         if group.run_of(Index(old.first)) == Some(old) && entries.len() == old.count as usize {
@@ -288,7 +290,7 @@ impl State {
         }
     }
 
-    /// Keeps entries of the next batch in memory, whose records have this length.
+    /// Caches entries of the next batch. `bytes` is the length of their records.
     fn keep(&mut self, id: u64, entries: Entries, bytes: u32) {
         let bytes = u64::from(bytes) + (entries.len() * size_of::<Entry>()) as u64;
         self.metrics.bytes_in_memory += bytes;
@@ -312,8 +314,8 @@ impl State {
         }
     }
 
-    /// Evicts the oldest entries from memory until they are within this limit. Entries that are not
-    /// durable yet stay.
+    /// Evicts the oldest entries until the cache is within `max_bytes`. Entries that are not
+    /// durable yet are never evicted.
     pub(crate) fn shrink_memory(&mut self, max_bytes: u64) {
         while self.metrics.bytes_in_memory > max_bytes.saturating_sub(self.lent_bytes) {
             let oldest = self.in_memory.front().filter(|it| it.batch < self.synced_address);
@@ -332,14 +334,14 @@ impl Folder {
     /// change of the working directory or of a symbolic link has no effect.
     ///
     /// # Errors
-    /// Each reason why a folder cannot be used has its own [`ErrorKind`].
+    /// The [`ErrorKind`] tells why the folder cannot be used.
     pub fn open(path: impl AsRef<Path>, options: &Options) -> Result<Self, Error> {
         let path = path.as_ref();
         let opened = RealDisk::open(path).and_then(|disk| Self::open_on(Arc::new(disk), options));
         opened.map_err(|error| error.in_folder(Some(path)))
     }
 
-    /// Opens the log on a disk of the program's own, for tests and simulations.
+    /// Opens the log on a custom [`Disk`], for tests and simulations.
     ///
     /// # Errors
     /// As [`open`](Self::open).
@@ -348,14 +350,14 @@ impl Folder {
         Ok(Self { shared: Arc::new(shared) })
     }
 
-    /// A random number that was drawn when the folder was created.
+    /// The folder's id: a random number generated when the folder was created.
     #[must_use]
     pub fn identity(&self) -> u128 {
         self.shared.identity
     }
 
-    /// Creates a group with these members from the start; with none for a node that is to be
-    /// bootstrapped or joins a group. It is durable after the next sync.
+    /// Creates a group with these initial members. Pass no members for a node that will be
+    /// bootstrapped or will join a group. The group is durable after the next sync.
     ///
     /// # Errors
     /// [`ErrorKind::GroupExists`], [`ErrorKind::Stopped`], [`ErrorKind::TooLarge`].
@@ -386,7 +388,7 @@ impl Folder {
         lock(&self.shared.state).groups.keys().copied().collect()
     }
 
-    /// Deletes a group and everything about it. It is gone for good after the next sync.
+    /// Deletes a group with all its data. The deletion is durable after the next sync.
     ///
     /// # Errors
     /// [`ErrorKind::UnknownGroup`], [`ErrorKind::Stopped`].
@@ -400,22 +402,22 @@ impl Folder {
     }
 
     /// Makes all earlier writes durable, in one disk write for all groups. Several threads may call
-    /// it: those that wait for a running sync share the next one. It does not wait for later
+    /// it: callers that wait for a running sync share the next sync. It does not wait for later
     /// writes.
     ///
-    /// Some calls also free old files. For that, one call copies about one file's worth of old
-    /// entries at most, and twice what it was asked to write.
+    /// Some calls also free old files by copying their live entries. One call copies at most about
+    /// one file's worth, plus twice the bytes that it was asked to write.
     ///
     /// # Errors
-    /// If [`Error::is_retryable`], as [`ErrorKind::Full`] is, nothing is lost: call it again later.
-    /// [`ErrorKind::Stopped`]: the folder must be opened again.
+    /// If [`Error::is_retryable`] is true, as for [`ErrorKind::Full`], nothing is lost: call it
+    /// again later. After [`ErrorKind::Stopped`], reopen the folder.
     pub fn sync(&self) -> Result<(), Error> {
         self.shared.sync().map_err(|error| self.shared.locate(error))
     }
 
-    /// Whether the disk is so full that only the reserve is left, or that a sync has failed. Accept
-    /// no new proposals then; take a snapshot and compact the log, or free space elsewhere. Every
-    /// sync looks again.
+    /// Whether the disk is so full that only the reserve is left, or that a sync has failed. If so,
+    /// stop accepting proposals, then take a snapshot and compact the log, or free space elsewhere.
+    /// Every sync updates this flag.
     #[must_use]
     pub fn is_space_short(&self) -> bool {
         let state = lock(&self.shared.state);

@@ -1,9 +1,12 @@
-//! Descriptors that a forked child does not keep.
+//! File descriptors that are released in a forked child.
 //!
-//! A lock or a port stays taken while any process has its descriptor. `O_CLOEXEC` does not help
+//! A lock or a port stays in use while any process has its descriptor. `O_CLOEXEC` does not help
 //! with a worker that never calls `exec`, and no portable flag closes a descriptor at `fork`. So
-//! handlers of `pthread_atfork` do it.
-#![cfg_attr(unix, allow(unsafe_code, reason = "libc's fork handlers, and `dup2` on raw numbers"))]
+//! `pthread_atfork` handlers release the descriptors.
+#![cfg_attr(
+    unix,
+    allow(unsafe_code, reason = "libc's fork handlers, and `dup2` on raw descriptors")
+)]
 
 use std::ops::{Deref, DerefMut};
 
@@ -11,7 +14,7 @@ use std::ops::{Deref, DerefMut};
 /// an empty pipe, so the child can still close it.
 #[derive(Debug)]
 pub struct CloseOnFork<T> {
-    /// It is dropped first: once `inner` is closed, another file can get the same number.
+    /// Must be dropped before `inner`: once that is closed, another file can reuse its descriptor.
     #[cfg(unix)]
     _registration: unix::Registration,
     inner: T,
@@ -19,7 +22,7 @@ pub struct CloseOnFork<T> {
 
 #[cfg(unix)]
 impl<T: std::os::fd::AsRawFd> CloseOnFork<T> {
-    /// Takes a file or socket that owns its descriptor.
+    /// Wraps a file or socket that owns its descriptor.
     pub fn new(inner: T) -> Self {
         Self { _registration: unix::Registration::new(inner.as_raw_fd()), inner }
     }
@@ -27,7 +30,7 @@ impl<T: std::os::fd::AsRawFd> CloseOnFork<T> {
 
 #[cfg(not(unix))]
 impl<T> CloseOnFork<T> {
-    /// Takes a file or socket. This system does not fork.
+    /// Wraps a file or socket. There is nothing to register, because this system has no `fork`.
     pub const fn new(inner: T) -> Self {
         Self { inner }
     }
@@ -57,20 +60,22 @@ mod unix {
 
     use crate::process::this_process;
 
-    /// How long `fork` waits in the parent for a child that does not run, as under a debugger.
+    /// How long the parent waits in `fork` for a child that is suspended, for example by a
+    /// debugger.
     const CHILD_TIMEOUT_MS: i32 = 1000;
 
     static DESCRIPTORS: Mutex<Vec<RawFd>> = Mutex::new(Vec::new());
 
-    /// What the forking thread holds from before the fork until after it, on both sides.
+    /// The state that the forking thread holds across the fork, in both parent and child.
     struct Fork {
         descriptors: MutexGuard<'static, Vec<RawFd>>,
-        /// The child closes its writing end when it has released the descriptors.
+        /// The child closes the pipe's write end when it has released the descriptors.
         pipe: Option<(PipeReader, PipeWriter)>,
     }
 
     thread_local! {
-        /// Without a destructor it also works in a thread that is ending.
+        /// `ManuallyDrop` avoids a destructor, so this thread-local also works in an exiting
+        /// thread.
         static FORK: Cell<Option<ManuallyDrop<Fork>>> = const { Cell::new(None) };
     }
 
@@ -87,7 +92,8 @@ mod unix {
     impl Registration {
         pub(super) fn new(descriptor: RawFd) -> Self {
             static HANDLERS: Once = Once::new();
-            // SAFETY: the handlers do not unwind, and the child's neither allocates nor waits.
+            // SAFETY: the handlers do not unwind, and the child's handler neither allocates nor
+            // blocks.
             HANDLERS.call_once(|| unsafe {
                 libc::pthread_atfork(Some(before_fork), Some(in_parent), Some(in_child));
             });
@@ -99,7 +105,7 @@ mod unix {
 
     impl Drop for Registration {
         fn drop(&mut self) {
-            // A child begins with an empty list, and may have used the number for its own file.
+            // A forked child starts with an empty list, and may have reused the descriptor number.
             if self.process == this_process() {
                 descriptors().retain(|other| *other != self.descriptor);
             }
@@ -112,12 +118,13 @@ mod unix {
         FORK.set(Some(ManuallyDrop::new(Fork { descriptors, pipe })));
     }
 
-    /// Waits for the child, so that the parent may close or crash as soon as `fork` has returned.
+    /// Waits until the child has released the descriptors, so that the parent may close them or
+    /// crash as soon as `fork` returns.
     extern "C" fn in_parent() {
         let Some(fork) = FORK.take() else { return };
         let Fork { descriptors, pipe } = ManuallyDrop::into_inner(fork);
         let Some((reader, writer)) = pipe else { return };
-        // The writing end is closed under the lock, so that no other fork inherits it.
+        // Close the write end under the lock, so that no other fork inherits it.
         drop(writer);
         drop(descriptors);
         let mut end = libc::pollfd { fd: reader.as_raw_fd(), events: libc::POLLIN, revents: 0 };
@@ -130,7 +137,8 @@ mod unix {
         let Fork { mut descriptors, pipe } = ManuallyDrop::into_inner(fork);
         if let Some((reader, _writer)) = pipe {
             for &descriptor in descriptors.iter() {
-                // SAFETY: the number is open while it is in the list, and stays open for its owner.
+                // SAFETY: a descriptor is open while it is in the list, and stays open for its
+                // owner.
                 unsafe {
                     libc::dup2(reader.as_raw_fd(), descriptor);
                     libc::fcntl(descriptor, libc::F_SETFD, libc::FD_CLOEXEC);

@@ -1,4 +1,4 @@
-//! What the log knows of one group, and how each record changes it.
+//! The in-memory state of one group, and how each record changes it.
 //!
 //! The same function applies a record when it is written and when it is read back, so a restart
 //! reaches the same state. The state has the disk locations of the entries, and the entries that
@@ -12,18 +12,18 @@ use raftcore::{ConfState, Entries, Entry, HardState, Index, Position, StorageErr
 
 use crate::record::{self, Record, RunRecord, StoredSnapshot};
 
-/// Entries that lie closer together than this are read back together, and have one [`Run`].
+/// Entries within this many bytes of each other form one [`Run`] and are read back together.
 const RUN_BYTES: u64 = 16 * 1024;
 
-/// Consecutive entries of one term, and where they lie: in one record, or in several that are close
-/// to each other. So the index of a long log stays small, however small its batches were.
+/// The disk location of consecutive entries of one term: one record, or several nearby records.
+/// Merging records keeps the index of a long log small, even if its batches were small.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Run {
     pub(crate) first: u64,
     pub(crate) term: u64,
-    /// How many of them are still valid: a later leader may have replaced the others.
+    /// The number of entries that are still valid. A later leader may have replaced the rest.
     pub(crate) count: u32,
-    /// The address of the first record, and how far it is from there to the end of the last one.
+    /// The address of the first record, and the distance from there to the end of the last record.
     pub(crate) address: u64,
     pub(crate) len: u32,
     /// The total length of the records.
@@ -31,7 +31,7 @@ pub(crate) struct Run {
 }
 
 impl Run {
-    /// The entries of a record in the batch at this address.
+    /// Creates the run for a record in the batch at address `batch`.
     pub(crate) fn new(record: &RunRecord, batch: u64) -> Self {
         let RunRecord { first, term, count, offset, bytes } = *record;
         Self { first, term, count, address: batch + u64::from(offset), len: bytes, bytes }
@@ -42,7 +42,7 @@ impl Run {
         self.first + u64::from(self.count)
     }
 
-    /// Adds the entries that follow, if they are of the same term and close enough.
+    /// Merges the next run into this one, if it has the same term and is close enough on disk.
     fn extend(&mut self, next: &Self) -> bool {
         let len = next.address + u64::from(next.len) - self.address;
         let follows = (self.end(), self.term) == (next.first, next.term) && len <= RUN_BYTES;
@@ -62,7 +62,7 @@ struct Recent {
     entries: Entries,
 }
 
-/// Entries that a node asks for.
+/// The range of entries that a node requests.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Wanted {
     pub(crate) low: Index,
@@ -70,7 +70,7 @@ pub(crate) struct Wanted {
     pub(crate) max_bytes: u64,
 }
 
-/// Consecutive entries from several places. They are put together once, at the end.
+/// Consecutive entries collected from several sources. They are concatenated once, at the end.
 #[derive(Default)]
 pub(crate) struct Found {
     parts: Vec<Entries>,
@@ -93,51 +93,54 @@ impl Found {
     }
 }
 
-/// Sorted by id. The groups are boxed, because a map has much unused space.
+/// All groups, sorted by id. They are boxed, because a `BTreeMap` has many unused slots.
 pub(crate) type Groups = BTreeMap<u64, Box<Group>>;
 
 /// The state of a group after the last record.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Group {
     pub(crate) hard_state: HardState,
-    /// The members of the snapshot or, while there is none, of the beginning.
+    /// The membership of the snapshot, or the initial membership if there is no snapshot.
     pub(crate) snapshot_members: ConfState,
-    /// The membership that the program stored last, and after which entry it holds.
+    /// The membership that the program stored last, with the index of the last change it includes.
     pub(crate) members: Option<(Index, ConfState)>,
-    /// The first entry after which the node on this storage knows its members. Not stored.
+    /// The first index at which the node that uses this storage knows its membership. Not
+    /// persisted.
     pub(crate) members_known_from: Index,
     pub(crate) snapshot: Option<StoredSnapshot>,
-    /// The position that the entries follow.
+    /// The position just before the first entry.
     pub(crate) base: Position,
-    /// The last entry; that of `base` when there is none.
+    /// The index of the last entry, or of `base` if the log is empty.
     pub(crate) last: Index,
-    /// Invariant, except while a log is read back: they cover `(base, last]` without a gap.
+    /// Invariant, except while the folder is being opened: the runs cover `(base, last]` without a
+    /// gap.
     pub(crate) runs: VecDeque<Run>,
-    /// The last entries. Invariant: those that are not durable yet are here.
+    /// The cache of recent entries. Invariant: it has all entries that are not durable yet.
     recent: VecDeque<Recent>,
     pub(crate) program: BTreeMap<u64, Bytes>,
     /// Invariant: the length of the records of `program`.
     program_bytes: u64,
-    /// Entries that were read for the node, and the contents of a snapshot with their file.
+    /// The entries, and the snapshot (file number and contents), that `fetch` read for the node.
     fetched: Entries,
     pub(crate) fetched_snapshot: Option<(u64, Bytes)>,
 }
 
-/// The index of the first entry, and the one after the last.
+/// The half-open index range of the entries.
 fn range(entries: &Entries) -> Range<Index> {
     let first = entries.first().map_or(Index::ZERO, |entry| entry.index);
     first..first.plus(entries.len() as u64)
 }
 
 impl Group {
-    /// Appends the requested entries that are in memory to `found`, which may have the first ones
-    /// already, until they exceed the limit. Returns the run that must be read from disk next, and
-    /// the range of its entries that is needed.
+    /// Appends the requested entries that are cached to `found`, which may already hold the first
+    /// ones, until they exceed the size limit. Returns the run that must be read from disk next,
+    /// and the needed range of its entries.
     pub(crate) fn gather(&self, wanted: Wanted, found: &mut Found) -> Option<(&Run, Range<Index>)> {
         let mut next = wanted.low.plus(found.count);
         while next < wanted.high && (found.count == 0 || found.bytes < wanted.max_bytes) {
             let after = self.recent.partition_point(|recent| range(&recent.entries).start <= next);
-            // Later entries may have replaced the rest of those before, in memory and on disk.
+            // Stop at the next cached range: it may have replaced the tail of the earlier entries,
+            // both in memory and on disk.
             let later = self.recent.get(after).map(|recent| range(&recent.entries).start);
             let end = later.map_or(wanted.high, |later| later.min(wanted.high));
             let recent = after.checked_sub(1).and_then(|place| self.recent.get(place));
@@ -153,9 +156,9 @@ impl Group {
         None
     }
 
-    /// Keeps entries that were read for the node, unless others replaced them meanwhile.
+    /// Caches entries that were read for the node, unless they were replaced during the read.
     pub(crate) fn keep_fetched(&mut self, entries: Entries) {
-        // If the last entry is still in the log, so are those before it.
+        // If the last entry is still in the log, so are the entries before it.
         let last = entries.last().map(Entry::position);
         if last.is_some_and(|last| self.term(last.index) == Ok(last.term)) {
             self.fetched = entries;
@@ -197,7 +200,7 @@ impl Group {
             Record::Snapshot { snapshot, replaces_log } => {
                 return self.put_snapshot(snapshot, replaces_log);
             }
-            // The folder removes the group.
+            // The caller removes the group from the folder.
             Record::Deleted => {}
         }
         None
@@ -222,14 +225,14 @@ impl Group {
         self.drop_compacted();
     }
 
-    /// Records the new location of copied entries. While the log is read back, some of them may be
-    /// in deleted files, or in earlier copies with other bounds.
+    /// Records the new location of copied entries. While the folder is being opened, some of them
+    /// may be in deleted files, or in earlier copies with different ranges.
     pub(crate) fn put_moved(&mut self, mut run: Run) {
         let start = self.runs.partition_point(|other| other.first < run.first);
         let end = self.runs.partition_point(|other| other.end() <= run.end());
         if let Some(next) = self.runs.get(end) {
             if next.first <= run.first {
-                // It has all of them.
+                // An existing run already covers all the copied entries.
                 return;
             }
             run.count = u64::from(run.count).min(next.first - run.first) as u32;
@@ -238,7 +241,7 @@ impl Group {
             before.count = u64::from(before.count).min(run.first - before.first) as u32;
         }
         if end == start + 1 {
-            // The usual case. It moves no other runs, of which there may be millions.
+            // The usual case. Replacing in place avoids shifting the other runs, possibly millions.
             self.runs[start] = run;
         } else {
             self.runs.drain(start..end);
@@ -247,11 +250,11 @@ impl Group {
         self.drop_compacted();
     }
 
-    /// Keeps entries in memory that are written in this batch.
+    /// Caches the entries that are written in the batch at this address.
     pub(crate) fn keep(&mut self, entries: Entries, batch: u64) {
         let first = range(&entries).start;
         let is_before = |recent: &Recent| range(&recent.entries).start <= first;
-        // Only a copy of older entries lies before others.
+        // Entries go to the end of the cache, unless they are a copy of older entries.
         let place = match self.recent.back() {
             Some(last) if !is_before(last) => self.recent.partition_point(is_before),
             _ => self.recent.len(),
@@ -259,20 +262,20 @@ impl Group {
         self.recent.insert(place, Recent { batch, entries });
     }
 
-    /// Evicts the entries up to those of this batch from memory. Some may stay until a copy of
-    /// older entries, which is queued before them, is evicted too.
+    /// Evicts the cached entries of this batch and of earlier batches. Some may stay until a copy
+    /// of older entries, which is queued before them, is evicted too.
     pub(crate) fn forget(&mut self, batch: u64) {
         self.forget_while(|first| first.batch <= batch);
     }
 
-    /// Evicts the entries up to this index from memory, if they lie before this address.
+    /// Evicts the cached entries up to `index`, if they were written before `address`.
     pub(crate) fn release(&mut self, index: Index, address: u64) {
         self.forget_while(|first| {
             first.batch < address && range(&first.entries).end.prev() <= index
         });
     }
 
-    /// Whether `forget` would find anything of this batch.
+    /// Whether any entries of this batch are still cached.
     pub(crate) fn has_in_memory(&self, batch: u64) -> bool {
         self.recent.front().is_some_and(|first| first.batch <= batch)
     }
@@ -351,7 +354,7 @@ impl Group {
             + self.program_bytes
     }
 
-    /// The runs that this record drops by a compaction, a leader's snapshot or a deletion.
+    /// The runs that this record drops: by compaction, a leader's snapshot or the group's deletion.
     pub(crate) fn runs_dropped_by(&self, record: &Record) -> impl Iterator<Item = &Run> {
         let end = match record {
             Record::Extent { base, .. } => base.index.0 + 1,
@@ -361,11 +364,11 @@ impl Group {
         self.runs.iter().take_while(move |run| run.end() <= end)
     }
 
-    /// Finds a gap in the entries after the log was read back.
+    /// Returns the first missing index, if the entries read from disk have a gap.
     pub(crate) fn missing(&self) -> Option<Index> {
         let mut next = self.base.index.0 + 1;
         for (place, run) in self.runs.iter().enumerate() {
-            // Only the first run can begin before the entries that are left of it.
+            // Only the first run can start before `next`, because it may be partly compacted.
             let follows = run.first == next || place == 0 && run.first < next;
             if !follows || run.end() <= next {
                 return Some(Index(next));
@@ -375,7 +378,7 @@ impl Group {
         (next != self.last.0 + 1).then_some(Index(next))
     }
 
-    /// The run with this entry.
+    /// The run that contains this index.
     pub(crate) fn run_of(&self, index: Index) -> Option<&Run> {
         let after = self.runs.partition_point(|run| run.first <= index.0);
         self.runs.get(after.checked_sub(1)?).filter(|run| index.0 < run.end())
@@ -391,7 +394,7 @@ impl Group {
         self.run_of(index).map(|run| Term(run.term)).ok_or(StorageError::Unavailable)
     }
 
-    /// The index of the snapshot, zero without one.
+    /// The index of the snapshot, or zero if there is none.
     pub(crate) fn snapshot_index(&self) -> Index {
         self.snapshot.as_ref().map_or(Index::ZERO, |stored| stored.position.index)
     }
@@ -401,7 +404,7 @@ impl Group {
         self.members.as_ref().map_or(self.snapshot_index(), |(index, _)| *index)
     }
 
-    /// The members that a restarted node begins with.
+    /// The membership that a restarted node starts with.
     pub(crate) fn conf_state(&self) -> &ConfState {
         self.members.as_ref().map_or(&self.snapshot_members, |(_, conf_state)| conf_state)
     }
@@ -429,7 +432,7 @@ mod tests {
         assert!(group.gather(wanted, &mut Found::default()).is_some());
     }
 
-    /// Cuts the entries 1 to 20 into runs in some way.
+    /// Splits the entries 1 to 20 into runs, as the bits of `pattern` select.
     fn runs(mut pattern: u32) -> Vec<Run> {
         let mut runs: Vec<Run> = Vec::new();
         for index in 1..=20 {
@@ -443,7 +446,7 @@ mod tests {
     }
 
     #[test]
-    fn copies_fill_every_gap_whatever_earlier_copies_are_left() {
+    fn copies_fill_every_gap_for_any_layout_of_earlier_copies() {
         let mut random = fastrand::Rng::with_seed(1);
         for _ in 0..20_000 {
             let mut next = || random.u32(..1 << 24);

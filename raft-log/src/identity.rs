@@ -1,8 +1,9 @@
 //! The identity file: it marks the folder as a log, and names the last log file in use.
 //!
-//! Without the second part, a copy that lacks the end of the log looks like a shorter log. The note
-//! is a lower bound: it names a file only after its name and its length are durable, and a file in
-//! use never shrinks. So a crash, or a release that does not update the note, only makes it weaker.
+//! Without the note on the last file, a truncated copy of the folder would look like a valid,
+//! shorter log. The note is a lower bound: it names a file only after the file's name and length
+//! are durable, and a file in use never shrinks. So a crash, or a release that does not update the
+//! note, only weakens the check.
 
 use std::io;
 use std::sync::Arc;
@@ -17,35 +18,36 @@ pub(crate) const IDENTITY: &str = "raftcore-log";
 pub(crate) const NEW_IDENTITY: &str = "new.raftcore-log";
 /// The version of the format.
 const FORMAT: u32 = 1;
-const CUT_SHORT: &str = "the log is cut short, so confirmed writes may be lost. Copy the folder \
+const CUT_SHORT: &str = "the log is truncated, so confirmed writes may be lost. Copy the folder \
                          again while no program has it open, or replace this member by a new one";
 
-/// The last file of the log that has a batch.
+/// The last log file that contains a batch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct LastFile {
     pub(crate) number: u64,
     pub(crate) bytes: u64,
-    /// The number of its first batch. A reused file has older batches, which look like a whole log.
+    /// The number of the file's first batch. It exposes a reused file, whose stale batches would
+    /// otherwise look like a valid log.
     pub(crate) first_batch: u64,
 }
 
-/// The open file, and what it says.
+/// The open identity file and its parsed contents.
 pub(crate) struct Identity {
     pub(crate) random: u128,
-    /// `None` in a folder that only earlier releases have opened.
+    /// `None` if only 0.1.1, which does not record the last file, has opened the folder.
     pub(crate) last: Option<LastFile>,
     file: Arc<dyn DiskFile>,
     bytes: usize,
 }
 
-/// The contents of the file. Its length is constant, so that one sector's write replaces it.
+/// Formats the identity file. Its length is constant, so a write of one sector replaces it.
 fn line(random: u128, LastFile { number, bytes, first_batch }: LastFile) -> String {
     let last = format!("last {number:020} {bytes:020} {first_batch:020}");
     let text = format!("raftcore-log {FORMAT} {random:032x} {last} ");
     format!("{text}{:08x}\n", crc32c::crc32c(text.as_bytes()))
 }
 
-/// Writes the file under another name first, so that a crash leaves the old one or the new one.
+/// Writes a temporary file and renames it, so that a crash leaves the old or the new contents.
 fn replace(disk: &dyn Disk, line: &str) -> io::Result<Arc<dyn DiskFile>> {
     let file = disk.create(NEW_IDENTITY)?;
     file.write(0, line.as_bytes())?;
@@ -55,14 +57,14 @@ fn replace(disk: &dyn Disk, line: &str) -> io::Result<Arc<dyn DiskFile>> {
 }
 
 impl Identity {
-    /// Gives a new folder its identity.
+    /// Writes the identity file of a new folder.
     pub(crate) fn create(disk: &dyn Disk, last: LastFile) -> Result<(), Error> {
         let random = u128::from(disk.random()) << 64 | u128::from(disk.random());
         let created = replace(disk, &line(random, last)).and_then(|_| disk.sync());
         created.map_err(|error| Error::io(IDENTITY, error))
     }
 
-    /// Reads the file, and refuses folders of other programs and of later formats.
+    /// Reads the identity file. Rejects folders of other programs and of newer formats.
     pub(crate) fn read(disk: &dyn Disk) -> Result<Self, Error> {
         let failed = |error| Error::io(IDENTITY, error);
         let refused = |kind| Error { file: IDENTITY.to_owned(), ..Error::new(kind) };
@@ -75,7 +77,7 @@ impl Identity {
             return Err(refused(ErrorKind::ForeignFolder));
         };
         let damaged = || Error::damaged(IDENTITY, 0, None);
-        // Every version ends with a checksum of what stands before it.
+        // In every format version, the line ends with a checksum of the text before it.
         let line = text.strip_suffix('\n').ok_or_else(damaged)?;
         let (checked, checksum) = line.rsplit_once(' ').ok_or_else(damaged)?;
         if checksum != format!("{:08x}", crc32c::crc32c(format!("{checked} ").as_bytes())) {
@@ -96,8 +98,8 @@ impl Identity {
         Ok(Self { random: random.ok_or_else(damaged)?, last, file, bytes })
     }
 
-    /// Notes the last file, whose name and length must be durable. Returns whether a name in the
-    /// folder has changed, which happens only when the first note is added.
+    /// Records the last log file, whose name and length must be durable. Returns whether the folder
+    /// needs a sync, which is only the case when the note is first added.
     pub(crate) fn note(&mut self, disk: &dyn Disk, last: LastFile) -> Result<bool, Error> {
         let failed = |error| Error::io(IDENTITY, error);
         let line = line(self.random, last);
@@ -105,15 +107,15 @@ impl Identity {
         if is_replaced {
             (self.file, self.bytes) = (replace(disk, &line).map_err(failed)?, line.len());
         } else {
-            // In place, this needs neither free space nor a descriptor.
+            // An update in place needs neither free space nor a new file descriptor.
             self.file.write(0, line.as_bytes()).and_then(|()| self.file.sync()).map_err(failed)?;
         }
         self.last = Some(last);
         Ok(is_replaced)
     }
 
-    /// Fails if the last file is missing or cut short. `numbers` are those of the log's files,
-    /// sorted and without a gap.
+    /// Fails if the last log file is missing or truncated. `numbers` are the numbers of the log
+    /// files, sorted and without a gap.
     pub(crate) fn check_last_file(&self, disk: &dyn Disk, numbers: &[u64]) -> Result<(), Error> {
         let (Some(last), Some(&oldest), Some(&newest)) =
             (self.last, numbers.first(), numbers.last())
@@ -121,7 +123,7 @@ impl Identity {
             return Ok(());
         };
         if last.number < oldest {
-            // The note may be out of date: `check_last_batch` can tell.
+            // The note may be out of date. `check_last_batch` decides that later.
             return Ok(());
         }
         if last.number > newest {
@@ -141,10 +143,10 @@ impl Identity {
         let name = segment_name(last.number);
         let mut first = [0; SECTOR];
         match disk.open(&name).and_then(|file| file.read(0, &mut first)) {
-            // Zeros look like a write that never finished, as anywhere else in the last file.
+            // Zeros are treated as an incomplete write, as anywhere else in the last file.
             Ok(()) if [0, last.first_batch].contains(&sector::number(&first)) => Ok(()),
             Ok(()) => Err(cut_short(last.number, 0)),
-            // No earlier file is left either, so there is no part of the log to go on with.
+            // No earlier file is left either, so no part of the log can be used.
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
                 Err(Error::missing(&name).because(CUT_SHORT))
             }
@@ -153,7 +155,7 @@ impl Identity {
     }
 }
 
-/// The error for a file of the log that has only so many of its bytes.
+/// The error for a log file that is truncated to this length.
 pub(crate) fn cut_short(number: u64, bytes: u64) -> Error {
     Error::damaged(&segment_name(number), bytes, None).because(CUT_SHORT)
 }

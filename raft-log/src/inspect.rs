@@ -1,4 +1,4 @@
-//! What a folder contains, read without changing anything, for people who operate a service.
+//! Read-only inspection of a folder, for operators.
 
 use std::fmt;
 use std::io::Read;
@@ -13,50 +13,50 @@ use crate::platform::RealDisk;
 use crate::snapshot::{self, SnapshotReader};
 use crate::writer::segment_name;
 
-/// What a folder contains. Its text form is a table.
+/// The contents of a folder. `Display` formats it as a table.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Report {
     /// The folder's random identity.
     pub identity: u128,
-    /// How many files the log has, those of the reserve not counted.
+    /// The number of log files, not counting the reserve.
     pub segments: u64,
-    /// A write that never finished: the file and the offset. The next start cuts it off.
+    /// The file and offset of an incomplete write. The next start discards it.
     pub unfinished: Option<(String, u64)>,
     /// The groups, sorted by id.
     pub groups: Vec<GroupReport>,
 }
 
-/// What a folder has of one group.
+/// The stored state of one group.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct GroupReport {
-    /// The group.
+    /// The id of the group.
     pub id: u64,
-    /// Its term, vote and commit index.
+    /// The group's term, vote and commit index.
     pub hard_state: HardState,
     /// The position before the first entry.
     pub base: Position,
     /// The last entry.
     pub last: Position,
-    /// What its entries take, in bytes.
+    /// The size of the group's entries on disk, in bytes.
     pub entry_bytes: u64,
-    /// The position of its snapshot, if it has one, and the length in bytes.
+    /// The position and the length in bytes of the group's snapshot, if it has one.
     pub snapshot: Option<(Position, u64)>,
 }
 
-/// Reads a folder that no log has open, and verifies every checksum of the log; with
-/// `reads_snapshots` also those of the snapshots.
+/// Reads a folder that is not open, and verifies every checksum of the log. With `reads_snapshots`,
+/// it also verifies the snapshots.
 ///
 /// # Errors
-/// As [`Folder::open`](crate::Folder::open): the first damage that is found.
+/// The same as for [`Folder::open`](crate::Folder::open). It stops at the first damage.
 pub fn inspect(path: impl AsRef<Path>, reads_snapshots: bool) -> Result<Report, Error> {
     let path = path.as_ref();
     let report = RealDisk::open_read_only(path).and_then(|it| inspect_disk(&it, reads_snapshots));
     report.map_err(|error| error.in_folder(Some(path)))
 }
 
-/// As [`inspect`], on any disk.
+/// Like [`inspect`], for any [`Disk`].
 pub fn inspect_disk(disk: &dyn Disk, reads_snapshots: bool) -> Result<Report, Error> {
     let names = disk.list().map_err(|error| Error::io("", error))?;
     let (identity, log) = Log::verify(disk, &names)?;
@@ -113,7 +113,7 @@ impl fmt::Display for Report {
         if let Some((file, offset)) = unfinished {
             writeln!(
                 f,
-                "a write never finished and will be cut off: file {file}, offset {offset}"
+                "the next start will discard an incomplete write: file {file}, offset {offset}"
             )?;
         }
         let header = ["group", "term", "commit", "first", "last", "bytes", "snapshot", "its bytes"];

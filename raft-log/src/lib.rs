@@ -21,36 +21,36 @@
 //! # Many groups
 //!
 //! A [`Folder`] holds any number of groups, and each [`GroupStorage`] is the storage of one node.
-//! [`GroupStorage::write`] collects what the Readies of many groups say, and one [`Folder::sync`]
-//! makes all of it durable with a single write. `sync` may run in a thread of its own: it holds no
-//! lock that a node needs.
+//! [`GroupStorage::write`] buffers the Readies of many groups, and one [`Folder::sync`] makes them
+//! all durable with a single write. `sync` may run in its own thread: it holds no lock that a node
+//! needs.
 //!
 //! # What is guaranteed
 //!
-//! * What a sync has confirmed survives a power loss. A Ready that was not confirmed is there whole
+//! * Data that a sync has confirmed survives a power loss. An unconfirmed Ready survives completely
 //!   or not at all, and never without the earlier Readies of its group.
-//! * After a failed write or sync the log stops, because nobody knows what the disk holds. Opened
-//!   again, it has everything that was confirmed.
-//! * Damage is refused with the file, the offset and, where it can be told, the group, as long as
-//!   the disk writes sectors of 512 bytes whole or not at all. On other disks a power loss can
-//!   leave a log that refuses to open, but never one that lacks confirmed data without saying so.
-//! * A copy of a folder whose last file is cut short or missing is refused.
-//! * What could not be read back is refused when it is written.
-//! * A full disk loses nothing. A reserve holds what was accepted, and
-//!   [`Folder::is_space_short`] says that it is all that is left. Running out of file descriptors
-//!   loses nothing either: see [`Error::is_retryable`].
+//! * After a failed write or sync the log stops, because the contents of the disk are unknown. When
+//!   reopened, it has all confirmed data.
+//! * Damage is reported with the file, the offset and, if known, the group, provided that the disk
+//!   writes sectors of 512 bytes atomically. On other disks a power loss can leave a log that fails
+//!   to open, but never one that silently lacks confirmed data.
+//! * A copy of a folder whose last file is truncated or missing is rejected.
+//! * A write that the log could not read back is rejected.
+//! * A full disk loses nothing. A preallocated reserve holds the accepted writes, and
+//!   [`Folder::is_space_short`] reports that only the reserve is left. Running out of file
+//!   descriptors loses nothing either: see [`Error::is_retryable`].
 //!
 //! The format is described in `docs/src/log-format.md`.
 //!
 //! # The files of this crate
 //!
-//! `sector` puts checksums around bytes, `record` says what the bytes mean, and `group` is the
-//! state that records lead to. `folder` collects records, `batch` cuts them into batches, `writer`
-//! writes those into the files of `reserve`, and `reclaim` frees old files. `open` reads the log
-//! back, `identity` says where it must end, and `storage` is what a node and its program see.
-//! `disk` is the trait below all of that, `platform` the real disk with its `buffer`, and `sim` one
-//! that fails. `usage` says what takes the space. `process` notices forks, and `fork` keeps
-//! descriptors out of the child.
+//! `sector` adds checksums to bytes, `record` encodes records, and `group` is the state that the
+//! records produce. `folder` buffers records, `batch` splits them into batches, `writer` writes the
+//! batches into the files of `reserve`, and `reclaim` frees old files. `open` reads the log back,
+//! `identity` records where it must end, and `storage` is the API for a node and its program.
+//! `disk` is the trait below all of them, `platform` the real disk with its `buffer`, and `sim` a
+//! simulated disk. `usage` measures disk space. `process` detects forks, and `fork` releases
+//! descriptors in the child.
 #![deny(unsafe_code)]
 
 mod background;
@@ -102,8 +102,8 @@ pub use crate::storage::GroupStorage;
 #[doc(hidden)]
 pub use crate::usage::{GroupUsage, Usage};
 
-/// The storage of a program with one group: group 1 of the folder. The members are those that a new
-/// group has from the start; what is stored already stays.
+/// Opens the storage of a program with one group: group 1 of the folder. `members` is the initial
+/// membership of a new group, and is ignored if the group exists.
 ///
 /// # Errors
 /// As [`Folder::open`].
@@ -115,7 +115,7 @@ pub fn open(path: impl AsRef<Path>, members: ConfState) -> Result<GroupStorage, 
     }
 }
 
-/// The program in the README compiles.
+/// Runs the README's program as a doctest, to check that it compiles.
 #[cfg(doctest)]
 #[doc = include_str!("../README.md")]
 struct Readme;

@@ -1,10 +1,9 @@
-//! Opening a folder: reading the log back, telling an unfinished write from damage, and removing
-//! what a crash left behind.
+//! Opening a folder: reading the log back, distinguishing an incomplete write from damage, and
+//! removing the leftovers of a crash.
 //!
-//! A batch is written only after the one before it is durable. So a sector with older contents
-//! shows that its batch is the last one and was never confirmed, and the batch is cut off. If every
-//! sector of a batch was written, a sector with a wrong checksum was damaged later, and the log
-//! refuses to open.
+//! A batch is written only after the previous batch is durable. So a sector with stale contents
+//! shows that its batch is the last one and was never confirmed, and the batch is discarded. If
+//! every sector of a batch was written, a wrong checksum means later damage, and opening fails.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
@@ -41,14 +40,14 @@ pub(crate) fn open(disk: Arc<dyn Disk>, mut options: Options) -> Result<Shared, 
     if !options.allows_lost_snapshots {
         log.check_snapshots(&*disk)?;
     }
-    // The last process may have ended between naming a file and syncing that name.
+    // The previous process may have crashed between renaming a file and syncing the folder.
     disk.sync().map_err(failed)?;
     let writer = log.repair(identity)?;
     remove_leftovers(&*disk, &names, &log.groups)?;
 
     let unfinished = log.unfinished.as_ref().map(|unfinished| {
         let (name, offset) = (segment_name(unfinished.segment), unfinished.offset);
-        format!("cut off a write that never finished, file {name}, offset {offset}")
+        format!("discarded an incomplete write, file {name}, offset {offset}")
     });
     let shared = Shared {
         identity: writer.identity.random,
@@ -91,14 +90,14 @@ pub(crate) fn open(disk: Arc<dyn Disk>, mut options: Options) -> Result<Shared, 
     Ok(shared)
 }
 
-/// Creates the log in a folder that has none. Only the last step commits it: after an earlier
-/// crash, the next start creates it again.
+/// Creates a new log in the folder. Only the last step commits it: after a crash before that step,
+/// the next start creates the log again.
 fn create(disk: &dyn Disk, names: &[String], options: &Options) -> Result<(), Error> {
     let is_ours =
         |name: &str| [NEW_SEGMENT, NEW_IDENTITY].contains(&name) || name == segment_name(1);
     let is_log = |name: &String| segment_number(name).is_some() || snapshot::number(name).is_some();
     if let Some(name) = names.iter().find(|name| !is_ours(name) && *name != "lost+found") {
-        // A log that was in use has more than the first file.
+        // Any file besides the first log file means that the folder has been used.
         return Err(if is_log(name) {
             Error::missing(IDENTITY)
         } else {
@@ -138,7 +137,7 @@ fn remove_leftovers(disk: &dyn Disk, names: &[String], groups: &Groups) -> Resul
     Ok(())
 }
 
-/// The numbers of the log's files, sorted. Fails if there is none, or a gap.
+/// The sorted numbers of the log files. Fails if there is no file or the numbers have a gap.
 fn segment_numbers(names: &[String]) -> Result<Vec<u64>, Error> {
     let mut numbers: Vec<u64> = names.iter().filter_map(|name| segment_number(name)).collect();
     numbers.sort_unstable();
@@ -154,11 +153,11 @@ fn segment_number(name: &str) -> Option<u64> {
     (segment_name(number) == name).then_some(number)
 }
 
-/// A log as it was read back.
+/// The state of a log that was read from disk.
 pub(crate) struct Log {
     pub(crate) groups: Groups,
     pub(crate) segments: VecDeque<Segment>,
-    /// Files after the last batch.
+    /// The unused files after the last batch.
     reserve: VecDeque<Arc<dyn DiskFile>>,
     pub(crate) next_batch: u64,
     next_address: u64,
@@ -175,7 +174,7 @@ pub(crate) struct Unfinished {
 }
 
 impl Log {
-    /// Reads a folder with these files, and verifies that the log is whole. Changes nothing.
+    /// Reads a folder with these files, and verifies that the log is complete. Changes nothing.
     pub(crate) fn verify(disk: &dyn Disk, names: &[String]) -> Result<(Identity, Self), Error> {
         let identity = Identity::read(disk)?;
         let numbers = segment_numbers(names)?;
@@ -185,7 +184,7 @@ impl Log {
         Ok((identity, log))
     }
 
-    /// Reads the files with these numbers, of which there is at least one.
+    /// Reads the log files with these numbers. `numbers` must not be empty.
     fn read(disk: &dyn Disk, numbers: &[u64]) -> Result<Self, Error> {
         let mut log = Self {
             groups: Groups::new(),
@@ -210,7 +209,7 @@ impl Log {
         Ok(log)
     }
 
-    /// Reads a file of the log, which follows those that were read before.
+    /// Reads the next log file in sequence.
     fn read_segment(
         &mut self,
         number: u64,
@@ -220,13 +219,13 @@ impl Log {
         let mut sectors = Sectors::new(file.clone(), name)?;
         let offset_of = |place: u64| place * SECTOR as u64;
         if self.next_batch == 0 {
-            // The oldest file says where the log begins.
+            // The first sector of the oldest file has the number of the log's first batch.
             let first = sectors.load(0, 1)?.as_chunks().0.first().map(|s| sector::number_of(s, 0));
             self.next_batch = first.flatten().ok_or_else(|| Error::damaged(name, 0, None))?.max(1);
         }
         let (first_batch, address) = (self.next_batch, self.next_address);
         let (mut place, mut payload) = (0, Vec::new());
-        // The log goes on here only if the file before ended with a whole batch.
+        // The log continues in this file only if the previous file ended with a complete batch.
         if self.reserve.is_empty() && self.unfinished.is_none() {
             while let Some(count) = self.read_batch(&mut sectors, place, number, &mut payload)? {
                 self.apply(&payload, name, offset_of(place))?;
@@ -245,7 +244,7 @@ impl Log {
         }
         if let Some(place) = sectors.find_unfinished(place, self.next_batch)? {
             let offset = offset_of(place);
-            // There is one unfinished batch at most, and it lies in one file.
+            // At most one batch is incomplete, and it never spans two files.
             if self.unfinished.is_some() {
                 return Err(Error::damaged(name, offset, self.only_group()));
             }
@@ -254,8 +253,8 @@ impl Log {
         Ok(())
     }
 
-    /// Reads the payload of the next batch. Returns how many sectors it takes, or `None` if it
-    /// never finished.
+    /// Reads the payload of the next batch. Returns its length in sectors, or `None` if the batch
+    /// is incomplete.
     fn read_batch(
         &self,
         sectors: &mut Sectors<'_>,
@@ -282,8 +281,8 @@ impl Log {
         let bytes = u32::from_le_bytes([head[0], head[1], head[2], head[3]]) as usize;
         let count = sector::sectors_for(bytes.max(1));
         if place + count > sectors.len {
-            // Earlier releases could write into a file whose new length was not durable. A power
-            // loss then left an older length, which is in whole blocks.
+            // Release 0.1.1 could write into a file whose new length was not durable. A power
+            // loss then restored the older length, which is a multiple of the block size.
             if sectors.len.is_multiple_of(BLOCK_SECTORS) {
                 return Ok(None);
             }
@@ -340,10 +339,10 @@ impl Log {
         Ok(())
     }
 
-    /// Writes the last batch once more, and zeros over what was never finished.
+    /// Rewrites the last batch, and overwrites an incomplete batch with zeros.
     ///
-    /// The last batch may have been read from the page cache while the disk never had it: the
-    /// process was killed before its sync returned, or the sync failed.
+    /// The last batch may have come from the page cache without ever reaching the disk: the process
+    /// was killed before its sync returned, or the sync failed.
     fn repair(&self, identity: Identity) -> Result<Writer, Error> {
         let Some(last) = self.segments.back() else { return Err(Error::missing(IDENTITY)) };
         let name = segment_name(last.number);
@@ -385,13 +384,13 @@ impl Log {
     }
 }
 
-/// The sectors of a file, read in large parts.
+/// A reader for the sectors of a file, which reads large chunks.
 struct Sectors<'a> {
     file: Arc<dyn DiskFile>,
     name: &'a str,
     /// The length of the file, in sectors.
     len: u64,
-    /// What was read last, and where it begins.
+    /// The last chunk that was read, and its first sector.
     buffer: Vec<u8>,
     start: u64,
 }
@@ -402,7 +401,7 @@ impl<'a> Sectors<'a> {
         Ok(Self { file, name, len: bytes / SECTOR as u64, buffer: Vec::new(), start: 0 })
     }
 
-    /// These sectors, or as many as the file has.
+    /// Returns `count` sectors starting at sector `place`, or fewer at the end of the file.
     fn load(&mut self, place: u64, count: u64) -> Result<&[u8], Error> {
         let end = place.saturating_add(count).min(self.len);
         let place = place.min(end);
@@ -412,7 +411,7 @@ impl<'a> Sectors<'a> {
             let until = end.max(place + (READ_BYTES / SECTOR) as u64).min(self.len);
             let bytes = (until - place) as usize * SECTOR;
             if self.buffer.len() != bytes {
-                // `resize` is slow without the optimiser.
+                // `resize` is slow in unoptimised builds.
                 self.buffer = vec![0; bytes];
             }
             self.start = place;
@@ -423,7 +422,7 @@ impl<'a> Sectors<'a> {
         Ok(&self.buffer[offset(place)..offset(end)])
     }
 
-    /// Calls `visit` with every part of the file from this sector on.
+    /// Calls `visit` with every chunk of the file, starting at this sector.
     fn for_each_part(
         &mut self,
         mut place: u64,
@@ -437,8 +436,8 @@ impl<'a> Sectors<'a> {
         Ok(())
     }
 
-    /// Where the first sector lies that this batch wrote, from `place` on. A later batch there
-    /// proves that this one was complete once.
+    /// Finds the first sector at or after `place` that batch `number` wrote. A sector of a later
+    /// batch proves that this batch was once complete.
     fn find_unfinished(&mut self, place: u64, number: u64) -> Result<Option<u64>, Error> {
         let (mut found, name) = (None, self.name);
         self.for_each_part(place, |start, part| {
@@ -456,7 +455,7 @@ impl<'a> Sectors<'a> {
         Ok(found)
     }
 
-    /// Writes zeros over what is neither empty nor older than this batch.
+    /// Overwrites with zeros every sector that is neither empty nor older than batch `number`.
     fn wipe_unfinished(&mut self, place: u64, number: u64) -> Result<(), Error> {
         let (file, name, mut zeros) = (self.file.clone(), self.name, AlignedBytes::new());
         self.for_each_part(place, |start, part| {

@@ -1,4 +1,4 @@
-//! The real disk, and all that differs between Linux, macOS and Windows.
+//! The real disk, and all code that differs between Linux, macOS and Windows.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File, OpenOptions};
@@ -27,30 +27,30 @@ pub(crate) fn map_memory(len: usize) -> io::Result<MmapMut> {
 /// The lock file. The process that holds its lock has the folder open.
 const LOCK: &str = "lock";
 
-/// The file by which the tool `raftcore` finds a running host. It is no part of the log.
+/// The file through which the tool `raftcore` finds a running host. It is not part of the log.
 pub const CONTROL_FILE: &str = "raftcore-control";
 
-/// The file in which a host notes the commands that it replays. It is no part of the log.
+/// The file in which a host records the commands that it replays. It is not part of the log.
 #[doc(hidden)]
 pub const REPLAY_FILE: &str = "raftcore-replay";
 
-/// How often, and with which pause, a log tries to get the lock from processes that only read.
+/// How many times, and at what interval, opening retries a lock that is held by readers.
 const LOCK_ATTEMPTS: u32 = 500;
 const LOCK_PAUSE: Duration = Duration::from_millis(10);
 
-/// A direct write costs more while any page of its file is in the page cache, as after a start or
-/// a backup. So a write that reaches a multiple of this offset drops these pages. Readers keep them
-/// in between.
+/// A direct write is slower while any page of its file is in the page cache, as after a start or a
+/// backup. So each write that reaches a multiple of this offset drops the file's cached pages.
+/// Between these writes, readers still benefit from the cache.
 const DROP_CACHE_BYTES: u64 = 1 << 20;
 
 /// A folder of the file system.
 #[derive(Debug)]
 pub(crate) struct RealDisk {
-    /// Absolute, so that it does not depend on the working directory.
+    /// The folder's absolute path, which does not depend on the working directory.
     path: PathBuf,
     /// The folder's path in error messages.
     shown: PathBuf,
-    /// Kept open, so that a sync of the names needs no new descriptor.
+    /// Kept open, so that syncing the folder needs no new file descriptor.
     directory: system::Directory,
     is_read_only: bool,
     lock: Option<CloseOnFork<File>>,
@@ -75,7 +75,7 @@ impl OpeningProcess {
     }
 }
 
-/// Repeats a call that a signal interrupted. The standard library does so only for some.
+/// Retries a call after `EINTR`. The standard library does that only for some calls.
 fn retry<T, E: Into<io::Error>>(mut call: impl FnMut() -> Result<T, E>) -> io::Result<T> {
     loop {
         match call().map_err(Into::into) {
@@ -85,12 +85,12 @@ fn retry<T, E: Into<io::Error>>(mut call: impl FnMut() -> Result<T, E>) -> io::R
     }
 }
 
-/// Whether the process or the system is out of descriptors or memory for the moment.
+/// Whether the error means a temporary lack of file descriptors or memory.
 pub(crate) fn is_exhaustion(error: &io::Error) -> bool {
     error.kind() == io::ErrorKind::OutOfMemory || system::is_out_of_descriptors(error)
 }
 
-/// How the lock file is opened. Only a log creates it.
+/// The options for opening the lock file. Only a writer creates it.
 fn lock_options(writes: bool) -> OpenOptions {
     let mut options = OpenOptions::new();
     options.read(!writes).write(writes).create(writes).truncate(false);
@@ -104,8 +104,8 @@ fn lock_error(error: io::Error) -> Error {
     }
 }
 
-/// Takes the lock for a log. It waits for readers, so that a look at a folder does not make its
-/// program fail to start. Another log is an error at once.
+/// Takes the exclusive lock. It waits for readers, so that inspecting a folder cannot make its
+/// program fail to start. It fails at once if another writer holds the lock.
 fn lock_for_writing(path: &Path) -> io::Result<File> {
     for _ in 1..LOCK_ATTEMPTS {
         match system::lock(path, true) {
@@ -128,13 +128,13 @@ fn has_writer(lock: &Path) -> io::Result<bool> {
     Ok(false)
 }
 
-/// Whether a log has this folder open. It holds a reader's lock for a moment.
+/// Whether a log has this folder open. The check briefly holds a shared lock.
 pub fn is_in_use(folder: &Path) -> io::Result<bool> {
     has_writer(&folder.join(LOCK))
 }
 
 impl RealDisk {
-    /// Opens a folder for one log alone, and creates it if it does not exist.
+    /// Opens a folder exclusively, and creates it if it does not exist.
     pub(crate) fn open(path: &Path) -> Result<Self, Error> {
         let failed = |error| Error::io("", error);
         if !path.as_os_str().is_empty() {
@@ -143,7 +143,7 @@ impl RealDisk {
         let mut disk = Self::unlocked(path, false)?;
         let lock = lock_for_writing(&disk.path.join(LOCK)).map_err(lock_error)?;
         disk.lock = Some(CloseOnFork::new(lock));
-        // Otherwise the log would work until it needs its next file.
+        // Without this check, a read-only folder would fail only when the log needs its next file.
         system::check_writable(&disk.path).map_err(failed)?;
         sync_path(path).map_err(failed)?;
         Ok(disk)
@@ -172,7 +172,7 @@ impl RealDisk {
         Ok(Self { path, shown, directory, is_read_only, lock: None, process, background })
     }
 
-    /// The path of a file. Fails if another folder has taken the place of the open one.
+    /// The path of a file. Fails if the open folder was moved or replaced.
     fn path_of(&self, name: &str) -> io::Result<PathBuf> {
         if retry(|| self.directory.is_at(&self.path))? {
             return Ok(self.path.join(name));
@@ -183,7 +183,7 @@ impl RealDisk {
     fn file(&self, name: &str, options: &OpenOptions) -> io::Result<Arc<dyn DiskFile>> {
         let path = self.path_of(name)?;
         let file = options.open(&path)?;
-        // Only the log is written directly. Other files do without the second descriptor.
+        // Only log files use direct I/O, so other files need no second descriptor.
         let is_direct = !self.is_read_only && name.ends_with(".log");
         let direct = if is_direct { system::open_direct(&path)? } else { None };
         Ok(Arc::new(RealFile { file, direct, process: self.process }))
@@ -192,7 +192,7 @@ impl RealDisk {
 
 impl Drop for RealDisk {
     fn drop(&mut self) {
-        // Closing the file is not enough: a child of `posix_spawn` has it open until its `exec`.
+        // Unlock explicitly: a child of `posix_spawn` keeps the file open until its `exec`.
         if self.process.check().is_ok()
             && let Some(lock) = &self.lock
         {
@@ -201,8 +201,8 @@ impl Drop for RealDisk {
     }
 }
 
-/// Makes the names durable that lead to a folder: its own, those above it, and those of links.
-/// Whoever has made or moved one of them may have ended without a sync.
+/// Syncs the directory entries on the path to a folder: its own, its ancestors', and those of
+/// symbolic links. The process that created or moved them may have exited without a sync.
 pub fn sync_path(folder: &Path) -> io::Result<()> {
     use io::ErrorKind::{InvalidInput, PermissionDenied, ReadOnlyFilesystem, Unsupported};
     let paths = [retry(|| system::resolve(folder))?, std::path::absolute(folder)?];
@@ -210,7 +210,7 @@ pub fn sync_path(folder: &Path) -> io::Result<()> {
     for path in above {
         let synced = retry(|| system::Directory::open(path)).and_then(|it| it.sync());
         match synced.as_ref().map_err(io::Error::kind) {
-            // The folders above may be closed to this user, or on other file systems.
+            // Ancestor folders may be inaccessible to this user, or on other file systems.
             Err(InvalidInput | PermissionDenied | ReadOnlyFilesystem | Unsupported) => {}
             _ => synced?,
         }
@@ -218,7 +218,7 @@ pub fn sync_path(folder: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Creates a folder and those above it.
+/// Creates a folder and its missing ancestors.
 fn create_folder(path: &Path) -> io::Result<()> {
     if path.is_dir() {
         return Ok(());
@@ -279,7 +279,7 @@ impl Disk for RealDisk {
     fn subfolder(&self, name: &str) -> Option<io::Result<Arc<dyn Disk>>> {
         let open = || -> io::Result<Arc<dyn Disk>> {
             let disk = Self::open(&self.path_of(name)?).map_err(Error::into_io)?;
-            // An interrupted call may have created it.
+            // An interrupted earlier call may have created the subfolder without syncing it.
             self.sync()?;
             Ok(Arc::new(disk))
         };
@@ -291,26 +291,26 @@ impl Disk for RealDisk {
     }
 
     fn random(&self) -> u64 {
-        // Its keys come from the operating system's randomness.
+        // `RandomState` is seeded by the operating system's random source.
         RandomState::new().hash_one(std::process::id())
     }
 
     fn spawn(&self, work: Box<dyn FnOnce() + Send>) {
-        // If no thread can be started, the work is dropped and the log does it itself.
+        // If no thread can be started, the job is dropped and the log does the work synchronously.
         self.background.spawn(work);
     }
 }
 
 struct RealFile {
     file: File,
-    /// The same file for writes that bypass the page cache, where the file system allows them.
+    /// A second descriptor of the file for direct I/O, if the file system supports that.
     direct: Option<File>,
     process: OpeningProcess,
 }
 
 impl RealFile {
-    /// Writes whole blocks, past the page cache where that is possible. Returns whether they are
-    /// durable, which they are only if that was asked for.
+    /// Writes whole blocks, with direct I/O if possible. Returns whether they are durable, which
+    /// requires `is_synced`.
     fn write_aligned(&self, offset: u64, bytes: &[u8], is_synced: bool) -> io::Result<bool> {
         let written = match &self.direct {
             Some(direct) => system::write_direct(direct, bytes, offset, is_synced)?,
@@ -362,8 +362,8 @@ impl DiskFile for RealFile {
             return Ok(());
         }
         self.reserve(bytes)?;
-        // Space that is reserved and not yet written costs a change of the file system's own data
-        // at the first write, and so a slower sync.
+        // Write zeros: the first write to space that is only preallocated also changes file system
+        // metadata, which makes its sync slower.
         let mut buffer = AlignedBytes::new();
         let zeros = buffer.zeros(1 << 20)?;
         let mut offset = old;
@@ -407,7 +407,7 @@ mod system {
     }
 
     pub(super) fn unlock(file: &File) {
-        // If this fails, the lock ends with the last process that has the file open.
+        // If this fails, the lock is released when the last process closes the file.
         let _ = retry(|| rustix::fs::flock(file, FlockOperation::Unlock));
     }
 
@@ -416,7 +416,7 @@ mod system {
         path.canonicalize()
     }
 
-    /// Fails if no file can be created in the folder. Sandboxes may refuse the question itself.
+    /// Fails if no file can be created in the folder. A sandbox may deny the check itself.
     pub(super) fn check_writable(path: &Path) -> io::Result<()> {
         match rustix::fs::accessat(CWD, path, Access::WRITE_OK, AtFlags::EACCESS) {
             Err(error @ (Errno::ACCESS | Errno::ROFS)) => Err(error.into()),
@@ -428,13 +428,14 @@ mod system {
         matches!(Errno::from_io_error(error), Some(Errno::MFILE | Errno::NFILE))
     }
 
-    /// Syncs a file by this call of the standard library, which is `F_FULLFSYNC` on macOS.
+    /// Syncs a file with the given standard library function, which uses `F_FULLFSYNC` on macOS.
     pub(super) fn sync(file: &File, call: fn(&File) -> io::Result<()>) -> io::Result<()> {
         if cfg!(target_vendor = "apple") { sync_or_fsync(file, call) } else { call(file) }
     }
 
-    /// SMB, WebDAV and FUSE volumes lack `F_FULLFSYNC`, and each says so with another code. `fsync`
-    /// is the most that they offer. Any other failure stays one: a second sync could hide it.
+    /// Falls back to `fsync` on SMB, WebDAV and FUSE volumes, which lack `F_FULLFSYNC` and report
+    /// that with different error codes. Any other error is returned, because a second sync could
+    /// hide it.
     fn sync_or_fsync(file: &File, full_sync: fn(&File) -> io::Result<()>) -> io::Result<()> {
         let unsupported = [Errno::NOTSUP, Errno::OPNOTSUPP, Errno::NOTTY, Errno::INVAL];
         match full_sync(file) {
@@ -457,7 +458,7 @@ mod system {
             OpenOptions::new().read(true).custom_flags(flags).open(path).map(Self)
         }
 
-        /// Whether the path still leads to this folder.
+        /// Whether the path still refers to this folder.
         pub(super) fn is_at(&self, path: &Path) -> io::Result<bool> {
             let (open, named) = (self.0.metadata()?, path.metadata()?);
             Ok((open.dev(), open.ino()) == (named.dev(), named.ino()))
@@ -467,7 +468,7 @@ mod system {
             sync(&self.0, File::sync_all)
         }
 
-        /// Some file systems in user space report no size at all.
+        /// Returns `None` for user-space file systems that report no size.
         pub(super) fn free_bytes(&self) -> Option<u64> {
             let volume = retry(|| rustix::fs::fstatvfs(&self.0)).ok()?;
             let free = volume.f_bavail.saturating_mul(volume.f_frsize).min(u64::MAX / 4);
@@ -476,7 +477,7 @@ mod system {
     }
 
     /// Syncing the folder is enough.
-    #[allow(clippy::unnecessary_wraps, reason = "on Windows it can fail")]
+    #[allow(clippy::unnecessary_wraps, reason = "the Windows version can fail")]
     pub(super) const fn sync_name(_: &Path) -> io::Result<()> {
         Ok(())
     }
@@ -514,13 +515,14 @@ mod system {
         pub(in super::super) fn open_direct(path: &Path) -> io::Result<Option<File>> {
             let flags = OFlags::DIRECT.bits() as i32;
             match OpenOptions::new().write(true).custom_flags(flags).open(path) {
-                // The file would stay slow for as long as the log reuses it.
+                // Fail rather than fall back to buffered writes: the file would stay slow while it
+                // is reused.
                 Err(error) if is_exhaustion(&error) => Err(error),
                 opened => Ok(opened.ok()),
             }
         }
 
-        /// Takes the file out of the page cache. Pages that are not on the disk yet stay.
+        /// Drops the file from the page cache, except for dirty pages.
         pub(in super::super) fn drop_cache(file: &File) {
             let _ = rustix::fs::fadvise(file, 0, None, rustix::fs::Advice::DontNeed);
         }
@@ -530,8 +532,8 @@ mod system {
             let _ = memory.advise(Advice::HugePage);
         }
 
-        /// Writes past the page cache and, if asked to, waits in the same call until it is durable.
-        /// Returns how much was written: nothing where the file system wants another alignment.
+        /// Writes with direct I/O and, if requested, makes the data durable in the same system
+        /// call. Returns the bytes written: zero if the file system requires a different alignment.
         pub(in super::super) fn write_direct(
             file: &File,
             bytes: &[u8],
@@ -545,8 +547,8 @@ mod system {
             })
         }
 
-        /// Fails at once when the disk has no space left. Where nothing can be reserved, the
-        /// writes that follow find out. The length of the file stays.
+        /// Preallocates space without changing the file's length, and fails at once if the disk is
+        /// full. If the file system cannot preallocate, the following writes detect a full disk.
         pub(in super::super) fn reserve(file: &File, bytes: u64) -> io::Result<()> {
             retry(|| match rustix::fs::fallocate(file, FallocateFlags::KEEP_SIZE, 0, bytes) {
                 Err(Errno::OPNOTSUPP | Errno::NOSYS | Errno::INVAL) => Ok(()),
@@ -560,7 +562,7 @@ mod system {
         use super::*;
 
         #[test]
-        fn only_a_full_sync_that_is_not_supported_becomes_a_plain_one() {
+        fn full_sync_falls_back_to_fsync_only_if_unsupported() {
             let folder = File::open(std::env::temp_dir()).unwrap();
             sync_or_fsync(&folder, |_| Err(Errno::NOTSUP.into())).unwrap();
             sync_or_fsync(&folder, |_| Err(Errno::NOTTY.into())).unwrap();
@@ -594,7 +596,7 @@ mod system {
         })
     }
 
-    /// No other process can have it open.
+    /// Closing the file releases the lock, because no other process can share its handle.
     pub(super) fn unlock(_: &File) {}
 
     /// `canonicalize` fails on some drives.
@@ -602,7 +604,7 @@ mod system {
         std::path::absolute(path)
     }
 
-    /// Only an attempt to create a file can tell.
+    /// On Windows, only creating a file shows whether a folder is writable.
     pub(super) fn check_writable(_: &Path) -> io::Result<()> {
         Ok(())
     }
@@ -617,7 +619,7 @@ mod system {
         call(file)
     }
 
-    /// A folder needs no handle here.
+    /// Windows needs no handle for the folder.
     #[derive(Debug)]
     pub(super) struct Directory;
 
@@ -626,18 +628,18 @@ mod system {
             Ok(Self)
         }
 
-        /// Windows does not rename a folder with open files.
+        /// Always true, because Windows does not rename a folder with open files.
         pub(super) fn is_at(&self, _: &Path) -> io::Result<bool> {
             Ok(true)
         }
 
-        /// The standard library cannot tell.
+        /// The standard library cannot query free space.
         pub(super) fn free_bytes(&self) -> Option<u64> {
             None
         }
 
         /// Windows cannot sync a folder. A file's name is durable once the file is synced, and
-        /// removed files stay removed in the order in which that was logged.
+        /// removals become durable in the order of the file system's journal.
         pub(super) fn sync(&self) -> io::Result<()> {
             Ok(())
         }
@@ -670,7 +672,7 @@ mod system {
     }
 }
 
-/// Where there are no direct writes, each write is followed by a sync.
+/// The fallback for systems without direct I/O: each write is followed by a sync.
 #[cfg(not(target_os = "linux"))]
 mod plain {
     use std::fs::File;

@@ -1,7 +1,7 @@
 //! Fork detection. A forked child has its parent's open files, but none of its threads.
 //!
-//! The process id would do, but on Linux it is a system call, and each write asks for it.
-#![cfg_attr(unix, allow(unsafe_code, reason = "the one function of libc that is told of forks"))]
+//! The process id would work, but on Linux it costs a system call, and every write checks it.
+#![cfg_attr(unix, allow(unsafe_code, reason = "libc's `pthread_atfork`"))]
 
 /// A number that differs between a forked child and its parent.
 #[must_use]
@@ -18,7 +18,7 @@ mod forks {
     use std::sync::OnceLock;
     use std::sync::atomic::{AtomicU32, Ordering};
 
-    /// How many forks lie between this process and the first one that asked.
+    /// The number of forks between the process that registered the handler and this process.
     static FORKS: AtomicU32 = AtomicU32::new(0);
 
     extern "C" fn on_child() {
@@ -28,7 +28,7 @@ mod forks {
     /// Whether the fork handler is registered.
     pub(super) fn are_counted() -> bool {
         static ARE_COUNTED: OnceLock<bool> = OnceLock::new();
-        // SAFETY: the function may run between a fork and whatever follows: it changes one number.
+        // SAFETY: the handler is safe to run in a forked child: it only changes an atomic counter.
         *ARE_COUNTED
             .get_or_init(|| unsafe { libc::pthread_atfork(None, None, Some(on_child)) } == 0)
     }

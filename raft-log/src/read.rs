@@ -13,8 +13,7 @@ use crate::sector::{self, PAYLOAD, SECTOR};
 use crate::writer::segment_name;
 
 impl Shared {
-    /// Reads the durable entries of a run. The result includes entries that the rest of the run
-    /// replaces.
+    /// Reads the durable entries of a run. The result includes entries that later records replace.
     pub(crate) fn read_run(&self, id: u64, run: &Run) -> Result<Entries, Error> {
         let end = lock(&self.state).synced_address.min(run.address + u64::from(run.len));
         let (mut address, mut found) = (run.address, Vec::new());
@@ -25,8 +24,8 @@ impl Shared {
         Ok(found.into())
     }
 
-    /// Adds the entries of a run whose records lie in this range of addresses, as far as it lies in
-    /// one file. Returns the address of the first record in the next one.
+    /// Reads the run's entries from the part of this address range that is in one file. Returns the
+    /// address of the first record in the next file.
     fn read_records(
         &self,
         id: u64,
@@ -49,7 +48,7 @@ impl Shared {
         read.map_err(|error| Error::io(&name, error))?;
 
         let damaged = |place: u64| {
-            // The file may have gone into the reserve since the place was looked up.
+            // The file may have been recycled into the reserve since the address was looked up.
             if lock(&self.state).segment_of(range.start).is_none() {
                 return compacted();
             }
@@ -76,8 +75,8 @@ impl Shared {
         Ok(end + BATCH_HEADER as u64)
     }
 
-    /// Adds these entries of a run to `found`, as many as one read returns. Adds none if the run
-    /// was copied or compacted since it was looked up: the caller then looks again.
+    /// Adds the requested entries of a run to `found`, as many as one read returns. Adds none if
+    /// the run was copied or compacted since the lookup: the caller then looks it up again.
     pub(crate) fn read_part(
         &self,
         id: u64,
@@ -113,7 +112,7 @@ impl Shared {
         Ok(waiting)
     }
 
-    /// The same for one group.
+    /// Serves the pending read request of one group.
     pub(crate) fn fetch_group(&self, id: u64) -> Result<(), Error> {
         let request = lock(&self.state).requests.remove(&id).unwrap_or_default();
         if let Some(wanted) = request.entries {
@@ -127,7 +126,7 @@ impl Shared {
         let Some(stored) = stored else { return Ok(()) };
         let data = match self.read_snapshot(&stored) {
             Ok(data) => data,
-            // Replaced meanwhile: the node will ask for the new one.
+            // The snapshot was replaced meanwhile. The node will request the new one.
             Err(error) if error.kind == ErrorKind::UnknownSnapshot => return Ok(()),
             Err(error) => return Err(error),
         };
@@ -150,7 +149,7 @@ impl Shared {
             drop(state);
             match self.read_part(id, &run, part, &mut found) {
                 Ok(()) => {}
-                // Replaced meanwhile: the node will ask again.
+                // The entries were replaced meanwhile. The node will repeat its request.
                 Err(error) if error.kind == ErrorKind::Refused => return Ok(()),
                 Err(error) => return Err(error),
             }

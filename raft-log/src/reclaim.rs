@@ -4,10 +4,10 @@
 //! later files forever. While more than half of the log is no longer needed, its oldest entries are
 //! copied to its end. Two rules bound that work:
 //!
-//! * One round copies half a file. A sync does two rounds, and more only in proportion to what the
-//!   program wrote for it.
-//! * Copies spend credit, which only the program's writes and compactions earn. So copies cannot
-//!   cause copies without end.
+//! * One round copies half a file. A sync does two rounds, and more only in proportion to the bytes
+//!   that the program wrote for that sync.
+//! * Copying spends credit, which only the program's writes and compactions earn. So copies cannot
+//!   trigger further copies forever.
 
 use crate::batch::{Batch, WriteSize};
 use crate::error::Error;
@@ -18,7 +18,7 @@ use crate::sector::{self, PAYLOAD, SECTOR};
 use crate::snapshot;
 use crate::writer::{Writer, segment_name};
 
-/// Decides when to look for space, and how much may be copied.
+/// Decides when to check for unused files, and how many bytes may be copied.
 pub(crate) struct Reclaim {
     /// How many bytes may be copied.
     credit: u64,
@@ -26,14 +26,14 @@ pub(crate) struct Reclaim {
     freed: u64,
     /// The number of freed bytes that triggers a check.
     look_after: u64,
-    /// What copies take of the pending batch, in bytes.
+    /// The bytes of copied entries in the pending batch.
     pending_copies: usize,
-    /// Whether the next sync should copy, if the log is sparse.
+    /// Whether the next sync should copy old entries, if most of the log is garbage.
     pub(crate) is_due: bool,
 }
 
 impl Reclaim {
-    /// For a log of this length that was just opened. The first batch triggers a check.
+    /// Creates the state for a newly opened log of `log_bytes`. The first batch triggers a check.
     pub(crate) const fn new(log_bytes: u64, segment_bytes: u64) -> Self {
         let (freed, look_after) = (segment_bytes, segment_bytes);
         Self { credit: log_bytes, freed, look_after, pending_copies: 0, is_due: false }
@@ -43,7 +43,7 @@ impl Reclaim {
     pub(crate) fn on_dropped(&mut self, run: &Run) {
         let bytes = u64::from(run.bytes);
         self.credit += bytes;
-        // Between its records lies padding, which goes too, or what other groups wrote.
+        // The gaps between a run's records are padding, which is freed too, or other groups' data.
         self.freed += u64::from(run.len).min(8 * bytes);
     }
 
@@ -60,19 +60,20 @@ impl Reclaim {
     }
 }
 
-/// What copying a run costs, in bytes: what lies between its records must be read too.
+/// The cost of copying a run, in bytes. It includes the gaps between its records, which are read
+/// too.
 fn work(run: &Run) -> u64 {
     u64::from(run.bytes.max(run.len / 4))
 }
 
 impl State {
-    /// How long a file should be, so that its summary takes a quarter of it at most.
+    /// The length of a log file, chosen so that the summary takes at most a quarter of it.
     pub(crate) fn file_bytes(&self, segment_bytes: u64) -> u64 {
         segment_bytes.max(4 * self.summary_bytes)
     }
 
-    /// The runs that one round copies, sorted by group and index. `room` is the space that is left
-    /// if the log can get no new files.
+    /// The runs that one round copies, sorted by group and index. `room` is the remaining space if
+    /// the log cannot create new files.
     fn runs_to_copy(&mut self, segment_bytes: u64, room: Option<u64>) -> Vec<(u64, Run)> {
         let groups = || self.groups.iter();
         let runs = || groups().flat_map(|(id, group)| group.runs.iter().map(move |run| (*id, run)));
@@ -82,7 +83,7 @@ impl State {
             let after = self.segments.partition_point(|segment| segment.address <= run.address);
             work_in[after.saturating_sub(1)] += work(run);
         }
-        // The unused ends of files do not count: copies would leave such ends again.
+        // The unused tails of files do not count as garbage: copying would leave such tails again.
         let allowed = 2 * needed + 2 * self.file_bytes(segment_bytes);
         let keep_from = self.synced_address.saturating_sub(allowed);
         if keep_from <= self.segments[0].address {
@@ -92,7 +93,7 @@ impl State {
         let limit = self.reclaim.credit.min(self.file_bytes(segment_bytes) / 2);
         let (mut end, mut total) = (0, 0);
         for (next, work) in self.segments.iter().skip(1).zip(work_in) {
-            // The last space is spent only on files that can be emptied.
+            // When space is short, copy from a file only if all its live entries fit.
             if total >= limit || end >= keep_from || room.is_some_and(|it| total + work > it / 2) {
                 break;
             }
@@ -126,13 +127,13 @@ impl Shared {
         if let Some(oldest_needed) = batch.oldest_needed
             && let Err(error) = self.remove_segments(writer, oldest_needed)
         {
-            self.report_error("could not remove old files", error);
+            self.report_error("could not remove old log files", error);
         }
     }
 
-    /// Removes the files before the one with the oldest needed batch, or moves them into the
-    /// reserve, which is safe because their batches are older than any later write. It takes one
-    /// file at a time, so that a crash leaves no gap in their numbers.
+    /// Removes the files before the one with the oldest needed batch, or recycles them into the
+    /// reserve. Recycling is safe because their batch numbers are lower than those of any later
+    /// write. Files are handled one at a time, so that a crash leaves no gap in their numbers.
     fn remove_segments(&self, writer: &mut Writer, oldest_needed: u64) -> Result<(), Error> {
         let segment_bytes = self.options.segment_bytes;
         loop {
@@ -168,12 +169,16 @@ impl Shared {
             match self.copy_round(writer) {
                 Ok(true) => {}
                 Ok(false) => return,
-                Err(error) => return self.report_error("could not copy old entries", error),
+                Err(error) => {
+                    return self
+                        .report_error("could not copy old entries to free their log file", error);
+                }
             }
         }
     }
 
-    /// Copies some entries, and removes the files that this empties. Returns whether it found any.
+    /// Copies some entries, and removes the files that become unused. Returns whether it copied
+    /// any.
     fn copy_round(&self, writer: &mut Writer) -> Result<bool, Error> {
         let segment_bytes = self.options.segment_bytes;
         let in_file = writer.room() * SECTOR as u64;
@@ -186,7 +191,7 @@ impl Shared {
         if runs.is_empty() {
             return Ok(false);
         }
-        // A copy that waits for space would hold up the compaction that can free some.
+        // A copy that waits for disk space would block the compaction that could free space.
         let bytes: u64 = runs.iter().map(|(_, run)| u64::from(run.bytes)).sum();
         if sector::sectors_for(bytes as usize + record::BATCH_HEADER) > writer.room() {
             let with_summary = (bytes + summary_bytes) as usize + record::BATCH_HEADER;

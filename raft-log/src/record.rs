@@ -19,37 +19,37 @@ const SNAPSHOT: u8 = 7;
 const EXTENT: u8 = 8;
 const PROGRAM: u8 = 9;
 
-/// The length of the batch stands before its records.
+/// The size of the length field that precedes a batch's records.
 pub(crate) const BATCH_HEADER: usize = 4;
-/// Kind, group and length.
+/// The size of a record's header: kind, group and length.
 const HEADER: usize = 1 + 8 + 4;
-/// Kind and length of an entry.
+/// The size of an entry's header: kind and length.
 const ENTRY_HEADER: usize = 1 + 4;
 /// Size limit for a record with several entries, because they are read back together.
 const RUN_BYTES: usize = 64 * 1024;
 
-/// The highest index that is read back. It leaves room for arithmetic, as the core wants it too.
+/// The highest index that the decoder accepts. Like the core's limit, it prevents overflow.
 pub(crate) const MAX_INDEX: u64 = u64::MAX >> 1;
-/// The length of a hard state or an extent.
+/// The length of a hard state record or an extent record.
 pub(crate) const FIXED_BYTES: u64 = HEADER as u64 + 3 * 8;
-/// What an entry takes beside its data, at most: it may need a record of its own.
+/// The maximum overhead of an entry on disk, reached when it needs a record of its own.
 pub(crate) const MAX_ENTRY_OVERHEAD: u64 = (HEADER + 8 + 8 + 4 + ENTRY_HEADER) as u64;
 
-/// The length of a record of the program.
+/// The encoded length of a program record with this value.
 pub(crate) const fn program_bytes(value: &[u8]) -> u64 {
     HEADER as u64 + 8 + value.len() as u64
 }
 
-/// An upper bound of the length of any record with this membership. A snapshot's is the longest.
+/// An upper bound on the length of any record with this membership. Snapshot records are longest.
 pub(crate) fn membership_bytes(members: &ConfState) -> u64 {
     let ConfState { voters, learners, voters_outgoing, learners_next, .. } = members;
     let ids = [voters, learners, voters_outgoing, learners_next].into_iter().flatten();
-    // An id is a tag and a varint, and so is `auto_leave`.
+    // Each id is encoded as a tag and a varint, and so is `auto_leave`.
     let ids: u64 = ids.map(|id| 2 + u64::from((id | 1).ilog2() / 7)).sum();
     HEADER as u64 + 1 + 4 * 8 + ids + 2
 }
 
-/// Consecutive entries of one term as they lie in a batch.
+/// A record with consecutive entries of one term, and its location in a batch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct RunRecord {
     pub(crate) first: u64,
@@ -60,7 +60,7 @@ pub(crate) struct RunRecord {
     pub(crate) bytes: u32,
 }
 
-/// A snapshot that lies in a file of its own.
+/// A snapshot that is stored in its own file.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct StoredSnapshot {
     pub(crate) position: Position,
@@ -77,7 +77,7 @@ pub(crate) struct StoredSnapshot {
 pub(crate) enum Record {
     /// The group was created with these members.
     Created(ConfState),
-    /// The group and everything about it is gone.
+    /// The group and all its data were deleted.
     Deleted,
     /// Entries that replace everything from their first index on.
     Entries(RunRecord),
@@ -94,12 +94,12 @@ pub(crate) enum Record {
         snapshot: StoredSnapshot,
         replaces_log: bool,
     },
-    /// The log has the entries after `base` up to `last`.
+    /// The log has the entries in `(base, last]`.
     Extent {
         base: Position,
         last: Index,
     },
-    /// A record of the program; an empty value removes it.
+    /// A key-value record of the program; an empty value removes the key.
     Program {
         key: u64,
         value: Bytes,
@@ -153,8 +153,8 @@ fn put_with(out: &mut Vec<u8>, kind: u8, group: u64, body: impl FnOnce(&mut Vec<
     out[start..start + 4].copy_from_slice(&bytes.to_le_bytes());
 }
 
-/// Appends consecutive entries and tells `on_run` of each record that was made of them. `is_copy`
-/// if they come from an older file.
+/// Encodes consecutive entries as records, and calls `on_run` for each record. `is_copy` is true if
+/// the entries are copied from an older file.
 pub(crate) fn put_entries(
     out: &mut Vec<u8>,
     group: u64,
@@ -187,9 +187,9 @@ pub(crate) fn put_entries(
     }
 }
 
-/// Adds the entries of a group in these records, which are whole and belong to one batch, maybe
-/// with the zeros after its end. As when they were written, entries replace those from their first
-/// index on; the first in `found` has the index `first`. `None` if a record makes no sense.
+/// Decodes a group's entries from complete records of one batch, possibly followed by zero padding,
+/// and adds them to `found`, which starts at index `first`. Each record replaces the entries from
+/// its first index on, as it did when written. Returns `None` if a record is malformed.
 pub(crate) fn read_entries(
     records: &Bytes,
     group: u64,
@@ -212,7 +212,7 @@ pub(crate) fn read_entries(
     Some(())
 }
 
-/// The records of a batch.
+/// An iterator over the records of a batch.
 pub(crate) struct Records<'a> {
     fields: Fields<'a>,
 }
@@ -225,14 +225,14 @@ pub(crate) struct BadRecord {
 }
 
 impl<'a> Records<'a> {
-    /// Reads a payload, as long as its header says it is.
+    /// Starts reading a batch's payload, up to the length in its header.
     pub(crate) fn new(payload: &'a [u8]) -> Self {
         let rest = payload.get(BATCH_HEADER..).unwrap_or_default();
         Self { fields: Fields { rest, offset: BATCH_HEADER } }
     }
 
-    /// Finds the group whose record covers a damaged sector of a payload: the first, if there are
-    /// several. A group that only the damaged sector names must be a known one.
+    /// Finds the group of the first record that overlaps a damaged sector of a payload. A group id
+    /// that is read from the damaged sector itself counts only if the group is known.
     pub(crate) fn group_at(
         payload: &'a [u8],
         damaged: usize,
@@ -279,11 +279,11 @@ impl Iterator for Records<'_> {
     }
 }
 
-/// Bytes that are read from the front.
+/// A cursor that decodes fields from the front of a byte slice.
 #[derive(Clone, Copy)]
 struct Fields<'a> {
     rest: &'a [u8],
-    /// Where the rest begins in the payload.
+    /// The offset of the unread bytes in the payload.
     offset: usize,
 }
 
@@ -317,12 +317,12 @@ impl<'a> Fields<'a> {
         Some(Position { term: Term(self.u64()?), index: self.index()? })
     }
 
-    /// The rest as a membership.
+    /// Decodes the remaining bytes as a membership.
     fn conf_state(&mut self) -> Option<ConfState> {
         wire::decode_conf_state(Bytes::copy_from_slice(self.rest)).ok()
     }
 
-    /// What the body of a record says about its entries, which follow.
+    /// Decodes the header of an entries record: first index, term and count.
     fn run(&mut self) -> Option<RunRecord> {
         let (offset, bytes) = (self.offset - HEADER, HEADER + self.rest.len());
         let (first, term, count) = (self.index()?.0, self.u64()?, self.u32()?);
@@ -333,7 +333,7 @@ impl<'a> Fields<'a> {
         is_possible.then_some(RunRecord { first, term, count, offset, bytes })
     }
 
-    /// The next entry. It shares the memory of `source`, in which these fields are.
+    /// Decodes the next entry. Its data is a slice of `source`, the buffer that this cursor reads.
     fn entry(&mut self, term: Term, index: Index, source: &Bytes) -> Option<Entry> {
         let kind = match self.take(1)? {
             [0] => EntryKind::Normal,
@@ -347,7 +347,7 @@ impl<'a> Fields<'a> {
         Some(Entry { term, index, kind, data: source.slice(start..start + len) })
     }
 
-    /// The rest as the body of a record of this kind.
+    /// Decodes the remaining bytes as the body of a record of this kind.
     fn record(&mut self, kind: u8) -> Option<Record> {
         Some(match kind {
             CREATED => Record::Created(self.conf_state()?),
@@ -403,7 +403,7 @@ mod tests {
     }
 
     #[test]
-    fn records_come_back() {
+    fn records_round_trip() {
         let mut payload = vec![0; BATCH_HEADER];
         for record in &all_kinds() {
             put(&mut payload, 6, record);
@@ -414,7 +414,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cut_record_names_its_group() {
+    fn truncated_record_reports_its_group() {
         let mut payload = vec![0; BATCH_HEADER];
         put(&mut payload, 6, &all_kinds()[1]);
         payload.pop();
@@ -423,7 +423,7 @@ mod tests {
     }
 
     #[test]
-    fn entries_are_cut_into_runs_of_one_term_and_a_limited_size() {
+    fn entries_are_split_into_records_by_term_and_size() {
         let entry = |term, index, bytes: usize| Entry {
             term: Term(term),
             index: Index(index),

@@ -1,7 +1,7 @@
 //! The reserve: preallocated files after the one in use, so that accepted writes have space.
 //!
-//! Whether there is space for another file is known at once. Writing zeros to all of it takes as
-//! long as many batches, so the disk may do that in a thread while the log goes on.
+//! Preallocating a file shows at once whether the disk has space. Filling it with zeros takes as
+//! long as many batches, so that may run in a background thread while the log keeps writing.
 
 use std::collections::VecDeque;
 use std::io;
@@ -21,27 +21,27 @@ use crate::writer::{NEW_SEGMENT, Writer, segment_name};
 pub(crate) struct Reserve {
     pub(crate) files: VecDeque<Arc<dyn DiskFile>>,
     pub(crate) creation: Option<Creation>,
-    /// Why the last attempt to fill it up failed. Every sync tries again.
+    /// Why the last attempt to refill the reserve failed. Every sync retries.
     pub(crate) failure: Option<ErrorKind>,
-    /// Whether the first file may have a length that is not durable: a failure or the end of the
-    /// process may have interrupted its growth.
+    /// Whether the first file's length may not be durable, because an error or a crash may have
+    /// interrupted extending it.
     is_length_unsure: bool,
 }
 
 impl Reserve {
-    /// The files that a folder had when it was opened.
+    /// Creates the reserve from the unused files that were found when the folder was opened.
     pub(crate) fn new(files: VecDeque<Arc<dyn DiskFile>>) -> Self {
         Self { is_length_unsure: !files.is_empty(), files, creation: None, failure: None }
     }
 }
 
-/// The length of a file in whole blocks, counted in sectors.
+/// The length of a file in sectors, rounded down to whole blocks.
 pub(crate) fn capacity(file: &dyn DiskFile) -> io::Result<u64> {
     Ok(file.bytes()? / BLOCK as u64 * BLOCK_SECTORS)
 }
 
-/// Makes the capacity of a file durable, by writing its last block again. A sync is not enough
-/// after one that failed.
+/// Makes a file's length durable by rewriting its last block. After a failed sync, another sync
+/// alone would not be enough.
 pub(crate) fn confirm_capacity(file: &dyn DiskFile) -> io::Result<()> {
     let Some(last) = capacity(file)?.checked_sub(BLOCK_SECTORS) else { return Ok(()) };
     let mut buffer = AlignedBytes::new();
@@ -55,12 +55,12 @@ pub(crate) fn confirm_capacity(file: &dyn DiskFile) -> io::Result<()> {
 pub(crate) struct Creation {
     file: Arc<dyn DiskFile>,
     allocation: Arc<Allocation>,
-    /// A forked child has no such thread, and must not wait for it.
+    /// The process that started the background thread. A forked child must not wait for it.
     process: u32,
 }
 
-/// The result of the background work. A channel of the standard library would leak a few bytes in a
-/// program whose main thread is not Rust's.
+/// The result of the background job. A standard library channel would leak a few bytes in a program
+/// whose main thread was not started by Rust.
 #[derive(Default)]
 struct Allocation {
     outcome: Mutex<Outcome>,
@@ -76,7 +76,7 @@ enum Outcome {
     NotStarted,
 }
 
-/// Ends the wait for the work, even if it is dropped without being done.
+/// Wakes the waiting thread when dropped, even if the job never ran.
 struct Worker(Arc<Allocation>);
 
 impl Worker {
@@ -123,16 +123,16 @@ impl Creation {
 }
 
 impl Folder {
-    /// Lets the reserve take this many old files beyond its size. Deleting a file and filling a new
-    /// one with zeros delays the writes of a busy log. Returns whether it has removed files. For
-    /// the host, which knows whether the disk has room.
+    /// Lets the reserve keep up to `count` old files beyond its configured size, because deleting a
+    /// file and zero-filling a new one delays the writes of a busy log. Returns whether it removed
+    /// files. It is for the host, which knows whether the disk has room.
     #[doc(hidden)]
     pub fn set_max_spare_files(&self, count: usize) -> bool {
         let (shared, mut writer) = (&self.shared, lock(&self.shared.writer));
         let before = writer.reserve.files.len();
         writer.max_spare_files = count;
         if let Err(error) = shared.shorten_reserve(&mut writer) {
-            shared.report_error("could not remove old files", error);
+            shared.report_error("could not remove old log files", error);
         }
         shared.note_allocated(&writer);
         writer.reserve.files.len() < before
@@ -165,7 +165,8 @@ impl Shared {
         sectors: u64,
     ) -> Result<(Arc<dyn DiskFile>, u64), Error> {
         if writer.reserve.creation.is_some() {
-            // Whether there is space is known before the reserve is used.
+            // Finish the pending file first, so that a full disk is detected before the reserve is
+            // used.
             self.fill_reserve(writer, true);
         }
         let file = loop {
@@ -179,7 +180,8 @@ impl Shared {
         let needed = sectors.next_multiple_of(BLOCK_SECTORS) * SECTOR as u64;
         let usual = lock(&self.state).file_bytes(self.options.segment_bytes);
         if usual > self.options.segment_bytes && reserve.failure.is_none() {
-            // Without room behind a long summary, every batch would begin a file and repeat it.
+            // Without room after a long summary, every batch would start a new file and repeat the
+            // summary.
             let wanted = (needed + usual / 4 * 3).next_multiple_of(BLOCK as u64);
             reserve.is_length_unsure |= file.allocate(wanted).is_err();
         }
@@ -192,8 +194,8 @@ impl Shared {
         Ok((file, capacity))
     }
 
-    /// Adds a file to the reserve. Returns whether the file is ready; without waiting, it may still
-    /// be in preparation.
+    /// Adds a file to the reserve. Returns whether the file is ready; unless `waits` is true, it
+    /// may still be in preparation.
     fn add_to_reserve(&self, writer: &mut Writer, waits: bool) -> Result<bool, Error> {
         let name = segment_name(writer.next_reserve_number());
         let bytes = self.options.segment_bytes;
@@ -220,7 +222,7 @@ impl Shared {
         Ok(true)
     }
 
-    /// Fills up the reserve, and notes why that is not possible.
+    /// Refills the reserve, and records the error if that fails.
     pub(crate) fn fill_reserve(&self, writer: &mut Writer, waits: bool) {
         let mut result = Ok(true);
         while writer.reserve.files.len() < self.options.reserve_files() && result.is_ok() {
@@ -238,8 +240,11 @@ impl Shared {
         }
         lock(&self.state).is_space_short = failure == Some(ErrorKind::Full);
         match result {
-            Ok(_) => self.report("the reserve is complete again"),
-            Err(error) => self.report_error("only the reserve is left for the log", error),
+            Ok(_) => self.report("the log's reserve of preallocated files is refilled"),
+            Err(error) => self.report_error(
+                "cannot create a log file, so only the preallocated reserve is left",
+                error,
+            ),
         }
     }
 }

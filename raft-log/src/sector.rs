@@ -1,10 +1,9 @@
 //! Sectors: the layout that distinguishes an unfinished write from damage.
 //!
-//! Everything that the log and the snapshots store is cut into sectors of 512 bytes. Each carries
-//! 500 bytes of payload, the number of the batch that wrote it, and a checksum of both and of its
-//! place in the file. Disks write such a sector whole or not at all, so after a crash every sector
-//! is either what the last write put there or what was there before. What records mean is not
-//! known here.
+//! Log files and snapshots consist of sectors of 512 bytes. Each has 500 bytes of payload, the
+//! number of the batch that wrote it, and a checksum of both and of its position in the file. Disks
+//! write a sector atomically, so after a crash every sector has either its new or its old contents.
+//! This module does not interpret records.
 
 use std::cmp::Ordering;
 
@@ -14,13 +13,13 @@ pub(crate) const SECTOR: usize = 512;
 pub(crate) const PAYLOAD: usize = 500;
 /// The offset of the checksum. The batch number comes before it.
 const CHECKSUM: usize = SECTOR - 4;
-/// The log is written in blocks of this size: the unit in which direct writes must be aligned on
-/// every usual disk.
+/// The log is written in blocks of this size, which satisfies the alignment for direct I/O on all
+/// common disks.
 pub(crate) const BLOCK: usize = 4096;
 /// Sectors in a block.
 pub(crate) const BLOCK_SECTORS: u64 = (BLOCK / SECTOR) as u64;
 
-/// What a sector holds, compared with the batch that is expected in it.
+/// The contents of a sector, relative to the batch that is expected in it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Content {
     /// A sector of the expected batch.
@@ -29,7 +28,7 @@ pub(crate) enum Content {
     Older,
     /// A later batch, which can only exist if the expected one was complete.
     Newer,
-    /// Neither: the disk returned something that was never written.
+    /// A wrong checksum: the disk returned data that was never written.
     Damaged,
 }
 
@@ -38,8 +37,8 @@ pub(crate) const fn sectors_for(payload_bytes: usize) -> u64 {
     payload_bytes.div_ceil(PAYLOAD) as u64
 }
 
-/// Writes payload into the sectors of `out`, which must be as long as the payload needs. `place` is
-/// the position in the file of the first one, counted in sectors.
+/// Encodes the payload into the sectors of `out`, which must have exactly the needed length.
+/// `place` is the index of the first sector in the file.
 pub(crate) fn encode(payload: &[u8], number: u64, place: u64, out: &mut [u8]) {
     let sectors = out.as_chunks_mut::<SECTOR>().0;
     for ((sector, bytes), place) in sectors.iter_mut().zip(payload.chunks(PAYLOAD)).zip(place..) {
@@ -56,7 +55,7 @@ fn checksum(sector: &[u8; SECTOR], place: u64) -> u32 {
     crc32c::crc32c_append(place as u32, &sector[..CHECKSUM])
 }
 
-/// The number in a sector, whether it is valid or not.
+/// The batch number in a sector, without verifying the checksum.
 pub(crate) fn number(sector: &[u8; SECTOR]) -> u64 {
     let mut number = [0; 8];
     number.copy_from_slice(&sector[PAYLOAD..CHECKSUM]);
@@ -73,7 +72,7 @@ pub(crate) fn number_of(sector: &[u8; SECTOR], place: u64) -> Option<u64> {
     is_valid.then_some(number)
 }
 
-/// What a sector holds, where the batch `expected` should be.
+/// Classifies a sector that should belong to the batch `expected`.
 pub(crate) fn content(sector: &[u8; SECTOR], place: u64, expected: u64) -> Content {
     match number_of(sector, place).map(|number| number.cmp(&expected)) {
         Some(Ordering::Equal) => Content::Expected,
@@ -83,7 +82,7 @@ pub(crate) fn content(sector: &[u8; SECTOR], place: u64, expected: u64) -> Conte
     }
 }
 
-/// The payload of these sectors, one after the other.
+/// Appends the payloads of these sectors to `out`.
 pub(crate) fn payload(sectors: &[u8], out: &mut Vec<u8>) {
     out.reserve(sectors.len() / SECTOR * PAYLOAD);
     for sector in sectors.as_chunks::<SECTOR>().0 {
@@ -106,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn payload_comes_back() {
+    fn payload_round_trips() {
         let bytes: Vec<u8> = (0..1234u32).map(|n| n as u8).collect();
         let sectors = written(&bytes);
         assert_eq!(sectors.len(), 3 * SECTOR);
@@ -116,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn every_flipped_bit_is_damage() {
+    fn every_flipped_bit_is_detected_as_damage() {
         let sectors = written(b"x");
         assert_eq!(content(first(&sectors), 3, 7), Content::Expected);
         for bit in 0..SECTOR * 8 {
@@ -127,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn sectors_of_other_batches_and_places_are_told_apart() {
+    fn sector_of_another_batch_or_position_is_detected() {
         let sectors = written(b"x");
         assert_eq!(content(first(&sectors), 3, 8), Content::Older);
         assert_eq!(content(first(&sectors), 3, 6), Content::Newer);

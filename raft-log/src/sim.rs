@@ -1,8 +1,8 @@
-//! A disk in memory that loses power, fills up and breaks, for tests and simulations.
+//! An in-memory disk for tests and simulations, with power losses, a full disk and I/O errors.
 //!
-//! It keeps apart what programs read and what would survive a power loss. Everything random comes
-//! from a seed. It is a model of a disk that writes sectors of 512 bytes whole, in any order, and
-//! of a file system that keeps each unsynced change or not.
+//! It tracks separately the data that reads return and the data that would survive a power loss.
+//! All randomness comes from a seed. It models a disk that writes sectors of 512 bytes atomically
+//! but in any order, and a file system that may keep or lose each unsynced change.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -12,12 +12,12 @@ use crate::disk::{Disk, DiskFile};
 use crate::record::BATCH_HEADER;
 use crate::sector::{self, SECTOR};
 
-/// What becomes of unsynced changes when the power fails.
+/// What happens to unsynced writes when the power fails.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum PowerLoss {
-    /// Each sector that was written is there or not, in any combination.
+    /// Each unsynced sector is either kept or lost, independently of the others.
     WholeSectors,
-    /// The same, and some are written in part.
+    /// Like `WholeSectors`, but some sectors are only partly written.
     TornSectors,
 }
 
@@ -25,7 +25,7 @@ pub enum PowerLoss {
 #[derive(Clone)]
 pub struct SimDisk {
     inner: Arc<Inner>,
-    /// Handles from before a power loss no longer work.
+    /// The power cycle that this handle belongs to. Handles of earlier cycles no longer work.
     life: u64,
 }
 
@@ -42,7 +42,7 @@ struct State {
     files: Vec<Contents>,
     names: BTreeMap<String, usize>,
     synced_names: BTreeMap<String, usize>,
-    /// Changes to the names since the last sync: names, and their files from then on.
+    /// The directory changes since the last sync: each name, and the file that it now refers to.
     changed_names: Vec<Vec<(String, Option<usize>)>>,
     operations: u64,
     power_fails_at: Option<u64>,
@@ -54,9 +54,9 @@ struct State {
 
 #[derive(Default)]
 struct Contents {
-    /// What programs read.
+    /// The contents that reads return, including unsynced writes.
     bytes: Vec<u8>,
-    /// What is on the disk for certain.
+    /// The contents that are durable.
     synced: Vec<u8>,
     /// Sectors that were written since the last sync: an offset and the new bytes.
     unsynced: Vec<(usize, Vec<u8>)>,
@@ -65,7 +65,7 @@ struct Contents {
 impl Contents {
     fn put(bytes: &mut Vec<u8>, offset: usize, new: &[u8]) {
         if bytes.len() < offset + new.len() {
-            // `resize` is slow without the optimiser.
+            // `resize` is slow in unoptimised builds.
             bytes.append(&mut vec![0; offset + new.len() - bytes.len()]);
         }
         bytes[offset..offset + new.len()].copy_from_slice(new);
@@ -86,9 +86,9 @@ impl Contents {
         }
     }
 
-    /// Puts some of the unsynced sectors on the disk. The others never get there.
+    /// Persists a random subset of the unsynced sectors, and discards the rest.
     fn lose_some(&mut self, random: &mut impl FnMut(u64) -> u64, loss: PowerLoss) {
-        // Now and then nearly everything, nearly nothing, all or nothing.
+        // Vary the share of sectors that survive, including the extremes.
         let percent = [0, 5, 50, 95, 100][random(5) as usize];
         for (offset, bytes) in std::mem::take(&mut self.unsynced) {
             if random(100) < percent {
@@ -114,7 +114,7 @@ impl State {
         self.names.values().map(|&file| self.files[file].bytes.len() as u64).sum()
     }
 
-    /// Counts an operation. Returns whether the power fails in it.
+    /// Counts an operation. Returns whether the power fails during it.
     fn begin(&mut self) -> bool {
         self.operations += 1;
         if self.full_at == Some(self.operations) {
@@ -123,7 +123,7 @@ impl State {
         self.power_fails_at.is_some_and(|at| self.operations >= at)
     }
 
-    /// The error of a sync that is to fail now.
+    /// The injected error, if the current sync should fail.
     fn sync_failure(&self) -> Option<io::Error> {
         let (at, error) = self.sync_fails_at?;
         (at == self.operations).then(|| error.into())
@@ -177,14 +177,13 @@ impl SimDisk {
         self.lock().operations
     }
 
-    /// Lets the power fail in the middle of the operation with this number, counted from one.
+    /// Schedules a power loss during the operation with this number, counted from one.
     pub fn fail_power_at(&self, operation: u64) {
         self.lock().power_fails_at = Some(operation);
     }
 
-    /// Lets the operation with this number fail if it is a sync or a synced write. What it was to
-    /// make durable can still be read, and is lost with the next power failure, whatever later
-    /// syncs say.
+    /// Fails the operation with this number if it is a sync or a synced write. Its data stays
+    /// readable, but is lost at the next power loss even if later syncs succeed.
     pub fn fail_sync_at(&self, operation: u64, error: io::ErrorKind) {
         self.lock().sync_fails_at = Some((operation, error));
     }
@@ -195,18 +194,18 @@ impl SimDisk {
         self.lock().full_at = Some(operation);
     }
 
-    /// Limits the size of all files together; `None` lifts the limit.
+    /// Limits the total size of all files; `None` removes the limit.
     pub fn set_capacity(&self, bytes: Option<u64>) {
         self.lock().capacity = bytes;
     }
 
-    /// The size of all files together.
+    /// The total size of all files.
     #[must_use]
     pub fn used(&self) -> u64 {
         self.lock().used()
     }
 
-    /// From now on synced writes hang, until this is called with `false`.
+    /// Blocks all synced writes until this is called with `false`.
     pub fn hang(&self, is_hung: bool) {
         self.lock().is_hung = is_hung;
         self.inner.resumed.notify_all();
@@ -225,7 +224,7 @@ impl SimDisk {
     }
 
     /// Writes a batch with any payload and valid checksums into a log file, as a faulty or
-    /// malicious program could. `place` counts sectors.
+    /// malicious program could. `place` is the index of its first sector.
     ///
     /// # Errors
     /// If there is no such file.
@@ -243,7 +242,7 @@ impl SimDisk {
         self.open(name)?.write(place * SECTOR as u64, &sectors)
     }
 
-    /// Cuts the power and returns the disk as it is afterwards. Older handles no longer work.
+    /// Simulates a power loss and returns the disk after the reboot. Older handles no longer work.
     #[must_use]
     pub fn restart(&self, loss: PowerLoss) -> Self {
         let mut state = self.lock();
@@ -272,13 +271,13 @@ impl SimDisk {
         Self { inner: self.inner.clone(), life: state.life }
     }
 
-    /// A copy of the disk as it is now, with everything on it durable.
+    /// A copy of the disk's current contents, all of which are durable in the copy.
     #[must_use]
     pub fn copy(&self) -> Self {
         self.copy_with(false)
     }
 
-    /// A copy of the disk without anything that is not synced.
+    /// A copy of the disk with only the synced data.
     #[doc(hidden)]
     #[must_use]
     pub fn copy_of_synced(&self) -> Self {
@@ -366,7 +365,7 @@ struct SimFile {
 }
 
 impl SimFile {
-    /// Writes if there is space, and makes it durable if asked to.
+    /// Writes the bytes if the disk has space, and makes them durable if `is_synced`.
     fn change(&self, offset: u64, bytes: &[u8], is_synced: bool) -> io::Result<()> {
         let mut state = self.disk.powered()?;
         while is_synced && state.is_hung {

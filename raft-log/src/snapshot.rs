@@ -1,8 +1,8 @@
 //! Snapshots: each in a file of its own, written and read as a stream.
 //!
-//! A snapshot is staged first: nothing refers to its file. A record in the log adopts it, together
-//! with everything else in that batch. In a [`Snapshot`] of the core a reference can stand for the
-//! contents; the transport then streams the file.
+//! A new snapshot file is first *staged*: no record refers to it. A log record then *adopts* it,
+//! atomically with the rest of that batch. The data of the core's [`Snapshot`] can be a reference
+//! to the file instead of its contents; the transport then streams the file.
 
 use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
@@ -40,12 +40,12 @@ pub(crate) fn number(name: &str) -> Option<u64> {
     (file_name(number) == name).then_some(number)
 }
 
-/// The length of the file of a snapshot with this many bytes.
+/// The file length for a snapshot with this many bytes of data.
 const fn file_bytes(bytes: u64) -> u64 {
     bytes.div_ceil(PAYLOAD as u64) * SECTOR as u64
 }
 
-/// Fails if the file of a snapshot is missing or cut short.
+/// Fails if a snapshot's file is missing or truncated.
 pub(crate) fn check_file(disk: &dyn Disk, stored: &StoredSnapshot) -> Result<(), Error> {
     let name = file_name(stored.file);
     match disk.open(&name).and_then(|file| file.bytes()) {
@@ -56,38 +56,40 @@ pub(crate) fn check_file(disk: &dyn Disk, stored: &StoredSnapshot) -> Result<(),
     }
 }
 
-/// The owners of the snapshot files. A file belongs to one group, which removes it with its next
+/// Tracks which group owns each snapshot file. The owner removes the file when it stores its next
 /// snapshot.
 pub(crate) struct SnapshotFiles {
     next_number: u64,
-    /// Files that no record refers to yet, by group and number: their last entries and lengths.
+    /// The last index and length of each file that no record refers to yet, by group and file
+    /// number.
     staged: BTreeMap<(u64, u64), (Index, u64)>,
-    /// Earlier releases let several groups adopt one file: how many still refer to it.
+    /// Reference counts of files that several groups share, which 0.1.1 allowed.
     shared: BTreeMap<u64, usize>,
-    /// What the files take that are being written.
+    /// The total size of the snapshot files that are still being written.
     unfinished_bytes: u64,
 }
 
 impl SnapshotFiles {
-    /// For a folder with these files and groups.
+    /// Builds the state from the folder's file names and groups.
     pub(crate) fn new(names: &[String], groups: &Groups) -> Self {
         let mut shared = BTreeMap::new();
         for stored in groups.values().filter_map(|group| group.snapshot.as_ref()) {
             *shared.entry(stored.file).or_default() += 1;
         }
-        // A record may refer to a file that is lost.
+        // Also skip the numbers that records refer to, because such a file may be lost.
         let last = names.iter().filter_map(|name| number(name)).chain(shared.keys().copied()).max();
         shared.retain(|_, groups| *groups > 1);
         let next_number = last.map_or(1, |last| last + 1);
         Self { next_number, staged: BTreeMap::new(), shared, unfinished_bytes: 0 }
     }
 
-    /// What the files take that no record refers to yet.
+    /// The total size of the snapshot files that no record refers to yet.
     pub(crate) fn unadopted_bytes(&self) -> u64 {
         self.unfinished_bytes + self.staged.values().map(|(_, bytes)| bytes).sum::<u64>()
     }
 
-    /// Whether this group has written the file, with this length, and nothing has outdated it.
+    /// Whether this group has staged the file with this length, and no newer snapshot superseded
+    /// it.
     pub(crate) fn is_staged(&self, group: u64, snapshot: &StoredSnapshot) -> bool {
         self.staged.get(&(group, snapshot.file)).is_some_and(|(_, bytes)| *bytes == snapshot.bytes)
     }
@@ -97,7 +99,8 @@ impl SnapshotFiles {
         self.staged.remove(&(group, file)).is_some()
     }
 
-    /// Notes that a record refers to the file. Returns the group's staged files that are not newer.
+    /// Marks the file as referred to by a record. Returns the group's staged files that are not
+    /// newer.
     pub(crate) fn adopt(&mut self, group: u64, snapshot: &StoredSnapshot) -> Vec<u64> {
         self.unstage(group, snapshot.file);
         let staged = self.staged.range((group, 0)..=(group, u64::MAX));
@@ -107,7 +110,7 @@ impl SnapshotFiles {
         outdated
     }
 
-    /// Notes that a group no longer refers to the file. Returns whether it can be removed.
+    /// Drops one group's reference to the file. Returns whether the file can be removed.
     pub(crate) fn release(&mut self, file: u64) -> bool {
         self.shared.get_mut(&file).is_none_or(|groups| {
             *groups -= 1;
@@ -117,7 +120,8 @@ impl SnapshotFiles {
 }
 
 impl Shared {
-    /// The reference that replaces a stored snapshot in a message: folder, file and length.
+    /// Encodes the reference that a message carries instead of a snapshot: folder id, file and
+    /// length.
     pub(crate) fn reference(&self, file: u64, bytes: u64) -> Bytes {
         let mut out = REFERENCE.to_vec();
         out.extend(self.identity.to_le_bytes());
@@ -126,7 +130,8 @@ impl Shared {
         out.into()
     }
 
-    /// The file and length in a reference of this folder. `None` if the data is no reference.
+    /// Decodes a reference to this folder into file and length. `None` if the data is not a
+    /// reference.
     pub(crate) fn resolve(&self, data: &[u8]) -> Result<Option<(u64, u64)>, Error> {
         let Some(rest) = data.strip_prefix(REFERENCE) else { return Ok(None) };
         let (identity, rest) = rest.split_at_checked(16).unwrap_or_default();
@@ -159,8 +164,8 @@ impl Shared {
     }
 }
 
-/// A snapshot that is being written. Dropped before [`finish`](Self::finish), it leaves nothing.
-/// After a failed write every call fails, because the contents have a gap: begin a new one.
+/// A snapshot that is being written. Dropping it before [`finish`](Self::finish) removes the file.
+/// After a failed write every call fails, because the contents have a gap: start a new snapshot.
 pub struct SnapshotWriter {
     folder: Folder,
     group: u64,
@@ -168,10 +173,10 @@ pub struct SnapshotWriter {
     number: u64,
     position: Position,
     conf_state: ConfState,
-    /// What is not in the file yet.
+    /// Buffered data that is not written to the file yet.
     part: Vec<u8>,
     bytes: u64,
-    /// Its part of [`SnapshotFiles::unfinished_bytes`].
+    /// This file's share of [`SnapshotFiles::unfinished_bytes`].
     file_bytes: u64,
     failure: Option<Box<Error>>,
     is_finished: bool,
@@ -236,10 +241,10 @@ impl SnapshotWriter {
         Ok(())
     }
 
-    /// Makes the file durable and returns a snapshot whose data refers to it: to be put into the
-    /// message that announced it, or to be given to
-    /// [`store_snapshot`](crate::GroupStorage::store_snapshot). Until it is adopted there, a
-    /// restart removes it.
+    /// Makes the file durable and returns a snapshot whose data refers to it. Put that snapshot
+    /// into the received snapshot message, or pass it to
+    /// [`store_snapshot`](crate::GroupStorage::store_snapshot). Until it is stored, a restart
+    /// removes the file.
     ///
     /// # Errors
     /// [`ErrorKind::Full`] and other errors of the disk. The file is removed.
@@ -278,21 +283,20 @@ impl Write for SnapshotWriter {
 impl Drop for SnapshotWriter {
     fn drop(&mut self) {
         if !self.is_finished {
-            // If this fails, the next start removes it.
+            // If this fails, the next start removes the file.
             let _ = self.folder.shared.disk.remove(&file_name(self.number));
         }
         lock(&self.folder.shared.state).snapshot_files.unfinished_bytes -= self.file_bytes;
     }
 }
 
-/// A stored snapshot that is being read. It stays readable while this exists, even if a newer one
-/// takes its place.
+/// A reader for a stored snapshot. It keeps working even if a newer snapshot replaces this one.
 pub struct SnapshotReader {
     file: Arc<dyn DiskFile>,
     number: u64,
     bytes: u64,
     offset: u64,
-    /// What was read last, and where it begins.
+    /// The last chunk that was read, and its offset.
     part: Vec<u8>,
     part_start: u64,
     /// Only used in error messages.

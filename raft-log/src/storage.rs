@@ -17,15 +17,13 @@ use crate::snapshot::{self, SnapshotReader, SnapshotWriter};
 
 /// The storage of one group in a [`Folder`]. A clone is another handle of the same group.
 ///
-/// A node owns one as its [`Storage`]. The program writes what a [`Ready`] says, in one of two
-/// ways:
+/// A node owns a handle as its [`Storage`]. The program writes each [`Ready`] in one of two ways:
 ///
 /// * [`persist`](Self::persist) writes a Ready and returns when it is durable;
-/// * [`write`](Self::write) only collects it, for any number of groups, and one
-///   [`Folder::sync`] then makes all of them durable. Messages that wait for the disk leave after
-///   that.
+/// * [`write`](Self::write) only buffers it, for any number of groups, and one [`Folder::sync`]
+///   then makes all of them durable. Send `messages_after_sync` after that.
 ///
-/// Neither needs the node, so another thread may do it while the node goes on.
+/// Neither call needs the node, so another thread may write while the node keeps running.
 #[derive(Clone, Debug)]
 pub struct GroupStorage {
     folder: Folder,
@@ -72,8 +70,8 @@ impl GroupStorage {
         Self { folder, id, has_blocking_reads }
     }
 
-    /// The same storage, with another choice than [`Options::blocking_reads`] for this handle: a
-    /// program may wait for the disk where its node must not.
+    /// Overrides [`Options::blocking_reads`] for this handle, so that a program can block on the
+    /// disk while its node does not.
     ///
     /// [`Options::blocking_reads`]: crate::Options::blocking_reads
     #[must_use]
@@ -103,7 +101,8 @@ impl GroupStorage {
         &self.folder
     }
 
-    /// Writes what a Ready wants persisted, and returns when it is durable if it must be.
+    /// Writes the entries, hard state and snapshot of a Ready, and syncs them if the Ready requires
+    /// it.
     ///
     /// # Errors
     /// As [`write`](Self::write) and [`Folder::sync`]. If [`Error::is_retryable`], call it again
@@ -112,8 +111,8 @@ impl GroupStorage {
         self.persist_with(ready, &[])
     }
 
-    /// The same, and atomically with it some small records of the program, which are always synced:
-    /// see [`write_with`](Self::write_with).
+    /// Like [`persist`](Self::persist), but atomically adds small records of the program, which are
+    /// always synced: see [`write_with`](Self::write_with).
     ///
     /// # Errors
     /// As [`persist`](Self::persist).
@@ -133,19 +132,19 @@ impl GroupStorage {
         result
     }
 
-    /// Writes what a Ready wants persisted into the next batch. It is durable after the next
-    /// [`Folder::sync`], whole or not at all, and never without what was written before.
+    /// Buffers the entries, hard state and snapshot of a Ready in the next batch. They are durable
+    /// after the next [`Folder::sync`]: atomically, and never without earlier writes.
     ///
     /// # Errors
-    /// [`ErrorKind::Refused`] when it contradicts the log, [`ErrorKind::TooLarge`] when the format
-    /// cannot hold it, and those of [`store_snapshot`](Self::store_snapshot); nothing is changed
-    /// then. [`ErrorKind::Stopped`], [`ErrorKind::UnknownGroup`].
+    /// [`ErrorKind::Refused`] if the Ready conflicts with the log, [`ErrorKind::TooLarge`] if it
+    /// exceeds a limit of the format, and the errors of [`store_snapshot`](Self::store_snapshot);
+    /// nothing is changed then. [`ErrorKind::Stopped`], [`ErrorKind::UnknownGroup`].
     pub fn write(&self, ready: &Ready) -> Result<(), Error> {
         self.write_with(ready, &[])
     }
 
-    /// The same, and atomically with it some small records of the program: each replaces the record
-    /// with the same key, and an empty one removes it.
+    /// Like [`write`](Self::write), but atomically adds small key-value records of the program.
+    /// Each replaces the record with the same key, and an empty value removes the key.
     ///
     /// # Errors
     /// As [`write`](Self::write).
@@ -158,8 +157,8 @@ impl GroupStorage {
         })
     }
 
-    /// Writes the work of a node with asynchronous storage writes. Pass on its replies after the
-    /// next [`Folder::sync`].
+    /// Buffers a `StorageAppend` of a node with asynchronous storage writes. Deliver its responses
+    /// after the next [`Folder::sync`].
     ///
     /// # Errors
     /// As [`write`](Self::write).
@@ -190,7 +189,7 @@ impl GroupStorage {
         }
     }
 
-    /// Writes all of the work into one batch, or nothing of it.
+    /// Validates the write and adds all of it to one batch, or changes nothing.
     fn write_checked(
         &self,
         state: &mut State,
@@ -228,8 +227,8 @@ impl GroupStorage {
         Ok(())
     }
 
-    /// The entries that are not compacted, if they follow the log without a gap, and an upper bound
-    /// of the length of their records.
+    /// Returns the entries that are not compacted, and an upper bound on the length of their
+    /// records. Fails if they would leave a gap in the log.
     fn new_entries(
         &self,
         entries: Option<&Entries>,
@@ -262,7 +261,7 @@ impl GroupStorage {
         act(&mut state)
     }
 
-    /// Stores the membership that a restarted node begins with, for programs whose own state is
+    /// Stores the membership that a restarted node starts with, for programs whose state machine is
     /// durable. `index` is the last entry whose change it includes.
     ///
     /// # Errors
@@ -297,19 +296,19 @@ impl GroupStorage {
         Ok(records.map(|(&key, value)| (key, value.clone())).collect())
     }
 
-    /// Frees the memory of the durable entries up to and including `index`, because they are
-    /// applied and no member lacks them. They stay in the log, and are read from the disk.
+    /// Evicts the durable entries up to and including `index` from memory. Call it when they are
+    /// applied and every member has them. They stay in the log, and later reads use the disk.
     pub fn release_memory(&self, index: Index) {
         lock(&self.folder.shared.state).release(self.id, index);
     }
 
-    /// Drops the entries up to and including `index` with the next sync. Never drop one that is not
-    /// applied; keep some for members that are a little behind.
+    /// Drops the entries up to and including `index` with the next sync. Never drop an entry that
+    /// is not applied, and keep some entries for members that lag slightly.
     ///
     /// # Errors
-    /// [`ErrorKind::Refused`] when they are gone already or there is no such entry.
-    /// [`ErrorKind::NeedsSnapshot`] when neither the stored snapshot nor the membership of
-    /// [`set_conf_state`](Self::set_conf_state) reaches up to there: a restart would miss them.
+    /// [`ErrorKind::Refused`] if `index` is already compacted or beyond the log.
+    /// [`ErrorKind::NeedsSnapshot`] if neither the stored snapshot nor the membership of
+    /// [`set_conf_state`](Self::set_conf_state) covers `index`: a restart would need the entries.
     pub fn compact(&self, index: Index) -> Result<(), Error> {
         self.with_state(|state| {
             let group = state.group(self.id)?;
@@ -328,14 +327,15 @@ impl GroupStorage {
         })
     }
 
-    /// Stores the program's state after the entry at `index` as the snapshot for members that are
-    /// behind. `conf_state` is the membership after that entry; `None` takes the stored one and the
-    /// later changes in the log, none of which the program may have rejected; the folder's log
-    /// reports them, and a stored one that is too new. For a state that fits into memory; see
-    /// [`write_snapshot`](Self::write_snapshot) for others.
+    /// Stores the program's state after the entry at `index` as the snapshot for lagging members.
+    /// `conf_state` is the membership after that entry. `None` derives it from the stored
+    /// membership and the later changes in the log, which is only correct if the program rejected
+    /// none of them; the folder logs a warning if it used such changes, or if the stored membership
+    /// is too new. For a state that does not fit into memory, use
+    /// [`write_snapshot`](Self::write_snapshot).
     ///
     /// # Errors
-    /// [`ErrorKind::Refused`] when a snapshot as new is stored already, or when there is no such
+    /// [`ErrorKind::Refused`] if the stored snapshot is at least as new, or if there is no such
     /// entry; [`ErrorKind::Full`].
     pub fn create_snapshot(
         &self,
@@ -359,18 +359,19 @@ impl GroupStorage {
         Ok(())
     }
 
-    /// The membership after the entry at `index`: the stored one and the later changes up to there,
-    /// if the program has rejected none of them.
+    /// The membership after the entry at `index`: the stored membership plus the later changes up
+    /// to `index`. It is correct only if the program rejected none of these changes.
     ///
     /// # Errors
-    /// [`ErrorKind::Refused`] when there is no such entry; those of the disk.
+    /// [`ErrorKind::Refused`] if there is no such entry, and errors of the disk.
     pub fn conf_state_at(&self, index: Index) -> Result<ConfState, Error> {
         let (_, stored) = self.initial_state().map_err(|error| Error::refused(self.id, error))?;
         self.conf_state_from(&stored, self.membership_index()?, index)
     }
 
-    /// The members of a snapshot at `index`, from a membership that counts up to `counted`, and a
-    /// warning if they may be wrong. For the bindings, which may hold one that is not stored.
+    /// Derives the membership for a snapshot at `index` from `known`, which includes the changes up
+    /// to `counted`. Also returns a warning if the result may be wrong. It is for the bindings,
+    /// which may hold a membership that is not stored.
     #[doc(hidden)]
     pub fn snapshot_members(
         &self,
@@ -378,7 +379,7 @@ impl GroupStorage {
         counted: Index,
         index: Index,
     ) -> Result<(ConfState, Option<Event>), Error> {
-        // If the node could not tell its members from the log, neither can the storage.
+        // If the node could not derive its membership from the log, the storage cannot either.
         if known.voters.is_empty()
             && index < self.with_state(|state| Ok(state.group(self.id)?.members_known_from))?
         {
@@ -438,8 +439,9 @@ impl GroupStorage {
         })
     }
 
-    /// Begins a snapshot that need not fit into memory: of the program's own state, or one that
-    /// another member sends. It holds no lock, and changes nothing until it is adopted.
+    /// Starts writing a snapshot that need not fit into memory: the program's own state, or a
+    /// snapshot that another member sends. The writer holds no lock, and the group is unchanged
+    /// until the snapshot is stored.
     ///
     /// # Errors
     /// [`ErrorKind::Stopped`], [`ErrorKind::Full`] and other errors of the disk.
@@ -451,7 +453,7 @@ impl GroupStorage {
         SnapshotWriter::new(self.folder.clone(), self.id, position, conf_state)
     }
 
-    /// Makes a snapshot of the program's own state the one for members that are behind, with the
+    /// Stores a snapshot of the program's own state, for lagging members. It is durable after the
     /// next sync. The log keeps its entries: see [`compact`](Self::compact).
     ///
     /// # Errors
@@ -461,7 +463,8 @@ impl GroupStorage {
         self.store_own_snapshot(snapshot, false)
     }
 
-    /// The same, but it may have the index of the stored one, whose file is damaged. For the host.
+    /// Like [`store_snapshot`](Self::store_snapshot), but also accepts the index of the stored
+    /// snapshot, so that the host can replace a damaged file.
     #[doc(hidden)]
     pub fn replace_snapshot(&self, snapshot: &Snapshot) -> Result<(), Error> {
         self.store_own_snapshot(snapshot, true)
@@ -479,8 +482,8 @@ impl GroupStorage {
     /// Opens a snapshot whose data is a reference, to stream it to another member.
     ///
     /// # Errors
-    /// [`ErrorKind::UnknownSnapshot`] when a newer one has taken its place, or when its data is no
-    /// reference of this folder: report to the node that sending has failed.
+    /// [`ErrorKind::UnknownSnapshot`] if a newer snapshot has replaced it, or if its data is not a
+    /// reference to this folder. Report to the node that sending has failed.
     pub fn open_snapshot(&self, snapshot: &Snapshot) -> Result<SnapshotReader, Error> {
         match self.folder.shared.resolve(&snapshot.data)? {
             Some((file, bytes)) => self.folder.shared.open_snapshot(file, bytes),
@@ -488,8 +491,8 @@ impl GroupStorage {
         }
     }
 
-    /// Whether the file of the stored snapshot is missing or cut short, so that the folder opens
-    /// only with [`allows_lost_snapshots`](crate::Options::allows_lost_snapshots).
+    /// Whether the stored snapshot's file is missing or truncated, so that the folder opens only
+    /// with [`allows_lost_snapshots`](crate::Options::allows_lost_snapshots).
     #[doc(hidden)]
     pub fn is_snapshot_lost(&self) -> Result<bool, Error> {
         let shared = &self.folder.shared;
@@ -500,8 +503,8 @@ impl GroupStorage {
         }
     }
 
-    /// Calls `write` with a snapshot that this group may adopt: it is newer than the stored one,
-    /// and its file is whole and belongs to this group.
+    /// Calls `write` if this group may adopt the snapshot: it must be newer than the stored
+    /// snapshot, and its file must be complete and belong to this group.
     fn adopt(
         &self,
         snapshot: &Snapshot,
@@ -512,7 +515,7 @@ impl GroupStorage {
         let shared = &self.folder.shared;
         let stored = self.stage(snapshot)?;
         let (file, is_stream) = (stored.file, stored.is_stream);
-        // A lack of descriptors says nothing about the file.
+        // Running out of file descriptors does not mean that the file is gone.
         let is_gone = is_stream
             && snapshot::check_file(&*shared.disk, &stored)
                 .is_err_and(|it| it.os_error().is_none());
@@ -527,8 +530,8 @@ impl GroupStorage {
                 || state.snapshot_files.is_staged(self.id, &stored);
             if is_gone || !is_own {
                 let error = Error::of_group(ErrorKind::UnknownSnapshot, self.id).because(
-                    "its file is gone or belongs to another group; write its contents again, \
-                     through this group's storage",
+                    "the snapshot's file is missing or belongs to another group; write its \
+                     contents again, through this group's storage",
                 );
                 return Err(shared.locate(Error { file: snapshot::file_name(file), ..error }));
             }
@@ -538,13 +541,13 @@ impl GroupStorage {
             && !is_stream
             && lock(&shared.state).snapshot_files.unstage(self.id, file)
         {
-            // Nobody has a reference to it. If this fails, the next start removes it.
+            // Nothing refers to this file. If removing it fails, the next start removes it.
             let _ = shared.disk.remove(&snapshot::file_name(file));
         }
         result
     }
 
-    /// Puts a snapshot's contents into a file, unless they are in one already.
+    /// Writes a snapshot's contents to a file, unless its data already refers to a file.
     fn stage(&self, snapshot: &Snapshot) -> Result<StoredSnapshot, Error> {
         let Snapshot { position, conf_state, data } = snapshot;
         let shared = &self.folder.shared;

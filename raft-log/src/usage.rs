@@ -1,7 +1,8 @@
-//! What takes the space of the disk, and how much must stay free.
+//! Disk usage, and how much space must stay free.
 //!
-//! Only a snapshot lets a program drop entries. A log that takes the room for that snapshot fills
-//! its disk for good, so the host's log leaves it free. The public items are for the host.
+//! A program can drop entries only after a snapshot. If the log used up the space for that
+//! snapshot, the disk would stay full forever, so the host's log leaves it free. The public items
+//! are for the host.
 
 use std::ops::Range;
 
@@ -15,39 +16,40 @@ use crate::snapshot;
 use crate::storage::GroupStorage;
 use crate::writer::Writer;
 
-/// The use of the disk at one moment.
+/// The disk usage at one moment.
 #[derive(Debug, Default)]
 pub struct Usage {
-    /// What is free, if the disk can tell. Snapshots that are not adopted yet count as free.
+    /// The free space, if known. Snapshots that are not adopted yet count as free.
     pub free_bytes: Option<u64>,
-    /// What the log has written into the files that it still has, and its spare files.
+    /// The bytes written to the existing log files, plus the size of the spare files.
     pub log_bytes: u64,
     /// The groups that have entries or a snapshot, sorted by id.
     pub groups: Vec<GroupUsage>,
 }
 
-/// What one group takes, in bytes.
+/// The disk usage of one group, in bytes.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct GroupUsage {
     /// The id of the group.
     pub id: u64,
-    /// Its stored snapshot.
+    /// The size of the stored snapshot.
     pub snapshot: u64,
-    /// The entries that this snapshot covers.
+    /// The size of the entries that the snapshot covers.
     pub covered: u64,
-    /// The entries after it.
+    /// The size of the entries after the snapshot.
     pub uncovered: u64,
 }
 
 impl Usage {
-    /// What would be free without the log. No larger snapshot can be written.
+    /// The space that would be free without the log: an upper bound on the size of a new snapshot.
     #[must_use]
     pub fn free_without_log(&self) -> u64 {
         self.free_bytes.map_or(u64::MAX, |free| free + self.log_bytes)
     }
 
-    /// The room for the largest next snapshot. A state seldom grows by more than its entries. Room
-    /// that can never be enough would only be taken from the other groups.
+    /// The space to keep free for the largest next snapshot, estimated as a group's snapshot plus
+    /// its later entries. Groups whose snapshot can never fit are ignored, because keeping space
+    /// for them would only take it from other groups.
     #[must_use]
     pub fn snapshot_room(&self) -> u64 {
         let possible = self.groups.iter().filter(|group| group.snapshot <= self.free_without_log());
@@ -82,7 +84,7 @@ impl Shared {
         }
     }
 
-    /// Fails if another file of the log would take the room for the next snapshot.
+    /// Fails if another log file would use the space that the next snapshot needs.
     pub(crate) fn check_snapshot_room(&self) -> Result<(), Error> {
         if !self.options.keeps_snapshot_room {
             return Ok(());
@@ -92,11 +94,11 @@ impl Shared {
         if usage.free_bytes.is_none_or(|free| free >= room + self.options.segment_bytes) {
             return Ok(());
         }
-        let reason = format!("the next snapshot may need {room} bytes, which are kept free");
+        let reason = format!("{room} bytes are kept free for the next snapshot");
         Err(Error::new(ErrorKind::Full).because(reason))
     }
 
-    /// Notes how much the files that exist can still take.
+    /// Updates the counts of preallocated and spare bytes.
     pub(crate) fn note_allocated(&self, writer: &Writer) {
         let spare_files = writer.reserve.files.len().saturating_sub(self.options.reserve_files());
         let mut state = lock(&self.state);
@@ -106,14 +108,14 @@ impl Shared {
 }
 
 impl Folder {
-    /// What takes the space of the disk. It visits the whole index of the log.
+    /// Measures the disk usage. It scans the whole index of the log.
     #[doc(hidden)]
     #[must_use]
     pub fn usage(&self) -> Usage {
         self.shared.usage()
     }
 
-    /// How much the next sync can write without taking free space.
+    /// How many bytes the next sync can write without needing free disk space.
     #[doc(hidden)]
     #[must_use]
     pub fn allocated_bytes(&self) -> u64 {
@@ -121,7 +123,7 @@ impl Folder {
         if state.is_batch_stuck { 0 } else { state.allocated_bytes }
     }
 
-    /// Counts so many bytes, which the program holds, towards `memory_bytes`.
+    /// Counts `bytes` of entries that the program holds towards `memory_bytes`.
     #[doc(hidden)]
     pub fn set_lent_bytes(&self, bytes: u64) {
         let mut state = lock(&self.shared.state);
@@ -137,12 +139,12 @@ impl GroupStorage {
         let shared = &self.folder().shared;
         let Ok(Some((file, _))) = shared.resolve(&snapshot.data) else { return };
         if lock(&shared.state).snapshot_files.unstage(self.id(), file) {
-            // If this fails, the next start removes it.
+            // If this fails, the next start removes the file.
             let _ = shared.disk.remove(&snapshot::file_name(file));
         }
     }
 
-    /// Whether reading these entries takes no more than so many bytes.
+    /// Whether reading these entries takes at most `max_bytes`.
     #[doc(hidden)]
     #[must_use]
     pub fn fits(&self, entries: Range<Index>, max_bytes: u64) -> bool {

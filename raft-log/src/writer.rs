@@ -1,4 +1,4 @@
-//! Writing: a sync, its batches, and the file that they go to.
+//! The write path: a sync writes its batches to the current log file.
 
 use std::io;
 use std::sync::Arc;
@@ -12,10 +12,10 @@ use crate::identity::{Identity, LastFile};
 use crate::reserve::Reserve;
 use crate::sector::{self, BLOCK, PAYLOAD, SECTOR};
 
-/// A file of the log before it has its final name.
+/// The temporary name of a log file that is being created.
 pub(crate) const NEW_SEGMENT: &str = "new.log";
 
-/// Buffers for larger batches than this are not kept.
+/// The buffers of larger batches are freed instead of reused.
 const KEPT_BYTES: usize = 1 << 20;
 
 /// The name of a file of the log.
@@ -25,23 +25,24 @@ pub(crate) fn segment_name(number: u64) -> String {
 
 /// The state of the thread that writes. Its lock grants access to the disk.
 pub(crate) struct Writer {
-    /// The file that is written now, and the number of its first batch.
+    /// The number of the current log file, and of its first batch.
     pub(crate) segment: u64,
     pub(crate) first_batch: u64,
     pub(crate) file: Arc<dyn DiskFile>,
-    /// Its length in whole blocks, which is durable, and where the next batch begins, in sectors.
+    /// The file's durable length (whole blocks) and the position of the next batch, both in
+    /// sectors.
     pub(crate) capacity: u64,
     pub(crate) place: u64,
-    /// The sectors before `place` in the same block: they are written again, unchanged.
+    /// The sectors before `place` in the same block. The next write repeats them unchanged.
     pub(crate) block: Vec<u8>,
-    /// Invariant: the numbers of its files follow that of the present one.
+    /// Invariant: the numbers of the reserve's files directly follow the current file's number.
     pub(crate) reserve: Reserve,
-    /// How many old files the reserve may take beyond its size.
+    /// How many old files the reserve may keep beyond its configured size.
     pub(crate) max_spare_files: usize,
     pub(crate) identity: Identity,
     /// A batch that waits because no file had room for it.
     pub(crate) unwritten: Option<Batch>,
-    /// Where a batch is put into sectors, and the memory of its payload. Kept for the next one.
+    /// Reusable buffers for a batch: one for its encoded sectors, one for its payload.
     pub(crate) buffer: AlignedBytes,
     pub(crate) payload: Vec<u8>,
 }
@@ -51,12 +52,13 @@ impl Writer {
         self.segment + 1 + self.reserve.files.len() as u64
     }
 
-    /// What is left of the file, in sectors.
+    /// The number of sectors left in the current file.
     pub(crate) const fn room(&self) -> u64 {
         self.capacity.saturating_sub(self.place)
     }
 
-    /// What a batch can take without free space: the rest of this file, or else the reserve.
+    /// The bytes that a batch can use without free disk space: the rest of this file, or the
+    /// reserve.
     pub(crate) fn allocated_bytes(&self, options: &Options) -> u64 {
         let files = self.reserve.files.len().min(options.reserve_files());
         (self.room() * SECTOR as u64).max(files as u64 * options.segment_bytes)
@@ -67,7 +69,7 @@ impl Writer {
         LastFile { number: self.segment, bytes, first_batch: self.first_batch }
     }
 
-    /// Writes a payload as a batch behind the last one, and waits until it is durable.
+    /// Writes a payload as the next batch, and waits until it is durable.
     fn write(&mut self, payload: &[u8], number: u64) -> io::Result<()> {
         let before = self.block.len();
         let end = before + sector::sectors_for(payload.len()) as usize * SECTOR;
@@ -86,7 +88,7 @@ impl Writer {
 
 impl Shared {
     pub(crate) fn sync(&self) -> Result<(), Error> {
-        // Later writes are not waited for, or busy writers would keep this call from returning.
+        // Do not wait for later writes, or busy writers could keep this call from ever returning.
         let end = lock(&self.state).end_address();
         let mut writer = lock(&self.writer);
         let (written, is_copy_due) = self.write_up_to(&mut writer, end)?;
@@ -124,7 +126,7 @@ impl Shared {
 
     fn write_batch(&self, writer: &mut Writer, batch: Batch) -> Result<(), Error> {
         let sectors = sector::sectors_for(batch.payload.len());
-        // The memory is taken first, because a lack of it must not count as a failed write.
+        // Allocate the buffer first: running out of memory must not count as a failed write.
         let mut prepared = match writer.buffer.get(sectors as usize * SECTOR + 2 * BLOCK) {
             Ok(_) => Ok(()),
             Err(error) => Err(Error::io(&segment_name(writer.segment), error)),
@@ -185,7 +187,7 @@ impl Shared {
         Ok(())
     }
 
-    /// Notes a new file in the identity, so that a copy without it is noticed.
+    /// Records a new log file in the identity file, so that a copy without that file is detected.
     pub(crate) fn note_last_file(&self, writer: &mut Writer) {
         let last = writer.last_file();
         if writer.identity.last == Some(last) {
@@ -196,11 +198,11 @@ impl Shared {
             noted => noted.map(drop),
         };
         if let Err(error) = noted {
-            self.report_error("could not note the last file of the log", error);
+            self.report_error("could not record the last log file in the identity file", error);
         }
     }
 
-    /// Makes the names in the folder durable. Like any failed sync, a failure stops the log.
+    /// Syncs the folder's directory entries. Like any failed sync, a failure stops the log.
     pub(crate) fn sync_folder(&self) -> Result<(), Error> {
         self.disk.sync().map_err(|error| self.stop(Error::io("", error)))
     }

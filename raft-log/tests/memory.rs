@@ -1,6 +1,6 @@
-//! What the log takes in memory: groups at rest, and a long log of small batches.
+//! The log's memory use for idle groups, and for a long log of small batches.
 //!
-//! It is a program of its own with one test, because it counts what the whole process allocates.
+//! This is a separate binary with one test, because it counts the allocations of the whole process.
 
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::path::PathBuf;
@@ -17,7 +17,7 @@ static BYTES: AtomicI64 = AtomicI64::new(0);
 unsafe impl GlobalAlloc for Counting {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         BYTES.fetch_add(layout.size() as i64, Ordering::Relaxed);
-        // SAFETY: the caller keeps the contract.
+        // SAFETY: the caller upholds the contract of `GlobalAlloc`.
         unsafe { System.alloc(layout) }
     }
 
@@ -31,7 +31,7 @@ unsafe impl GlobalAlloc for Counting {
 #[global_allocator]
 static ALLOCATOR: Counting = Counting;
 
-/// What an action leaves in memory, for each of `count` things that it makes.
+/// The bytes that `act` leaves allocated, divided by the `count` of objects that it creates.
 fn bytes_each<T>(count: u64, act: impl FnOnce() -> T) -> (i64, T) {
     let before = BYTES.load(Ordering::Relaxed);
     let result = act();

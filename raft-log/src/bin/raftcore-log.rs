@@ -1,4 +1,4 @@
-//! Lists and checks a folder with logs while no program has it open.
+//! The command `raftcore-log`: lists and verifies a log folder that no program has open.
 
 use std::process::ExitCode;
 
@@ -7,26 +7,26 @@ const USAGE: &str = "usage: raftcore-log list|check FOLDER
 ";
 
 const HELP: &str = "
-Shows what is in a folder with durable logs of raftcore, and verifies it. It changes nothing. No
-program may have the folder open: stop the service first, or copy its folder.
+Lists and verifies a folder with raftcore's durable log, without changing it. No program may have
+the folder open: stop the service first, or copy its folder.
 
 list   verifies every checksum of the log and prints a line for each group
 check  does the same, and verifies the snapshots, too
 
 The columns:
-  group      the number of the group
-  term       its term
-  commit     the last entry that it knows to be committed
-  first      the first entry in the log; one more than last if there is none
-  last       the last entry in the log
-  bytes      what the entries take on the disk
-  snapshot   the last entry that the stored snapshot contains; 0 without a snapshot
-  its bytes  the length of the snapshot
+  group      the group's id
+  term       the group's current term
+  commit     the commit index
+  first      the first index in the log; last + 1 if the log is empty
+  last       the last index in the log
+  bytes      the size of the entries on disk
+  snapshot   the index of the stored snapshot; 0 if there is none
+  its bytes  the size of the snapshot
 
-A write that a crash left unfinished is reported. It was never confirmed, and the next start of the
-service cuts it off.
+A write that a crash left incomplete is reported. It was never confirmed, and the next start of the
+service discards it.
 
-Exit codes: 0 all is well; 1 the folder is damaged, incomplete or in use: standard error names the
+Exit codes: 0 success; 1 the folder is damaged, incomplete or in use: standard error names the
 file, the offset and the group, as far as they are known; 2 wrong arguments.
 ";
 

@@ -1,5 +1,5 @@
-//! What the log costs with thousands of groups: bytes written for each byte appended, files against
-//! live data, and the work of one call. Every sync of every workload is checked.
+//! The cost of the log with thousands of groups: write amplification, space amplification, and the
+//! work of one call. Every sync of every workload is checked.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -11,7 +11,7 @@ use crate::support::{compact_all, read_all, write_entries};
 use crate::watched::{self, Watch};
 
 const KIB: u64 = 1024;
-/// What a group takes in a summary, and an entry beside its data, at most.
+/// Upper bounds on the size of a group's summary, and on the overhead of an entry.
 const GROUP_BYTES: u64 = 180;
 const ENTRY_OVERHEAD: u64 = 38;
 
@@ -23,10 +23,10 @@ struct Workload {
     groups: Vec<GroupStorage>,
     /// The bytes of each group's entries that are not compacted.
     live: Vec<u64>,
-    /// The bytes that the program wrote since the last sync, and in all.
+    /// The bytes that the program wrote since the last sync, and in total.
     unsynced: u64,
     appended: u64,
-    /// The running sync fails the test when the disk has written so much.
+    /// The test fails if the disk's count of written bytes passes this limit during a sync.
     write_limit: Arc<AtomicU64>,
 }
 
@@ -44,7 +44,7 @@ impl Workload {
         let (limit, weak) = (write_limit.clone(), Arc::downgrade(&watch));
         *watch.before_write.lock().unwrap() = Some(Box::new(move || {
             let written = weak.upgrade().unwrap().written.load(Relaxed);
-            assert!(written <= limit.load(Relaxed), "a sync does not end");
+            assert!(written <= limit.load(Relaxed), "a sync wrote more than its limit");
         }));
         let live = vec![0; groups.len()];
         Self { disk, options, folder, watch, groups, live, unsynced: 0, appended: 0, write_limit }
@@ -68,7 +68,7 @@ impl Workload {
         }
     }
 
-    /// Syncs, and checks the work of that call.
+    /// Syncs, and checks that the sync wrote a bounded amount.
     fn sync(&mut self) {
         // A write covers whole blocks.
         let own = std::mem::take(&mut self.unsynced) + 8 * KIB;
@@ -87,7 +87,7 @@ impl Workload {
         assert!(used <= 3 * live + 7 * self.file_bytes(), "{used} bytes of files for {live}");
     }
 
-    /// Checks the totals, and that a restart finds the same.
+    /// Checks the totals, and that the reopened log has the same contents.
     fn finish(self) {
         let (written, appended) = (self.watch.written.load(Relaxed), self.appended);
         assert!(written <= 5 * appended + self.file_bytes(), "{written} written for {appended}");
@@ -120,7 +120,7 @@ fn a_summary_that_is_longer_than_a_file_is_not_written_with_every_batch() {
 }
 
 #[test]
-fn the_sync_of_a_compaction_gives_back_the_files_of_a_burst() {
+fn sync_after_a_compaction_frees_the_files_of_a_write_burst() {
     let mut work = Workload::new(2, 64 * KIB);
     for _ in 0..100 {
         work.append(0, 30, 1000);
@@ -140,7 +140,7 @@ fn a_large_idle_group_is_copied_in_steps_and_keeps_no_garbage() {
         work.sync();
     }
     for round in 0..300 {
-        // Now and then one batch is longer than a file.
+        // Every tenth batch is longer than a file.
         work.append(0, if round % 10 == 0 { 150 } else { 15 }, 1000);
         work.compact(0);
         work.sync();
@@ -157,7 +157,8 @@ fn thousands_of_groups_that_write_and_compact_at_random_stay_within_the_bounds()
         let mut work = Workload::new(1000 * seed, (256 * KIB) << (seed % 3));
         for _ in 0..500 {
             for _ in 0..=random.u64(..30) {
-                // A few groups are busy. The others seldom write, and keep old files alive.
+                // A few groups are busy. The other groups seldom write, so their entries pin old
+                // files.
                 if random.u64(..4) == 0 {
                     work.append(random.u64(..1000 * seed) as usize, 1, random.u64(..300));
                 } else {
@@ -174,7 +175,7 @@ fn thousands_of_groups_that_write_and_compact_at_random_stay_within_the_bounds()
 
 #[cfg(target_os = "linux")]
 #[test]
-fn opening_takes_processor_time_in_proportion_to_the_groups_with_snapshots() {
+fn opening_takes_cpu_time_linear_in_the_groups_with_snapshots() {
     fn processor_seconds() -> f64 {
         let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
         // SAFETY: the pointer is valid for the call.

@@ -1,5 +1,5 @@
-//! Groups of three nodes on three disks that lose power: what was applied anywhere stays, and all
-//! members apply the same.
+//! Three nodes on three disks that lose power: applied entries are never lost, and all members
+//! apply the same entries.
 
 use std::sync::Arc;
 
@@ -15,14 +15,14 @@ const MEMBERS: u64 = 3;
 
 struct Member {
     disk: SimDisk,
-    /// `None` while it has no power.
+    /// `None` while the member has no power.
     node: Option<Node<GroupStorage>>,
 }
 
 struct Cluster {
     members: Vec<Member>,
     messages: Vec<Message>,
-    /// What was applied first at each index.
+    /// For each index, the data that the first member applied there.
     applied: Vec<Vec<u8>>,
     random: Rng,
 }
@@ -64,7 +64,7 @@ impl Cluster {
         Some(())
     }
 
-    /// Does what a node asks. `None` if its disk lost power meanwhile.
+    /// Handles a node's Readies. Returns `None` if its disk lost power meanwhile.
     fn handle(&mut self, place: usize, is_async: bool) -> Option<()> {
         loop {
             let node = self.members[place].node.as_mut()?;
@@ -72,7 +72,7 @@ impl Cluster {
             let mut ready = match node.ready() {
                 Ok(Some(ready)) => ready,
                 Ok(None) => return Some(()),
-                // The entries to apply are on the disk only.
+                // The committed entries are not cached and must be fetched from disk.
                 Err(_) => {
                     storage.folder().fetch().ok()?;
                     node.ready().ok()??
@@ -90,7 +90,7 @@ impl Cluster {
         }
     }
 
-    /// What the two storage threads of a node would do.
+    /// Does the work of a node's append thread and apply thread.
     fn work(
         &mut self,
         place: usize,
@@ -154,7 +154,7 @@ impl Cluster {
         let place = message.as_ref().map_or(place, |message| message.to.get() as usize - 1);
         let number = self.random.u64(..1 << 30);
         let Some(node) = &mut self.members[place].node else { return };
-        // Refusals are the node's business; here only what is stored counts.
+        // Ignore rejected messages: this test checks only what is stored.
         match message {
             Some(message) => drop(node.step(message)),
             None if propose && node.soft_state().role == RoleKind::Leader => {
@@ -169,7 +169,7 @@ impl Cluster {
 }
 
 #[test]
-fn what_a_group_applied_survives_the_power_losses_of_its_members() {
+fn applied_entries_survive_power_losses_of_the_members() {
     let (mut applied, mut restarts) = (0, 0);
     for seed in 0..12 {
         let mut cluster = Cluster::new(seed);

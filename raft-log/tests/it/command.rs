@@ -1,4 +1,4 @@
-//! The command that lists and checks a folder.
+//! Tests of the command `raftcore-log`.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -6,7 +6,7 @@ use std::process::Command;
 
 use crate::support::command_line;
 
-/// What it says and its exit code.
+/// Runs the command, and returns its output and exit code.
 fn run(arguments: &[&str]) -> (String, i32) {
     let line = command_line(env!("CARGO_BIN_EXE_raftcore-log"));
     let output = Command::new(&line[0]).args(&line[1..]).args(arguments).output().unwrap();
@@ -14,7 +14,7 @@ fn run(arguments: &[&str]) -> (String, i32) {
     (String::from_utf8(text).unwrap(), output.status.code().unwrap())
 }
 
-/// A copy of the stored folder, which the test may change.
+/// A copy of the fixture folder, which the test may change.
 fn copy(name: &str) -> PathBuf {
     let stored = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/format-1");
     let copy = std::env::temp_dir().join(format!("raftcore-log-{name}-{}", std::process::id()));
@@ -27,7 +27,7 @@ fn copy(name: &str) -> PathBuf {
 }
 
 #[test]
-fn a_folder_is_listed_and_left_as_it_was() {
+fn list_prints_the_groups_and_changes_nothing() {
     let folder = copy("list");
     let files = || fs::read_dir(&folder).unwrap().count();
     let before = files();
@@ -43,7 +43,7 @@ fn a_folder_is_listed_and_left_as_it_was() {
 }
 
 #[test]
-fn damage_in_a_snapshot_is_found_by_check_and_named() {
+fn check_reports_the_location_of_snapshot_damage() {
     let folder = copy("check");
     let path = folder.to_str().unwrap();
     assert_eq!(run(&["check", path]).1, 0);

@@ -1,4 +1,4 @@
-//! What other threads can do in the middle of a sync or a read. The disk's hooks play their part.
+//! Races with a sync or a read. Hooks of the disk act as the other threads.
 
 use raftcore::{ConfState, Index, Storage, StorageError};
 use raftcore_log::{Disk, GroupStorage, SimDisk};
@@ -19,8 +19,8 @@ fn a_sync_does_not_wait_for_what_is_written_after_it_began() {
     assert_eq!(folder.metrics().syncs, 1);
 }
 
-/// A group with five entries on disk. In its next read, `act` runs, and then another group writes
-/// until their file holds something else.
+/// A group with five entries on disk. During its next read, `act` runs, and then another group
+/// writes until the entries' file is recycled.
 fn group_whose_file_is_reused(blocks: bool, act: fn(&GroupStorage)) -> GroupStorage {
     let (disk, mut options) = (SimDisk::new(1), small_options());
     (options.memory_bytes, options.blocking_reads) = (0, blocks);
@@ -38,7 +38,7 @@ fn group_whose_file_is_reused(blocks: bool, act: fn(&GroupStorage)) -> GroupStor
             compact_all(&busy);
             folder.sync().unwrap();
         }
-        // A removed file stays readable, and a reused one does not. Here it is never readable.
+        // A removed file stays readable, but a recycled file does not. Overwrite it to cover both.
         first.write(0, &[0; 1024]).unwrap();
     }));
     idle
@@ -60,13 +60,13 @@ fn entries_that_are_copied_during_a_fetch_are_found() {
 }
 
 #[test]
-fn entries_that_are_compacted_during_a_read_are_called_compacted() {
+fn entries_compacted_during_a_read_return_the_compacted_error() {
     let idle = group_whose_file_is_reused(true, compact_all);
     assert_eq!(idle.entries(Index(1), Index(6), u64::MAX), Err(StorageError::Compacted));
 }
 
 #[test]
-fn a_snapshot_that_is_replaced_during_a_read_gives_way_to_the_new_one() {
+fn snapshot_replaced_during_a_read_returns_the_new_snapshot() {
     let (folder, watch) = watched::open(&SimDisk::new(1), &small_options());
     let storage = folder.create_group(1, ConfState::default()).unwrap();
     write_entries(&storage, 2, 1);

@@ -1,4 +1,4 @@
-//! Copies of a folder that lack the end of the log: refused, and never after a mere crash.
+//! A copy of a folder that lacks the end of the log is rejected, but a folder after a crash is not.
 
 use std::fs;
 use std::io;
@@ -21,7 +21,8 @@ fn cut(disk: &SimDisk, name: &str, bytes: u64) {
     disk.create(name).unwrap().write(0, &kept).unwrap();
 }
 
-/// A disk with so many confirmed entries, each in a batch of one sector, and its log's files.
+/// A disk with this many synced entries, each in a one-sector batch, and the names of its log
+/// files.
 fn written(entries: u64) -> (SimDisk, Vec<String>) {
     let disk = SimDisk::new(entries);
     let storage = open(&disk).unwrap().create_group(1, ConfState::default()).unwrap();
@@ -36,7 +37,7 @@ fn written(entries: u64) -> (SimDisk, Vec<String>) {
 }
 
 #[test]
-fn a_copy_that_breaks_off_anywhere_is_refused_or_has_every_entry() {
+fn truncated_copy_is_rejected_or_has_every_entry() {
     for entries in [1, 15, 16, 17, 40] {
         let (disk, names) = written(entries);
         for (place, name) in names.iter().enumerate() {
@@ -75,7 +76,7 @@ fn a_copy_that_breaks_off_anywhere_is_refused_or_has_every_entry() {
 }
 
 #[test]
-fn the_refusal_names_the_file_and_a_way_out_that_works() {
+fn truncation_error_names_the_file_and_a_working_remedy() {
     let (disk, names) = written(20);
     assert_eq!(names.len(), 3);
     disk.remove(&names[2]).unwrap();
@@ -93,7 +94,7 @@ fn the_refusal_names_the_file_and_a_way_out_that_works() {
     assert!(error.to_string().ends_with(CURE), "{error}");
 }
 
-/// The number of the file that the note names.
+/// The number of the last log file, according to the identity file.
 fn noted_number(disk: &SimDisk) -> u64 {
     let bytes = disk.open("raftcore-log").unwrap().bytes().unwrap();
     let note = String::from_utf8(contents(disk, "raftcore-log", bytes)).unwrap();
@@ -101,7 +102,7 @@ fn noted_number(disk: &SimDisk) -> u64 {
 }
 
 #[test]
-fn old_batches_in_a_reused_file_do_not_stand_in_for_the_last_file() {
+fn stale_batches_in_a_reused_last_file_are_rejected() {
     let disk = SimDisk::new(1);
     let storage = open(&disk).unwrap().create_group(1, ConfState::default()).unwrap();
     let (mut before, mut outdated) = (disk.copy(), 0);
@@ -116,7 +117,8 @@ fn old_batches_in_a_reused_file_do_not_stand_in_for_the_last_file() {
         let kinds = [ErrorKind::Damaged, ErrorKind::MissingFile];
         assert!(kinds.contains(&error.kind), "round {round}: {error}");
 
-        // Only the note of a copy is new, and the file is still the reused one of the reserve.
+        // Simulate a copy with a new identity file, but the stale contents of the recycled log
+        // file.
         if noted_number(&before) != noted_number(&disk) && noted_number(&before) > 1 {
             let bytes = disk.open("raftcore-log").unwrap().bytes().unwrap();
             let note = contents(&disk, "raftcore-log", bytes);
@@ -130,10 +132,10 @@ fn old_batches_in_a_reused_file_do_not_stand_in_for_the_last_file() {
     assert!(outdated > 3, "{outdated} copies had an outdated file");
 }
 
-/// An earlier release is killed while it extends a file for a long batch. After its restart the
+/// Release 0.1.1 is killed while it extends a file for a long batch. After its restart the
 /// power fails while it writes the batch, and the file has its old length again.
 #[test]
-fn a_batch_beyond_a_length_that_an_earlier_release_never_synced_is_unfinished() {
+fn batch_beyond_an_unsynced_file_length_counts_as_incomplete() {
     let (disk, names) = written(1);
     let bytes = disk.open("raftcore-log").unwrap().bytes().unwrap();
     let note = contents(&disk, "raftcore-log", bytes);
@@ -154,7 +156,7 @@ fn a_batch_beyond_a_length_that_an_earlier_release_never_synced_is_unfinished() 
 }
 
 #[test]
-fn a_note_that_an_earlier_release_left_behind_refuses_nothing() {
+fn outdated_last_file_number_does_not_prevent_opening() {
     let disk = SimDisk::new(1);
     let storage = open(&disk).unwrap().create_group(1, ConfState::default()).unwrap();
     let bytes = disk.open("raftcore-log").unwrap().bytes().unwrap();
@@ -172,11 +174,11 @@ fn a_note_that_an_earlier_release_left_behind_refuses_nothing() {
 }
 
 #[test]
-fn a_folder_of_the_first_release_gets_the_note_when_it_is_opened() {
+fn opening_a_first_release_folder_records_its_last_file() {
     let folder = Temporary::with_fixture("note", "format-1");
     let last = folder.0.join("0000000002.log");
     let whole = fs::read(&last).unwrap();
-    // Without the note, a cut inside a batch is noticed.
+    // Even without the note on the last file, a truncation inside a batch is detected.
     fs::write(&last, &whole[..2048]).unwrap();
     assert_eq!(inspect(&folder.0, false).unwrap_err().kind, ErrorKind::Damaged);
     fs::write(&last, whole).unwrap();
@@ -190,7 +192,7 @@ fn a_folder_of_the_first_release_gets_the_note_when_it_is_opened() {
 
 /// The page cache can show a name or a length that the disk does not have.
 #[test]
-fn a_failed_sync_then_a_restart_then_a_power_loss_refuses_nothing_and_loses_nothing() {
+fn a_failed_sync_then_a_restart_then_a_power_loss_opens_without_data_loss() {
     for seed in 0..600 {
         let disk = SimDisk::new(seed);
         let storage = open(&disk).unwrap().create_group(1, ConfState::default()).unwrap();
@@ -200,7 +202,7 @@ fn a_failed_sync_then_a_restart_then_a_power_loss_refuses_nothing_and_loses_noth
         write_entries(&storage, 1, 30_000);
         disk.fail_sync_at(disk.operations() + 1 + seed % 10, io::ErrorKind::Other);
         let _ = storage.folder().sync();
-        // No later operation has this number.
+        // Operations count from one, so this disables the failure.
         disk.fail_sync_at(0, io::ErrorKind::Other);
 
         let folder = open(&disk).unwrap();

@@ -1,4 +1,4 @@
-//! Flipped bits and missing files: refused, with the place, or without any effect.
+//! Flipped bits and missing files are either reported with their location, or harmless.
 
 use std::io::Read;
 
@@ -9,7 +9,7 @@ use crate::support::{Program, open, read_all};
 
 const SECTOR: usize = 512;
 
-/// A small log that was in use, and everything in it confirmed.
+/// A disk with a small, fully synced log.
 fn used_disk() -> SimDisk {
     let disk = SimDisk::new(1);
     let mut program = Program::new(open(&disk).unwrap(), 4);
@@ -28,7 +28,7 @@ fn contents(disk: &SimDisk, name: &str) -> Vec<u8> {
 }
 
 #[test]
-fn a_flipped_bit_anywhere_is_refused_with_its_place_or_changes_nothing() {
+fn a_flipped_bit_anywhere_is_reported_with_its_offset_or_is_harmless() {
     let disk = used_disk();
     let folder = open(&disk.copy()).unwrap();
     let (expected, groups) = (read_all(&folder), folder.groups());
@@ -105,7 +105,7 @@ fn a_flipped_bit_in_a_snapshot_is_found_when_it_is_read() {
 }
 
 #[test]
-fn every_missing_file_is_named() {
+fn every_missing_file_is_named_in_the_error() {
     let disk = SimDisk::new(1);
     let mut program = Program::new(open(&disk).unwrap(), 3);
     let is_long = |disk: &SimDisk| {
@@ -119,7 +119,7 @@ fn every_missing_file_is_named() {
     let names = disk.list().unwrap();
     let is_log = |name: &&String| name.ends_with(".log");
     let (first, last) = (names.iter().find(is_log), names.iter().rfind(is_log));
-    // The last file is empty: its loss loses nothing.
+    // Skip the last file: it is empty, so removing it loses no data.
     for name in names.iter().filter(|name| Some(*name) != last) {
         let copy = disk.copy();
         copy.remove(name).unwrap();

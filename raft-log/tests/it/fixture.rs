@@ -1,4 +1,4 @@
-//! A folder that the first release wrote. Every later one must read it.
+//! A folder in the format of 0.1.1, the first release with a log. Every later release must read it.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -15,7 +15,7 @@ fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/format-1")
 }
 
-/// Writes something of every kind.
+/// Writes records of every kind.
 fn fill(folder: &Folder) {
     let first = folder.create_group(1, ConfState::with_voters([1, 2])).unwrap();
     let mut ready = Ready::default();
@@ -57,7 +57,7 @@ fn the_folder_of_the_first_release_is_read() {
     fill(&written);
     let expected = read_all(&written);
     drop(written);
-    // To make a fixture of a new format: copy what is in this folder now.
+    // To create the fixture of a new format, set this variable and copy the resulting folder.
     if let Some(kept) = std::env::var_os("RAFTCORE_LOG_KEEP") {
         fs::rename(&copy, kept).unwrap();
     }

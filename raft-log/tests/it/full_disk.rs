@@ -1,4 +1,5 @@
-//! A disk without space: nothing is lost, it is said in time, and the log goes on afterwards.
+//! A full disk: nothing is lost, the shortage is reported in time, and the log continues
+//! afterwards.
 
 use std::sync::Arc;
 
@@ -14,7 +15,8 @@ fn a_disk_that_is_full_from_any_operation_on_loses_nothing() {
     assert!(count(".snapshot") > 10 && count(".log") > 10, "{failed:?}");
 }
 
-/// Repeats the program of this seed. Returns the file of each failure.
+/// Reruns this seed's workload with the disk full from each operation on. Returns the file that
+/// each failure names.
 fn fill_up_at_each_operation(seed: u64) -> Vec<String> {
     let disk = SimDisk::new(1);
     let mut program = Program::new(open(&disk).unwrap(), seed);
@@ -40,7 +42,7 @@ fn fill_up_at_each_operation(seed: u64) -> Vec<String> {
             // A snapshot does not use the reserve.
             let is_snapshot = error.file.ends_with(".snapshot");
             let is_said = program.folder.is_space_short();
-            assert!(is_said || is_snapshot, "{context}: it was not said");
+            assert!(is_said || is_snapshot, "{context}: the shortage was not reported");
             // A restart needs no space.
             let found = read_all(&open(&disk.copy()).unwrap());
             assert!(program.history[program.confirmed..].contains(&found), "{context}");
@@ -73,7 +75,7 @@ fn the_reserve_holds_votes_and_a_compaction_that_frees_the_disk() {
     while !folder.is_space_short() {
         append(&storage, 300);
     }
-    // What was proposed before, and some elections.
+    // The reserve must hold earlier proposals and the votes of some elections.
     for term in 2..10 {
         append(&storage, 300);
         let mut ready = Ready::default();
@@ -110,7 +112,7 @@ fn the_log_of_a_host_leaves_room_for_a_snapshot_of_all_its_entries() {
 }
 
 #[test]
-fn a_sync_without_anything_to_write_notices_that_there_is_space_again() {
+fn empty_sync_detects_that_space_is_available_again() {
     let disk = SimDisk::new(1);
     disk.set_capacity(Some(80_000));
     let folder = open(&disk).unwrap();
@@ -119,7 +121,7 @@ fn a_sync_without_anything_to_write_notices_that_there_is_space_again() {
         append(&storage, 300);
     }
     disk.set_capacity(None);
-    // The program has stopped to propose, so there may be nothing else to sync.
+    // The program has stopped proposing, so this sync may have nothing to write.
     folder.sync().unwrap();
     assert!(!folder.is_space_short());
 }
@@ -140,7 +142,7 @@ fn a_ready_that_found_the_disk_full_is_persisted_again_but_written_once() {
             ready.entries = vec![entry(1, index, vec![1; 300])].into();
         }
         if has_snapshot {
-            // There is space for this, and none for a file of the log.
+            // The disk has space for this snapshot, but not for another log file.
             let position = Position { term: Term(2), index: Index(9999) };
             ready.entries = Default::default();
             ready.snapshot = Some(Arc::new(Snapshot { position, ..Snapshot::default() }));
@@ -149,7 +151,7 @@ fn a_ready_that_found_the_disk_full_is_persisted_again_but_written_once() {
         let syncs = folder.metrics().syncs;
         disk.set_capacity(None);
         assert_eq!(refusal(&ready), None);
-        // The batch that had no space, and the one with the snapshot.
+        // Expect one sync for the batch that had no space, and one for the snapshot's batch.
         assert_eq!(folder.metrics().syncs, syncs + 1 + u64::from(has_snapshot));
         assert_eq!(storage.last_index(), Ok(Index(if has_snapshot { 9999 } else { index })));
     }

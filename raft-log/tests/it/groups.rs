@@ -1,4 +1,4 @@
-//! What nodes and programs see of their groups.
+//! Tests of the API for groups, as nodes and programs use it.
 
 use std::sync::{Arc, Mutex};
 
@@ -36,7 +36,7 @@ fn compact(storage: &GroupStorage, index: u64) {
 }
 
 #[test]
-fn a_node_goes_on_after_a_restart() {
+fn node_resumes_after_a_restart() {
     let disk = SimDisk::new(1);
     let run = |node: &mut Node<GroupStorage>| {
         let mut applied = Vec::new();
@@ -59,7 +59,7 @@ fn a_node_goes_on_after_a_restart() {
     assert_eq!(run(&mut node), ["", "one", ""]);
 }
 
-/// What a program does with its storage. Only the line that opens it is another.
+/// The same program for either storage type. Only the line that opens the storage differs.
 macro_rules! run_on {
     ($storage:expr) => {
         || -> Result<u64, raftcore::Error> {
@@ -78,7 +78,7 @@ macro_rules! run_on {
 }
 
 #[test]
-fn a_program_with_a_log_in_memory_is_durable_after_changing_one_line() {
+fn group_storage_is_a_drop_in_replacement_for_memory_storage() {
     let members = ConfState::with_voters([1]);
     let in_memory = run_on!(MemoryStorage::with_conf_state(members.clone()));
     let folder = open(&SimDisk::new(1)).unwrap();
@@ -103,7 +103,7 @@ fn a_restarted_node_knows_the_members_of_its_last_applied_entry() {
 }
 
 #[test]
-fn entries_replace_what_follows_and_gaps_are_refused() {
+fn appended_entries_replace_the_tail_and_gaps_are_rejected() {
     let storage = group(&SimDisk::new(1));
     storage.persist(&ready((1..=6).map(|index| (1, index)))).unwrap();
     storage.persist(&ready([(2, 4), (2, 5)])).unwrap();
@@ -119,13 +119,13 @@ fn entries_replace_what_follows_and_gaps_are_refused() {
     compact(&storage, 2);
     assert_eq!(storage.entries(Index(2), Index(3), 9), Err(StorageError::Compacted));
     assert_eq!(storage.compact(Index(2)).unwrap_err().kind, ErrorKind::Refused);
-    // What is compacted already is passed over.
+    // Entries that are already compacted are skipped.
     storage.persist(&ready((1..=3).map(|index| (3, index)))).unwrap();
     assert_eq!(terms(&storage.entries(Index(3), Index(4), 9).unwrap()), [(3, 3)]);
 }
 
 #[test]
-fn what_a_restart_would_miss_is_not_compacted() {
+fn compaction_beyond_snapshot_and_membership_is_rejected() {
     let storage = group(&SimDisk::new(1));
     storage.persist(&ready((1..=6).map(|index| (1, index)))).unwrap();
     let refused = |index| storage.compact(Index(index)).unwrap_err();
@@ -133,11 +133,11 @@ fn what_a_restart_would_miss_is_not_compacted() {
     storage.create_snapshot(Index(3), None, b"state").unwrap();
     assert_eq!(
         refused(4).to_string(),
-        "a restart would miss the entries, group 1: cannot compact up to 4: the stored snapshot or \
-         membership is that of 3"
+        "compaction needs a newer snapshot, group 1: cannot compact up to 4: the stored snapshot \
+         or membership only covers index 3"
     );
     assert_eq!(storage.first_index(), Ok(Index(1)));
-    // What the snapshot contains may go, whatever membership is stored.
+    // Entries that the snapshot covers may be compacted, whatever membership is stored.
     compact(&storage, 2);
     storage.compact(Index(3)).unwrap();
     // A program whose own state is durable stores the membership alone.
@@ -152,7 +152,7 @@ fn entries_are_replaced_before_the_next_sync_too() {
     let folder = Folder::open_on(Arc::new(SimDisk::new(1)), &options).unwrap();
     let storage = folder.create_group(1, ConfState::with_voters([1])).unwrap();
     storage.persist(&ready([(1, 1), (1, 2), (2, 3), (2, 4)])).unwrap();
-    // The next leader has more of the first one.
+    // The next leader has more entries of the first leader's term.
     let expected = [(1, 1), (1, 2), (1, 3), (1, 4), (3, 5)];
     storage.write(&ready(expected[2..].iter().copied())).unwrap();
     assert_eq!(terms(&storage.entries(Index(1), Index(6), u64::MAX).unwrap()), expected);
@@ -161,7 +161,7 @@ fn entries_are_replaced_before_the_next_sync_too() {
 }
 
 #[test]
-fn reads_respect_the_size_limit_wherever_the_entries_are() {
+fn reads_from_memory_and_disk_respect_the_size_limit() {
     let disk = SimDisk::new(1);
     let storage = group(&disk);
     for first in (1..60).step_by(3) {
@@ -201,7 +201,7 @@ fn memory_is_bounded_and_older_entries_are_read_without_blocking_the_node() {
 }
 
 #[test]
-fn released_entries_leave_the_memory_unless_they_are_not_durable() {
+fn release_memory_evicts_only_durable_entries() {
     let folder = open(&SimDisk::new(1)).unwrap();
     let storage = folder.create_group(1, ConfState::with_voters([1])).unwrap();
     (1..=2).for_each(|index| storage.persist(&ready([(1, index)])).unwrap());
@@ -242,7 +242,7 @@ fn one_sync_makes_the_readies_of_many_groups_durable() {
 }
 
 #[test]
-fn files_go_although_idle_groups_have_entries_in_them() {
+fn old_files_are_freed_despite_entries_of_idle_groups() {
     let disk = SimDisk::new(1);
     let folder = open(&disk).unwrap();
     let idle = folder.create_group(1, ConfState::with_voters([1])).unwrap();
@@ -259,7 +259,7 @@ fn files_go_although_idle_groups_have_entries_in_them() {
         }
         assert!(folder.metrics().segments < 8);
         if index == 30 {
-            // In a later file than the others.
+            // These entries go into a later file than the earlier ones.
             idle.persist(&ready([(2, 8), (2, 9)])).unwrap();
             expected = Group::read(&idle);
         }
@@ -274,7 +274,7 @@ fn files_go_although_idle_groups_have_entries_in_them() {
 }
 
 #[test]
-fn groups_are_created_listed_and_deleted_for_good() {
+fn groups_are_created_listed_and_deleted_durably() {
     let disk = SimDisk::new(1);
     let folder = open(&disk).unwrap();
     for id in [7, 3] {
@@ -291,11 +291,11 @@ fn groups_are_created_listed_and_deleted_for_good() {
     let folder = open(&disk).unwrap();
     assert_eq!(folder.groups(), [7]);
     let again = folder.create_group(3, Default::default()).unwrap();
-    assert_eq!(again.last_index(), Ok(Index(0)), "nothing is left of the old one");
+    assert_eq!(again.last_index(), Ok(Index(0)), "the deleted group left no data");
 }
 
 #[test]
-fn what_a_crash_left_unfinished_is_reported() {
+fn incomplete_write_after_a_crash_is_reported() {
     let disk = SimDisk::new(9);
     let storage = group(&disk);
     storage.persist(&ready([(1, 1)])).unwrap();
@@ -311,12 +311,12 @@ fn what_a_crash_left_unfinished_is_reported() {
     assert_eq!(folder.group(1).unwrap().last_index(), Ok(Index(1)));
     assert_eq!(folder.metrics().unfinished_writes, 1);
     let lines = lines.lock().unwrap();
-    assert_eq!(lines[0], "cut off a write that never finished, file 0000000001.log, offset 1024");
+    assert_eq!(lines[0], "discarded an incomplete write, file 0000000001.log, offset 1024");
     assert_eq!(open(&disk).unwrap().metrics().unfinished_writes, 0);
 }
 
 #[test]
-fn a_change_that_a_snapshot_takes_from_the_log_is_reported() {
+fn snapshot_membership_derived_from_the_log_causes_a_warning() {
     let lines = Arc::new(Mutex::new(Vec::new()));
     let mut options = small_options();
     let kept = lines.clone();

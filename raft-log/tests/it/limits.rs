@@ -1,4 +1,4 @@
-//! Calls that would leave a folder that cannot be opened: each is refused and changes nothing.
+//! Calls that would leave an unreadable folder are rejected and change nothing.
 
 use std::io::Write;
 use std::sync::Arc;
@@ -35,7 +35,7 @@ fn receive(storage: &GroupStorage, snapshot: &Snapshot) -> Result<(), Error> {
     storage.write(&ready)
 }
 
-/// Checks that the call fails, and that the folder is as it was, also after a restart.
+/// Checks that the call fails and leaves the folder unchanged, also after a restart.
 #[track_caller]
 fn refused(
     disk: &SimDisk,
@@ -69,7 +69,7 @@ fn a_snapshot_whose_file_is_gone_is_refused() {
     disk.remove("0000000002.snapshot").unwrap();
     is_unknown(&disk, &storage, &removed);
 
-    // The file of this one is still there, and goes with the next sync.
+    // This snapshot's file still exists, but the next sync removes it.
     let replaced = finished(&storage, 6);
     storage.store_snapshot(&replaced).unwrap();
     storage.store_snapshot(&finished(&storage, 7)).unwrap();
@@ -93,7 +93,7 @@ fn a_snapshot_of_another_group_or_length_is_refused() {
 }
 
 #[test]
-fn a_file_that_an_earlier_release_gave_to_two_groups_stays_until_neither_needs_it() {
+fn snapshot_file_shared_by_two_groups_stays_until_neither_needs_it() {
     let path = Temporary::with_fixture("shared", "shared-snapshot");
     let folder = Folder::open(&path.0, &small_options()).unwrap();
     for (id, stays) in [(1, true), (2, false)] {
@@ -116,7 +116,7 @@ fn a_snapshot_with_a_failed_write_cannot_be_finished() {
 }
 
 #[test]
-fn an_index_that_would_not_be_read_back_is_refused() {
+fn an_index_above_the_maximum_is_rejected() {
     let disk = SimDisk::new(1);
     let [storage, _] = two_groups(&disk);
     let too_large = |call: &dyn Fn() -> Result<(), Error>| {
@@ -140,7 +140,7 @@ fn an_index_that_would_not_be_read_back_is_refused() {
     assert_eq!(open(&disk).unwrap().group(1).unwrap().last_index(), Ok(Index(HIGHEST)));
 }
 
-/// All entries and records share one MiB of memory.
+/// All entries and records share one buffer of 1 MiB, so the test needs little memory.
 #[test]
 fn one_write_of_more_than_4_gib_is_refused() {
     let disk = SimDisk::new(1);

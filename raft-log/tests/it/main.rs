@@ -1,4 +1,4 @@
-//! The log from outside, on the simulated disk and on the real one.
+//! Tests of the log's public API, on the simulated disk and on the real disk.
 
 mod bounds;
 mod cluster;

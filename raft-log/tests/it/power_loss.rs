@@ -1,5 +1,5 @@
-//! Power losses, failed and hung syncs at every moment, with every combination of what was not
-//! synced.
+//! Power losses, failed syncs and hung syncs at every operation, with random subsets of the
+//! unsynced data surviving.
 
 use std::io;
 use std::sync::mpsc;
@@ -13,7 +13,7 @@ use crate::watched;
 
 const STEPS: usize = 40;
 
-/// What a log may contain after a crash: one of these.
+/// The states that the log may validly have after a crash.
 fn possible(program: Program) -> Vec<Groups> {
     let mut history = program.history;
     history.split_off(program.confirmed)
@@ -37,7 +37,7 @@ fn run(program: &mut Program) {
     }
 }
 
-/// How many operations a run takes.
+/// The number of disk operations in a run with this seed.
 fn operations(seed: u64) -> u64 {
     let disk = SimDisk::new(seed);
     run(&mut Program::new(open(&disk).unwrap(), seed));
@@ -67,13 +67,13 @@ fn a_power_loss_after_every_operation_loses_nothing_confirmed() {
 }
 
 #[test]
-fn one_power_loss_after_the_other_loses_nothing_confirmed() {
+fn repeated_power_losses_lose_nothing_confirmed() {
     for seed in 0..150 {
         let mut disk = SimDisk::new(seed);
         let mut possible_now = vec![Groups::new()];
         for life in 0..8 {
             let context = format!("seed {seed}, life {life}");
-            // Often so early that the log is still being opened.
+            // The power often fails so early that the log is still being opened.
             disk.fail_power_at(1 + (seed * 31 + life * 17) % 60 / (1 + life % 3));
             match open(&disk) {
                 // The power can fail after the log was read back, too.
@@ -93,9 +93,9 @@ fn one_power_loss_after_the_other_loses_nothing_confirmed() {
     }
 }
 
-/// What is left of one has the same number as the next one in its place.
+/// The remains of an incomplete batch have the same number as the batch that overwrites them.
 #[test]
-fn two_unfinished_batches_never_pass_for_a_whole_one() {
+fn two_unfinished_batches_never_combine_into_a_valid_batch() {
     for seed in 0..200 {
         let mut disk = SimDisk::new(seed);
         let folder = open(&disk).unwrap();
@@ -120,7 +120,7 @@ fn two_unfinished_batches_never_pass_for_a_whole_one() {
 }
 
 #[test]
-fn with_torn_sectors_a_log_may_refuse_but_lacks_nothing_silently() {
+fn torn_sectors_may_fail_opening_but_never_lose_data_silently() {
     let (mut opened, mut refused) = (0, 0);
     for seed in 0..200 {
         let disk = SimDisk::new(seed);
@@ -144,7 +144,7 @@ fn with_torn_sectors_a_log_may_refuse_but_lacks_nothing_silently() {
 
 /// After a failed sync the page cache shows data that the disk does not have.
 #[test]
-fn after_a_failed_sync_the_log_stops_and_what_it_shows_when_reopened_is_durable() {
+fn after_a_failed_sync_the_log_stops_and_reopens_with_only_durable_data() {
     let mut stopped = 0;
     for seed in 0..3 {
         for fails_at in 1..=operations(seed) {

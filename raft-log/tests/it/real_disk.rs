@@ -1,4 +1,4 @@
-//! The real disk: locks, and folders that are not ours.
+//! Tests on the real disk: locks, and folders of other programs.
 
 use std::fs;
 use std::path::Path;
@@ -15,7 +15,7 @@ fn open(path: &Path) -> Result<Folder, Error> {
 }
 
 #[test]
-fn a_log_comes_back_and_can_be_inspected() {
+fn log_can_be_reopened_and_inspected() {
     let folder = Temporary::new("real");
     let path = folder.0.join("new/folder");
     let storage = open(&path).unwrap().create_group(1, ConfState::with_voters([1])).unwrap();
@@ -50,7 +50,7 @@ fn each_folder_that_cannot_be_used_has_its_own_error() {
     assert_eq!(open(path).unwrap_err().kind, ErrorKind::ForeignFolder);
     fs::remove_file(path.join("raftcore-log")).unwrap();
 
-    // A creation that was cut short begins again.
+    // An interrupted creation of the log starts over.
     fs::write(path.join("new.log"), "half").unwrap();
     drop(open(path).unwrap());
     let storage = open(path).unwrap().create_group(1, ConfState::default()).unwrap();

@@ -29,14 +29,14 @@ fn append(storage: &GroupStorage) -> Result<(), Error> {
 }
 
 fn fill(path: &Path) {
-    // Something else that takes space, and can go.
+    // An unrelated file that takes space and can be deleted later.
     let ballast = path.join("ballast");
     fs::write(&ballast, vec![1; 100_000]).unwrap();
     let path = path.join("log");
     let folder = open(&path);
     let storage = folder.create_group(1, ConfState::with_voters([1])).unwrap();
 
-    // A program that listens: it compacts when space is short, and goes on.
+    // A well-behaved program compacts when space is short, and continues.
     for _ in 0..3 {
         while !folder.is_space_short() {
             append(&storage).unwrap();
@@ -48,7 +48,7 @@ fn fill(path: &Path) {
         assert!(!folder.is_space_short(), "{:?}", folder.metrics());
     }
 
-    // One that does not, until the reserve is used up too.
+    // A program that ignores the shortage writes until the reserve is used up too.
     let error = loop {
         if let Err(error) = append(&storage) {
             break error;
@@ -74,12 +74,12 @@ fn become_read_only(path: &Path) {
     assert_eq!(inspect(path.join("log"), true).unwrap().groups[0].last.index, Index(1));
 }
 
-/// Runs this test again in a process that has the file system for itself, and does it there.
+/// Reruns this test in a child process with a private file system, and calls `act` there.
 fn in_small_file_system(test: &str, act: fn(&Path)) {
     if let Some(folder) = env::var_os(FOLDER) {
         return act(Path::new(&folder));
     }
-    // The mount is seen only in the namespace, which ends with the command.
+    // The mount is visible only in the namespace, which ends with the command.
     let temporary = env::temp_dir();
     let mount = ["mount", "-t", "tmpfs", "none", temporary.to_str().unwrap()];
     if skips_without(test, &[&["unshare", "--map-root-user", "--mount"], &mount[..]].concat()) {
@@ -102,11 +102,14 @@ fn in_small_file_system(test: &str, act: fn(&Path)) {
 }
 
 #[test]
-fn a_full_file_system_loses_nothing_and_can_be_left() {
-    in_small_file_system("a_full_file_system_loses_nothing_and_can_be_left", fill);
+fn full_file_system_loses_nothing_and_recovers_when_space_is_freed() {
+    in_small_file_system("full_file_system_loses_nothing_and_recovers_when_space_is_freed", fill);
 }
 
 #[test]
-fn a_read_only_file_system_is_named_and_can_be_inspected() {
-    in_small_file_system("a_read_only_file_system_is_named_and_can_be_inspected", become_read_only);
+fn read_only_file_system_is_reported_and_can_be_inspected() {
+    in_small_file_system(
+        "read_only_file_system_is_reported_and_can_be_inspected",
+        become_read_only,
+    );
 }

@@ -39,19 +39,19 @@ fn snapshot_files(disk: &SimDisk) -> usize {
 }
 
 #[test]
-fn a_snapshot_travels_as_a_stream_from_one_folder_to_another() {
+fn snapshot_is_streamed_from_one_folder_to_another() {
     let (sending, receiving) = (SimDisk::new(1), SimDisk::new(2));
     let (leader, follower) = (group(&sending, 1), group(&receiving, 1));
     leader.store_snapshot(&write(&leader, 5)).unwrap();
 
-    // What the leader's node puts into its message, and what its transport streams.
+    // The leader's message carries a reference, and its transport streams the contents.
     let sent = leader.snapshot().unwrap();
     assert!(is_reference(&sent.data) && sent.data.len() < 100);
     let mut reader = leader.open_snapshot(&sent).unwrap();
     let mut first = vec![0; 1_234_567];
     reader.read_exact(&mut first).unwrap();
 
-    // The connection breaks, and a newer snapshot takes the place of this one.
+    // The connection breaks, and a newer snapshot replaces the one being sent.
     leader.store_snapshot(&write(&leader, 6)).unwrap();
     leader.folder().sync().unwrap();
     assert_eq!(snapshot_files(&sending), 1);
@@ -61,8 +61,7 @@ fn a_snapshot_travels_as_a_stream_from_one_folder_to_another() {
     assert_eq!([first, rest.clone()].concat(), contents());
     assert_eq!(leader.open_snapshot(&sent).unwrap_err().kind, ErrorKind::UnknownSnapshot);
 
-    // The reference means nothing in another folder, even if that has a file of this number and
-    // length.
+    // The reference is invalid in another folder, even one with a file of this number and length.
     let received = write(&follower, 20);
     let mut ready = Ready::default();
     ready.snapshot = Some(Arc::new(Snapshot { position: at(20), ..sent.clone() }));
@@ -78,7 +77,7 @@ fn a_snapshot_travels_as_a_stream_from_one_folder_to_another() {
 }
 
 #[test]
-fn a_snapshot_that_nobody_adopted_is_gone_after_a_restart() {
+fn staged_snapshot_is_removed_by_a_restart() {
     let disk = SimDisk::new(1);
     let storage = group(&disk, 1);
     write(&storage, 5);
@@ -106,7 +105,7 @@ fn storing_a_snapshot_removes_older_staged_ones_and_keeps_newer_ones() {
 }
 
 #[test]
-fn a_small_snapshot_comes_back_as_its_contents() {
+fn small_snapshot_is_returned_inline() {
     let disk = SimDisk::new(1);
     let storage = group(&disk, 1);
     storage.create_snapshot(Index(4), None, b"state").unwrap();
@@ -124,7 +123,7 @@ fn a_small_snapshot_comes_back_as_its_contents() {
     assert_eq!(snapshot.conf_state, ConfState::with_voters([1]));
 }
 
-/// A group that was bootstrapped or has grown has its members in the log.
+/// In a group that was bootstrapped or has grown, the membership comes from log entries.
 #[test]
 fn a_snapshot_without_members_takes_them_from_the_log() {
     let disk = SimDisk::new(1);

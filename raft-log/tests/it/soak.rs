@@ -1,4 +1,4 @@
-//! Random programs on disks that fail, for as long as one likes:
+//! Random workloads on failing disks, for a configurable time:
 //!
 //! ```sh
 //! SECONDS=300 SEED=1 cargo test --release -p raftcore-log --test it -- --ignored soak --nocapture
@@ -25,7 +25,7 @@ fn options(seed: u64) -> Options {
     options
 }
 
-/// Names the first group that differs: all of them are long.
+/// Reports only the first group that differs, because printing all groups would be too long.
 fn check(found: &Groups, expected: &Groups, context: &str) {
     assert!(found.keys().eq(expected.keys()), "{context}: other groups");
     for (id, group) in found {
@@ -33,7 +33,7 @@ fn check(found: &Groups, expected: &Groups, context: &str) {
     }
 }
 
-/// Some lives of a program, each of which ends with a failure or with an ordinary exit.
+/// Runs a workload several times on one disk. Each run ends with a failure or a clean exit.
 fn run(seed: u64) {
     let options = options(seed);
     let mut disk = SimDisk::new(seed);
@@ -53,7 +53,8 @@ fn run(seed: u64) {
                 let mut program = Program::with_idle_groups(folder, seed * 100 + life);
                 assert!(possible.contains(program.now()), "{context}: lost or invented");
                 for step in 0..600 {
-                    // The disk can also fail while old files are removed, which fails no call.
+                    // The disk can also fail while old files are removed, and no call returns that
+                    // error.
                     if program.step().is_err() || disk.list().is_err() {
                         break;
                     }

@@ -57,7 +57,7 @@ fn a_lower_limit_removes_spare_files_at_once() {
 }
 
 #[test]
-fn damage_in_a_spare_file_does_not_matter_and_the_next_run_can_remove_it() {
+fn damaged_spare_file_is_harmless_and_removable() {
     let (disk, storage) = busy_log(8);
     let (folder, files) = (storage.folder(), log_files(&disk));
     assert_eq!(folder.metrics().segments, 1);
@@ -97,7 +97,7 @@ fn power_losses_with_a_changing_number_of_spare_files_lose_nothing_confirmed() {
 
 #[test]
 fn spare_files_of_the_last_run_leave_room_for_a_copy() {
-    // Room for the file in use, the reserve, and a copy of the first.
+    // The disk has room for the current file, the reserve, and a copy of the current file.
     let capacity = busy_log(8).0.used();
     assert!(capacity > 4 * 8192);
     for spare_files in [0, 8] {

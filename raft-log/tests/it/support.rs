@@ -1,4 +1,4 @@
-//! A folder beside a model of what it must contain, and a program that uses both at random.
+//! Test support: a reference model of a folder's contents, and a random workload that updates both.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -13,12 +13,12 @@ use raftcore::{
 };
 use raftcore_log::{Error, Folder, GroupStorage, Options, SimDisk};
 
-/// The words that start a program of this platform: under an emulator, that comes first.
+/// The command line that starts a program, prefixed with the emulator if the tests run under one.
 pub(crate) fn command_line(program: impl Into<OsString>) -> Vec<OsString> {
     std::env::var_os("RAFTCORE_TEST_EMULATOR").into_iter().chain([program.into()]).collect()
 }
 
-/// A folder that is removed at the end.
+/// A temporary folder that is removed on drop.
 pub(crate) struct Temporary(pub(crate) PathBuf);
 
 impl Temporary {
@@ -46,7 +46,7 @@ impl Drop for Temporary {
     }
 }
 
-/// What a group contains.
+/// The contents of a group in the reference model.
 #[derive(Clone, PartialEq, Default, Debug)]
 pub(crate) struct Group {
     pub(crate) hard_state: HardState,
@@ -62,7 +62,7 @@ impl Group {
         self.entries.last().map_or(self.base, Entry::position)
     }
 
-    /// What the log says.
+    /// Reads the group's contents from the log.
     pub(crate) fn read(storage: &GroupStorage) -> Self {
         let (hard_state, members) = storage.initial_state().unwrap();
         let first = storage.first_index().unwrap();
@@ -87,7 +87,7 @@ pub(crate) fn read_all(folder: &Folder) -> Groups {
     groups.map(|id| (id, Group::read(&folder.group(id).unwrap()))).collect()
 }
 
-/// Small files, so that everything that happens at their ends happens often.
+/// Options with small files, so that the log switches files often.
 pub(crate) fn small_options() -> Options {
     let mut options = Options::default();
     options.segment_bytes = 8192;
@@ -104,7 +104,7 @@ pub(crate) fn entry(term: u64, index: u64, data: impl Into<Bytes>) -> Entry {
     Entry { term: Term(term), index: Index(index), data: data.into(), ..Entry::default() }
 }
 
-/// Writes so many entries of this size behind the last one, without a sync.
+/// Appends `count` entries of this size, without a sync.
 pub(crate) fn write_entries(storage: &GroupStorage, count: u64, bytes: usize) {
     let next = storage.last_index().unwrap().next().0;
     let mut ready = Ready::default();
@@ -120,15 +120,15 @@ pub(crate) fn compact_all(storage: &GroupStorage) {
     storage.compact(last).unwrap();
 }
 
-/// A program with a few groups that does something at random in each step.
+/// A workload with a few groups that performs a random operation in each step.
 pub(crate) struct Program {
     pub(crate) folder: Folder,
     random: Rng,
-    /// What the log contained after each write of this life, the oldest first.
+    /// The log's contents after each write since it was opened, oldest first.
     pub(crate) history: Vec<Groups>,
-    /// Which of them was confirmed last.
+    /// The index in `history` of the last state that a sync confirmed.
     pub(crate) confirmed: usize,
-    /// Only one group has much to do.
+    /// Whether all groups but one are mostly idle.
     has_idle_groups: bool,
 }
 
@@ -147,7 +147,7 @@ impl Program {
         self.history.last().unwrap()
     }
 
-    /// Does one thing to one group, and sometimes syncs.
+    /// Performs one random operation on one group, and sometimes syncs.
     pub(crate) fn step(&mut self) -> Result<(), Error> {
         let is_busy = self.has_idle_groups && self.random.u64(..30) > 0;
         let id = if is_busy { 1 } else { self.random.u64(1..=3) };
@@ -227,7 +227,7 @@ impl Program {
         let mut writer = storage.write_snapshot(position, members.clone())?;
         let data = vec![8; self.random.u64(..3000) as usize];
         if std::io::Write::write_all(&mut writer, &data).is_err() {
-            // The disk failed. The next sync says so.
+            // The disk failed. The next sync returns the error.
             return self.folder.sync();
         }
         let snapshot = writer.finish()?;

@@ -1,5 +1,5 @@
-//! The system calls of the real disk, recorded with strace, and the folder as a power loss after
-//! each of them could leave it. Killing the process would prove nothing: the page cache survives.
+//! Records the real disk's system calls with strace, and checks the folder as a power loss after
+//! each call could leave it. Killing the process would prove nothing: the page cache survives.
 
 use std::collections::HashMap;
 use std::env;
@@ -22,7 +22,7 @@ fn options() -> Options {
     options
 }
 
-/// What is recorded. It says on standard error what was confirmed.
+/// The workload that strace records. It prints each confirmed index to standard error.
 fn use_a_log(folder: &Path) {
     let folder = Folder::open(folder, &options()).unwrap();
     let storage = folder.create_group(1, ConfState::with_voters([1])).unwrap();
@@ -31,7 +31,7 @@ fn use_a_log(folder: &Path) {
     for index in 1..=40 {
         ready.entries = vec![entry(1, index, vec![index as u8; 500])].into();
         storage.persist(&ready).unwrap();
-        // In one call.
+        // Print with a single `write` call, so that strace shows the whole line.
         std::io::stderr().write_all(format!("confirmed {index}").as_bytes()).unwrap();
         if index % 8 == 0 {
             storage.create_snapshot(Index(index - 2), None, [index as u8; 700]).unwrap();
@@ -50,13 +50,13 @@ enum Call {
     Confirm(u64),
 }
 
-/// The bytes of a string of strace, which prints every one in hexadecimal.
+/// Decodes a string in strace's output, where every byte is in hexadecimal.
 fn bytes(text: &str) -> Vec<u8> {
     let digits = text.split("\\x").skip(1);
     digits.map(|digits| u8::from_str_radix(digits, 16).unwrap()).collect()
 }
 
-/// The call in a line of strace, if it changes the log's folder.
+/// Parses a line of strace's output. Returns the call if it changes the log's folder.
 fn parse(line: &str, folder: &str) -> Option<Call> {
     let (call, result) = line.rsplit_once(" = ")?;
     if result.starts_with('-') {
@@ -67,7 +67,7 @@ fn parse(line: &str, folder: &str) -> Option<Call> {
     let strings: Vec<_> = arguments.split('"').skip(1).step_by(2).map(bytes).collect();
     let text = |at: usize| String::from_utf8(strings.get(at)?.clone()).ok();
     let in_folder = |path: String| Some(path.strip_prefix(folder)?.strip_prefix('/')?.to_owned());
-    // `-y` prints the path of an open file behind its number.
+    // `-y` prints a file's path after its descriptor number.
     let path = || String::from_utf8(bytes(arguments.split_once('<')?.1.split_once('>')?.0)).ok();
     let file = || in_folder(path()?);
     let last_number = |text: &str| text.trim_end_matches(')').rsplit(", ").next()?.parse().ok();
@@ -96,8 +96,8 @@ fn parse(line: &str, folder: &str) -> Option<Call> {
     }
 }
 
-/// The lines of a recording, each call at the moment at which it returned. Calls of two threads at
-/// once are printed in two parts each, and begin with the thread.
+/// Returns one line for each call in a trace, ordered by return time. strace splits concurrent
+/// calls into two lines each, which start with the thread id.
 fn whole_lines(text: &str) -> Vec<String> {
     let mut unfinished = HashMap::new();
     let mut lines = Vec::new();
@@ -122,7 +122,11 @@ fn record(folder: &Path) -> Vec<Call> {
         .arg("-e")
         .arg("trace=/^open,write,pwrite64,pwritev2,/^rename,/^unlink,fsync,fdatasync,ftruncate")
         .args(command_line(env::args_os().next().unwrap()))
-        .args(["--exact", "--nocapture", "system_calls::a_power_loss_after_every_call"])
+        .args([
+            "--exact",
+            "--nocapture",
+            "system_calls::power_loss_after_any_system_call_loses_nothing_confirmed",
+        ])
         .env(FOLDER, folder)
         .output()
         .unwrap();
@@ -139,7 +143,7 @@ fn record(folder: &Path) -> Vec<Call> {
     lines.iter().filter_map(|line| parse(line, folder.to_str().unwrap())).collect()
 }
 
-/// Does the same on a simulated disk.
+/// Replays the recorded calls on a simulated disk.
 fn replay(calls: &[Call], disk: &SimDisk) {
     let mut files: HashMap<&str, Arc<dyn DiskFile>> = HashMap::new();
     for call in calls {
@@ -170,11 +174,14 @@ fn replay(calls: &[Call], disk: &SimDisk) {
 }
 
 #[test]
-fn a_power_loss_after_every_call() {
+fn power_loss_after_any_system_call_loses_nothing_confirmed() {
     if let Some(folder) = env::var_os(FOLDER) {
         return use_a_log(Path::new(&folder));
     }
-    if skips_without("a_power_loss_after_every_call", &["strace", "-f", "true"]) {
+    if skips_without(
+        "power_loss_after_any_system_call_loses_nothing_confirmed",
+        &["strace", "-f", "true"],
+    ) {
         return;
     }
     let folder = env::temp_dir().join(format!("raftcore-log-calls-{}", std::process::id()));
@@ -205,7 +212,7 @@ fn a_power_loss_after_every_call() {
 }
 
 #[test]
-fn the_names_that_lead_to_an_existing_folder_are_synced() {
+fn ancestors_of_an_existing_folder_are_synced() {
     if skips_without("the_names_that_lead_to_an_existing_folder", &["strace", "-f", "true"]) {
         return;
     }

@@ -1,5 +1,5 @@
-//! The real disk when the system refuses calls, or when the path comes to mean another folder.
-//! A test that changes its process runs again in one of its own.
+//! The real disk when system calls fail, or when the path starts to refer to another folder. Tests
+//! that change process-wide state rerun themselves in a child process.
 
 use std::env;
 use std::fs::{self, File};
@@ -18,7 +18,8 @@ use crate::tools::skips_without;
 
 const FOLDER: &str = "RAFTCORE_LOG_SYSTEM_ERRORS";
 
-/// Runs this test again behind the words of `launcher`, and there calls `act` with an empty folder.
+/// Reruns this test in a child process under `launcher`, and calls `act` there with an empty
+/// folder.
 fn in_own_process(test: &str, launcher: &[&str], act: fn(&Path)) {
     if let Some(folder) = env::var_os(FOLDER) {
         return act(Path::new(&folder));
@@ -46,7 +47,7 @@ fn group(path: impl AsRef<Path>) -> GroupStorage {
     folder.group(1).or_else(|_| folder.create_group(1, ConfState::default())).unwrap()
 }
 
-/// Appends entries, three to a file, until there are so many or a sync fails.
+/// Appends entries, three to a file, until there are `count` or a sync fails.
 fn append(storage: &GroupStorage, count: u64) -> Result<(), Error> {
     (0..count).try_for_each(|_| {
         write_entries(storage, 1, 2000);
@@ -55,8 +56,8 @@ fn append(storage: &GroupStorage, count: u64) -> Result<(), Error> {
 }
 
 #[test]
-fn a_relative_path_keeps_its_meaning() {
-    in_own_process("a_relative_path_keeps_its_meaning", &["env"], |top| {
+fn a_relative_path_survives_a_change_of_working_directory() {
+    in_own_process("a_relative_path_survives_a_change_of_working_directory", &["env"], |top| {
         fs::create_dir_all(top.join("other/data")).unwrap();
         env::set_current_dir(top).unwrap();
         let storage = group("data");
@@ -83,7 +84,7 @@ fn a_symbolic_link_that_changes_has_no_effect() {
 }
 
 #[test]
-fn a_folder_that_is_moved_or_replaced_is_not_called_full_and_loses_nothing() {
+fn moved_or_replaced_folder_is_not_reported_as_full_and_loses_nothing() {
     for is_replaced in [false, true] {
         let top = Temporary::new("moved");
         let (path, moved) = (top.0.join("data"), top.0.join("moved"));
@@ -103,9 +104,9 @@ fn a_folder_that_is_moved_or_replaced_is_not_called_full_and_loses_nothing() {
 }
 
 #[test]
-fn a_lack_of_descriptors_can_be_waited_out() {
+fn a_lack_of_descriptors_is_retryable() {
     let launcher = ["sh", "-c", "ulimit -n 100 && exec \"$0\" \"$@\""];
-    in_own_process("a_lack_of_descriptors_can_be_waited_out", &launcher, |path| {
+    in_own_process("a_lack_of_descriptors_is_retryable", &launcher, |path| {
         let (lines, mut options) = (Arc::new(Mutex::new(String::new())), small_options());
         let kept = lines.clone();
         options.log = Some(Arc::new(move |line: &str| kept.lock().unwrap().push_str(line)));
@@ -125,7 +126,7 @@ fn a_lack_of_descriptors_can_be_waited_out() {
         assert_eq!((error.kind, error.is_retryable()), (ErrorKind::Io, true), "{error}");
         assert_eq!(error.os_error().and_then(Errno::from_io_error), Some(Errno::MFILE));
         assert!(!folder.is_space_short());
-        assert!(lines.lock().unwrap().contains("only the reserve is left"));
+        assert!(lines.lock().unwrap().contains("only the preallocated reserve is left"));
         // This syncs the folder, which needs no descriptor.
         snapshot.finish().unwrap();
 
@@ -139,7 +140,7 @@ fn a_lack_of_descriptors_can_be_waited_out() {
 
 #[test]
 fn interrupted_calls_are_repeated() {
-    // Every other call of each kind fails.
+    // Every second call of each kind fails.
     let calls = "pwritev2,pwrite64,fallocate,fsync,fdatasync,flock,/^rename,/^unlink,/^mkdir";
     let (trace, inject) =
         (format!("trace={calls}"), format!("inject={calls}:error=EINTR:when=1+2"));

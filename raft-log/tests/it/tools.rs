@@ -3,10 +3,10 @@
 use std::io::Write as _;
 use std::process::Command;
 
-/// Whether the test must be skipped because this command fails. Says so on standard error.
+/// Whether the test must be skipped because this command fails. Reports a skip on standard error.
 ///
 /// # Panics
-/// Instead of skipping, if `RAFTCORE_TEST_NO_SKIP` is set.
+/// Panics instead of skipping if `RAFTCORE_TEST_NO_SKIP` is set.
 pub(crate) fn skips_without(test: &str, command: &[&str]) -> bool {
     let error = match Command::new(command[0]).args(&command[1..]).output() {
         Ok(output) if output.status.success() => return false,

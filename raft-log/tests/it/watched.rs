@@ -1,4 +1,4 @@
-//! A simulated disk that counts the bytes that pass, and lets a test act in the middle of a call.
+//! A simulated disk that counts bytes read and written, and runs a test's hooks during calls.
 
 use std::io;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -17,7 +17,8 @@ pub(crate) struct Watch {
     pub(crate) before_read: Mutex<Option<Action>>,
     /// Runs before every synced write.
     pub(crate) before_write: Mutex<Option<Action>>,
-    /// The simulated disk copies all names in a sync, which is slow with thousands of files.
+    /// Skips folder syncs: the simulated disk copies all names in each, which is slow with many
+    /// files.
     pub(crate) skips_folder_syncs: AtomicBool,
 }
 
@@ -30,7 +31,7 @@ impl Watch {
     }
 }
 
-/// Opens a folder on a disk under watch.
+/// Opens a folder on the instrumented disk.
 pub(crate) fn open(disk: &SimDisk, options: &Options) -> (Folder, Arc<Watch>) {
     let watch = Arc::<Watch>::default();
     let watched = Watched { inner: disk.clone(), watch: watch.clone() };
