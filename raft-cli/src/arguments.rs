@@ -1,4 +1,4 @@
-//! The command line. Help, completion and the manual page are made from it.
+//! The definition of the command line. Help, completion and the manual page are generated from it.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -10,13 +10,13 @@ use raftcore_host::{Error, paths};
 
 use crate::failure::MEANINGS;
 
-/// The arguments of the command that was chosen.
+/// The parsed arguments of the chosen subcommand.
 pub(crate) struct Arguments<'a>(pub(crate) &'a ArgMatches);
 
 impl Arguments<'_> {
     /// An argument that is required or has a default.
     pub(crate) fn value<T: Clone + Send + Sync + 'static>(&self, name: &str) -> T {
-        self.0.get_one(name).cloned().expect("clap has checked that it is there")
+        self.0.get_one(name).cloned().expect("clap has checked the required argument")
     }
 
     pub(crate) fn values<T: Clone + Send + Sync + 'static>(&self, name: &str) -> Vec<T> {
@@ -35,7 +35,7 @@ impl Arguments<'_> {
         self.value("FOLDER")
     }
 
-    /// Sorted, and empty if the user has named none.
+    /// The values of `--group`, sorted. Empty if the option was not given.
     pub(crate) fn groups(&self) -> Vec<u64> {
         let mut groups = self.values("group");
         groups.sort_unstable();
@@ -56,14 +56,14 @@ pub(crate) fn command() -> Command {
         .version(env!("CARGO_PKG_VERSION"))
         .after_help(format!("Exit codes:{}", codes.collect::<String>()))
         .arg(global(flag("json", "Write one JSON object to standard output")))
-        .arg(global(flag("yes", "Answer the command's question with yes").short('y')))
+        .arg(global(flag("yes", "Confirm without a prompt").short('y')))
         .subcommands(probes())
         .subcommands([members(), leader()])
         .subcommands(maintenance())
         .subcommands([backup(), restore(), recover(), log(), certs()])
         .subcommand(
             Command::new("completion")
-                .about("Print the completion for a shell")
+                .about("Print a shell completion script")
                 .arg(required("SHELL", "The shell").value_parser(value_parser!(Shell))),
         )
         .subcommand(Command::new("manual").about("Print the manual page, for `man -l -`"))
@@ -71,69 +71,69 @@ pub(crate) fn command() -> Command {
 
 fn probes() -> [Command; 4] {
     [
-        on_groups("status", "Show the groups of a host, running or not", "10")
-            .arg(flag("watch", "Show them again every second").short('w')),
+        on_groups("status", "Show the groups of a running or stopped host", "10")
+            .arg(flag("watch", "Refresh every second").short('w')),
         on_groups("ready", "Succeed if every group sees a leader and has caught up", "60")
-            .arg(flag("wait", "Wait for that until the timeout, also for the host to start")),
-        on_groups("alive", "Succeed if the host answers and no group has stopped", "10"),
-        on_groups("wait-safe-to-stop", "Wait until the groups can do without this host", "60"),
+            .arg(flag("wait", "Retry until the timeout, even if the host is not running yet")),
+        on_groups("alive", "Succeed if the host responds and no group has stopped", "10"),
+        on_groups("wait-safe-to-stop", "Wait until stopping this host keeps every quorum", "60"),
     ]
 }
 
 fn members() -> Command {
-    let address = || required("ADDRESS", "Where the others reach the new host, as name:port");
+    let address = || required("ADDRESS", "The new host's address, as name:port");
     family("members", "List, add, remove and replace members").subcommands([
         on_groups("list", "List the members", "10"),
         on_groups("add", "Add a host, correct its address, or replace its lost disk", "600")
             .args([host("HOST", "The id of the host"), address()])
-            .arg(flag("learner", "It never votes"))
-            .arg(flag("wait", "Return when it votes").conflicts_with("learner")),
-        on_groups("remove", "Remove a host from the groups that have it", "60")
+            .arg(flag("learner", "Add the host as a permanent learner"))
+            .arg(flag("wait", "Wait until the host is a voter").conflicts_with("learner")),
+        on_groups("remove", "Remove a host from its groups", "60")
             .arg(host("HOST", "The id of the host")),
-        on_groups("replace", "Add a host, wait until it votes, and remove another", "600").args([
-            host("OLD", "The host that leaves"),
-            host("NEW", "The new host"),
+        on_groups("replace", "Add a host, wait until it is a voter, remove another", "600").args([
+            host("OLD", "The id of the host to remove"),
+            host("NEW", "The id of the host to add"),
             address(),
         ]),
     ])
 }
 
 fn leader() -> Command {
-    family("leader", "Show and move the leadership").subcommands([
-        on_groups("show", "Show which host leads", "10"),
-        on_groups("transfer", "Make a host the leader of the groups that have it", "10")
+    family("leader", "Show and transfer the leadership").subcommands([
+        on_groups("show", "Show which host is the leader", "10"),
+        on_groups("transfer", "Make a host the leader of its groups", "10")
             .arg(host("HOST", "The id of the host")),
-        on_groups("hand-over", "Make another host than this one the leader", "10"),
+        on_groups("hand-over", "Transfer the leadership away from this host", "10"),
     ])
 }
 
 fn maintenance() -> [Command; 3] {
     [
         on_groups("snapshot", "Store a snapshot on this host", "600"),
-        on_groups("upgrade", "Raise the state machine's version to that of this program", "10"),
+        on_groups("upgrade", "Raise the state machine's version to this program's", "10"),
         on_groups("verify", "Compare the states of all members", "60"),
     ]
 }
 
 fn backup() -> Command {
-    on_groups("backup", "Write a backup of one group, or of all", "10")
+    on_groups("backup", "Write a backup of one group or of all groups", "10")
         .arg(path("to", "FILE", "The file for one group; - is standard output"))
-        .arg(path("to-folder", "NEW", "A new folder, which gets group-ID.backup for each group"))
+        .arg(path("to-folder", "NEW", "A new folder for one file group-ID.backup per group"))
         .group(ArgGroup::new("target").args(["to", "to-folder"]).required(true))
-        .arg(flag("local", "Need no quorum, and take what this member has applied"))
+        .arg(flag("local", "Back up this member's applied state, without a quorum"))
         .arg(
-            flag("last-snapshot", "For a stopped host: take its last snapshot, and nothing later")
+            flag("last-snapshot", "Back up only the last snapshot of a stopped host")
                 .conflicts_with("local"),
         )
 }
 
 fn restore() -> Command {
     let needed = |arg: Arg| arg.required_unless_present("check").conflicts_with("check");
-    let member = option("member", "HOST=ADDRESS", "A host of the new cluster; give each of them");
+    let member = option("member", "HOST=ADDRESS", "A host of the new cluster; repeat for each");
     Command::new("restore")
-        .about("Make the first host of a new cluster from backups; the others start empty")
+        .about("Restore the first host of a new cluster from backups; the other hosts start empty")
         .arg(needed(folder("The new folder of the host with the lowest id").required(false)))
-        .arg(path("from", "PATH", "A backup, a folder of backups, or - for input").required(true))
+        .arg(path("from", "PATH", "A backup, a folder of backups, or - for stdin").required(true))
         .arg(needed(option("id", "HOST", "The id of this host").value_parser(id)))
         .arg(needed(member.value_parser(assignment).action(ArgAction::Append)))
         .arg(flag("check", "Only verify the backups"))
@@ -141,20 +141,20 @@ fn restore() -> Command {
 
 fn recover() -> Command {
     let reports = Arg::new("REPORT").help("Files with the reports of all survivors");
-    family("recover", "Recover groups that have lost their quorum for good").subcommands([
+    family("recover", "Recover groups that have permanently lost their quorum").subcommands([
         on_host("inspect", "Print the report of a stopped survivor, for the other survivors"),
-        on_host("continue", "Continue with the best log; run it on every stopped survivor")
+        on_host("continue", "Continue from the newest log; run on every stopped survivor")
             .arg(reports.value_parser(place(paths::other)).num_args(0..)),
     ])
 }
 
 fn log() -> Command {
     family("log", "List and check the log; show and skip a failing command").subcommands([
-        on_groups("list", "List what the log holds", "10"),
+        on_groups("list", "List each group's term and indexes", "10"),
         on_host("check", "Verify the log and the snapshots of a stopped host"),
         on_groups("show", "Show the command at which this member has stopped", "10")
-            .arg(flag("raw", "Write only the bytes of the command")),
-        on_groups("skip", "Skip that command on all members, for good", "60")
+            .arg(flag("raw", "Write only the command's raw bytes")),
+        on_groups("skip", "Permanently skip a failing command on all members", "60")
             .arg(required("INDEX", "The index of the command").value_parser(id)),
     ])
 }
@@ -172,17 +172,18 @@ fn certs() -> Command {
     let new_hosts = || hosts("A host's id, with its DNS names and IP addresses");
     let authority = family("authority", "Renew the authority of a live cluster, in three steps")
         .subcommands([
-            step("begin", "Step 1: trust a new authority, too").arg(authority_days("days")),
-            step("switch", "Step 2: sign all certificates with it").arg(host_days()),
+            step("begin", "Step 1: trust both the old and a new authority")
+                .arg(authority_days("days")),
+            step("switch", "Step 2: sign all certificates with the new authority").arg(host_days()),
             step("finish", "Step 3: trust only the new authority"),
         ]);
-    family("certs", "Make and renew an authority and the certificates of hosts").subcommands([
-        step("init", "Make an authority, and certificates for these hosts").args([
+    family("certs", "Create and renew a certificate authority and host certificates").subcommands([
+        step("init", "Create an authority, and certificates for these hosts").args([
             new_hosts(),
             host_days(),
             authority_days("authority-days"),
         ]),
-        step("add", "Make certificates for more hosts")
+        step("add", "Create certificates for more hosts")
             .args([new_hosts().required(true), host_days()]),
         step("renew", "Renew certificates, with the same keys")
             .args([hosts("A host's id, alone or with new names [default: all]"), host_days()]),
@@ -200,8 +201,8 @@ fn on_host(name: &'static str, about: &'static str) -> Command {
 }
 
 fn on_groups(name: &'static str, about: &'static str, timeout: &'static str) -> Command {
-    let group = option("group", "ID,...", "The groups [default: all that fit]").short('g');
-    let waits = option("timeout", "SECONDS", "How long to wait for an answer");
+    let group = option("group", "ID,...", "The groups [default: all that apply]").short('g');
+    let waits = option("timeout", "SECONDS", "How long to wait for each response");
     on_host(name, about)
         .arg(group.value_parser(id).value_delimiter(',').action(ArgAction::Append))
         .arg(waits.value_parser(seconds).default_value(timeout))
@@ -231,29 +232,31 @@ fn path(name: &'static str, value: &'static str, help: &'static str) -> Arg {
     option(name, value, help).value_parser(place(paths::other))
 }
 
-/// Reads a path as a host does, so that all commands and the host mean the same place by it.
+/// Resolves a path argument as a host does, so that the tool and the host agree on the location.
 fn place(meaning: fn(&Path) -> Result<PathBuf, Error>) -> ValueParser {
     PathBufValueParser::new().try_map(move |path| meaning(&path).map_err(|it| it.reason)).into()
 }
 
 pub(crate) fn id(text: &str) -> Result<u64, &'static str> {
-    text.parse().ok().filter(|id| *id > 0).ok_or("give a whole number above zero")
+    text.parse().ok().filter(|id| *id > 0).ok_or("expected a positive integer")
 }
 
 fn seconds(text: &str) -> Result<Duration, &'static str> {
     let seconds = text.parse().ok().filter(|seconds| (0.001..=1e7).contains(seconds));
-    seconds.map(Duration::from_secs_f64).ok_or("give a number of seconds from 0.001 to 10000000")
+    seconds
+        .map(Duration::from_secs_f64)
+        .ok_or("expected a number of seconds from 0.001 to 10000000")
 }
 
 fn assignment(text: &str) -> Result<(u64, String), &'static str> {
-    let (host, address) = text.split_once('=').ok_or("write it as 1=db1:7100")?;
+    let (host, address) = text.split_once('=').ok_or("expected HOST=ADDRESS, as 1=db1:7100")?;
     Ok((id(host)?, address.to_owned()))
 }
 
 #[cfg(test)]
 mod tests {
     #[test]
-    fn the_definition_is_consistent() {
+    fn command_line_definition_passes_claps_checks() {
         super::command().debug_assert();
     }
 }

@@ -1,7 +1,7 @@
 //! The connection to a running host.
 //!
-//! Anybody can listen on the name of a dead host's socket. So every wait here ends at a deadline,
-//! whether the other side accepts, answers, trickles or floods.
+//! Any process can listen on a dead host's socket name. So every wait here has a deadline, whether
+//! the peer never accepts, never responds, sends slowly or sends without end.
 
 use std::io::{self, Read, Write};
 use std::path::Path;
@@ -9,13 +9,13 @@ use std::time::{Duration, Instant};
 
 #[cfg(unix)]
 type Socket = std::os::unix::net::UnixStream;
-/// No value of it is made: Windows has no control channel.
+/// A placeholder type that is never instantiated: Windows has no control channel.
 #[cfg(not(unix))]
 type Socket = std::net::TcpStream;
 
 pub(crate) struct Stream {
     socket: Socket,
-    /// It is for all reads and writes together. Without one they wait as long as it takes.
+    /// One deadline for all reads and writes together. `None` waits without a limit.
     pub(crate) deadline: Option<Instant>,
 }
 
@@ -28,7 +28,8 @@ fn time_left(deadline: Instant) -> io::Result<Duration> {
 impl Read for Stream {
     fn read(&mut self, out: &mut [u8]) -> io::Result<usize> {
         let left = self.deadline.map(time_left).transpose()?;
-        // macOS refuses this once the host has closed, although its answer can still be read.
+        // Ignore errors: macOS fails this call once the host has closed, but the response is
+        // readable.
         let _ = self.socket.set_read_timeout(left);
         self.socket.read(out)
     }
@@ -45,7 +46,7 @@ impl Write for Stream {
     }
 }
 
-/// Connects to the host that runs on this very folder, and exchanges the secrets.
+/// Connects to the host that runs on this folder, and authenticates both sides by their secrets.
 #[cfg(unix)]
 pub(crate) fn connect(folder: &Path, deadline: Instant) -> io::Result<Stream> {
     use raftcore_host::control::{Contact, SECRET_BYTES};
@@ -71,15 +72,15 @@ pub(crate) fn is_timeout(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut)
 }
 
-/// The cause and the cure, for a folder that is in use and whose host cannot be reached.
+/// The error message for a folder that is in use but whose host cannot be reached.
 pub(crate) fn explain(error: &io::Error) -> String {
     let cause = match error.kind() {
-        _ if is_timeout(error) => "it does not answer: it may be paused or overloaded",
+        _ if is_timeout(error) => "it does not respond, and may be paused or overloaded",
         io::ErrorKind::PermissionDenied => "run the tool as a user who may write the folder",
         io::ErrorKind::Unsupported => "on Windows the tool works only on a stopped host",
         io::ErrorKind::NotFound => {
-            "the program is starting or closing, has the option `control` off, has warned that it \
-             could not open the channel, or has an older release"
+            "the program is starting or closing, has the option `control` off, could not open its \
+             control socket (see its warnings), or uses an older release"
         }
         io::ErrorKind::ConnectionRefused => {
             "the program is starting or closing, or runs in another container or network \

@@ -1,7 +1,7 @@
-//! The list in a folder of backups, which says what belongs to the set.
+//! `contents.txt`: the list of the files that belong to a folder of backups.
 //!
-//! It has a title, a line for each file with its length and its checksum, and a last line with the
-//! number of files. That checksum is the last one in the backup, which covers all before it.
+//! The list has a title, a line with the length and checksum of each file, and a last line with the
+//! number of files. The checksum is the backup's final one, which covers the whole file.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -12,11 +12,11 @@ use std::path::Path;
 use crate::failure::{Failure, Result};
 use crate::output::all_named;
 
-/// It sorts before the backups, so a copy that was interrupted is likely to have it.
+/// The name sorts before the backups, so an interrupted copy is likely to include the list.
 pub(crate) const FILE: &str = "contents.txt";
 const TITLE: &str = "raftcore backups 1";
 
-/// What tells one intact backup from another.
+/// The length and checksum that identify an intact backup.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Fingerprint {
     bytes: u64,
@@ -32,7 +32,7 @@ impl Fingerprint {
     }
 }
 
-/// The backups of a set, by the names of their files.
+/// The backups of a set, by file name.
 #[derive(Default, PartialEq, Eq, Debug)]
 pub(crate) struct Contents(pub(crate) BTreeMap<String, Fingerprint>);
 
@@ -45,7 +45,7 @@ impl Contents {
         text + &format!("end {}\n", self.0.len())
     }
 
-    /// A copy in text mode may have changed the ends of the lines.
+    /// Accepts CRLF, because a copy in text mode may have changed the line endings.
     fn decode(text: &str) -> Option<Self> {
         let text = text.trim_start_matches('\u{feff}').trim_start().strip_prefix(TITLE)?;
         let words: Vec<&str> = text.strip_prefix(char::is_whitespace)?.split_whitespace().collect();
@@ -58,14 +58,14 @@ impl Contents {
         (count.parse() == Ok(files.len())).then_some(Self(files))
     }
 
-    /// `None` if the folder has no list, as those of earlier releases.
+    /// Returns `None` if the folder has no list, which 0.1.2 did not write.
     pub(crate) fn read(folder: &Path) -> Result<Option<Self>> {
         let path = folder.join(FILE);
         if path.symlink_metadata().is_err_and(|it| it.kind() == io::ErrorKind::NotFound) {
             return Ok(None);
         }
         let bytes = fs::read(&path).map_err(|error| Failure::at(&path, error))?;
-        let cause = "this list is unfinished, damaged or of a later release";
+        let cause = "this list is incomplete, damaged or from a newer release";
         let contents = str::from_utf8(&bytes).ok().and_then(Self::decode);
         contents.map(Some).ok_or_else(|| refusal(&path, cause))
     }
@@ -86,7 +86,7 @@ impl Contents {
     }
 }
 
-/// The failure for a set that is not what its list says.
+/// The error for a set of backups that does not match its list.
 pub(crate) fn refusal(path: &Path, cause: &str) -> Failure {
     let cure = format!(
         "copy the backups again, or use another set. To take the files as they are, remove {FILE}"
@@ -99,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_list_is_read_back_also_from_windows_but_not_when_it_is_cut() {
+    fn list_round_trips_with_crlf_and_is_rejected_if_truncated() {
         let file = |id| (format!("group-{id}.backup"), Fingerprint { bytes: id, checksum: 0xabc });
         let contents = Contents((1..=12).map(file).collect());
         let text = contents.encode();

@@ -1,4 +1,4 @@
-//! Why a command has failed, and the exit code that says so.
+//! The error of a command, with its exit code.
 
 use std::fmt::Display;
 use std::path::Path;
@@ -7,7 +7,7 @@ use raftcore_host::ErrorKind;
 
 pub(crate) type Result<T> = std::result::Result<T, Failure>;
 
-/// An exit code other than zero. The numbers never change their meaning.
+/// A non-zero exit code. The numeric values are stable.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Code {
     Failed = 1,
@@ -17,20 +17,20 @@ pub(crate) enum Code {
     Declined = 5,
 }
 
-/// The meanings of the exit codes, from zero on.
+/// The descriptions of the exit codes, indexed by code.
 pub(crate) const MEANINGS: [&str; 6] = [
-    "Done; or the answer is yes.",
-    "Failed or refused; or the answer is no.",
-    "Wrong arguments.",
-    "The host does not run or cannot be reached; or it runs and must be stopped.",
-    "The outcome is unknown, as after a timeout. Look at the status, or repeat the command.",
-    "The question was not answered with yes. Nothing was changed.",
+    "Success; or the check has passed.",
+    "The command failed or was refused; or the check has failed.",
+    "Invalid arguments.",
+    "The host is stopped or unreachable; or it is running and must be stopped.",
+    "The outcome is unknown, as after a timeout. Check the status, or repeat the command.",
+    "The command was not confirmed. Nothing was changed.",
 ];
 
 #[derive(Clone, Debug)]
 pub(crate) struct Failure {
     pub(crate) code: Code,
-    /// The cause and the cure. It is not escaped yet.
+    /// The cause and the remedy. Control characters are not escaped yet.
     pub(crate) message: String,
 }
 
@@ -51,14 +51,14 @@ impl Failure {
         Self::failed(format!("{}: {cause}", path.display()))
     }
 
-    /// The error of a call that a running host has made.
+    /// Converts an error that a running host has returned.
     pub(crate) fn of_call(error: &raftcore_host::Error) -> Self {
         let code = match error.kind {
             ErrorKind::OutcomeUnknown => Code::Unknown,
             ErrorKind::Misuse => Code::Usage,
             _ => Code::Failed,
         };
-        // The library's words for this kind would be read as being about the tool's process.
+        // Reword this kind: the library's message would seem to be about the tool's own process.
         if error.kind == ErrorKind::CannotContinue {
             return Self::new(
                 code,
@@ -69,7 +69,7 @@ impl Failure {
     }
 }
 
-/// A text of the library, with the tool's command in place of the call that it recommends.
+/// Replaces the API calls that a library message recommends with the tool's commands.
 pub(crate) fn for_tool(text: &str) -> String {
     text.replace("call add_member", "run add_member")
         .replace("add_member", "`raftcore members add`")
@@ -77,7 +77,7 @@ pub(crate) fn for_tool(text: &str) -> String {
         .replace("recover_lost_quorum", "`raftcore recover`")
 }
 
-/// The error of a call that the tool itself has made, on a folder or a backup.
+/// Converts the error of a library call that the tool made itself, on a folder or a backup.
 impl From<raftcore_host::Error> for Failure {
     fn from(error: raftcore_host::Error) -> Self {
         Self::failed(error.reason)

@@ -1,4 +1,4 @@
-//! Files and folders that get their name only when they are complete and durable.
+//! Atomic creation of files and folders: they are renamed only when complete and durable.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
@@ -11,12 +11,12 @@ use crate::system;
 pub(crate) const PRIVATE: u32 = 0o600;
 pub(crate) const PUBLIC: u32 = 0o644;
 
-/// A temporary name beside the final one. What has it is removed unless it is published. If the
-/// process is killed, the next one removes it that writes to the same name.
+/// A temporary file or folder next to the final path. It is removed unless it is published. If the
+/// process is killed, the next run for the same path removes it.
 pub(crate) struct Partial {
     pub(crate) path: PathBuf,
     target: PathBuf,
-    /// Tells other processes that this is no leftover.
+    /// The lock shows other processes that this file is in use and not a leftover.
     _lock: Option<File>,
 }
 
@@ -34,14 +34,15 @@ impl Partial {
             target.file_name().ok_or_else(|| Failure::at(target, "name a new file or folder"))?;
         let start = format!(".{:.50}.", name.to_string_lossy());
         remove_leftovers(parent(target), &start);
-        // In containers, a process that was killed earlier may have had the same id.
+        // Add the time to the name: in containers, a killed process may have had the same process
+        // id.
         let now = std::time::UNIX_EPOCH.elapsed().unwrap_or_default().subsec_nanos();
         let path = target.with_file_name(format!("{start}{}-{now}.partial", std::process::id()));
         let made = make(&path).map_err(|error| Failure::at(target, error))?;
         Ok((Self { _lock: system::lock(&path), path, target: target.with_file_name(name) }, made))
     }
 
-    /// The contents of files must be synced before.
+    /// Renames to the final path. The caller must have synced the files' contents.
     pub(crate) fn publish(self) -> Result<()> {
         let synced = if self.path.is_dir() { sync_folder(&self.path) } else { Ok(()) };
         synced
@@ -57,12 +58,12 @@ impl Drop for Partial {
     }
 }
 
-/// Nothing depends on its success: what stays is hidden, and the next run tries again.
+/// Removes a file or folder, ignoring errors: a leftover is hidden, and the next run tries again.
 fn remove(path: &Path) {
     let _ = fs::remove_file(path).or_else(|_| fs::remove_dir_all(path));
 }
 
-/// Removes what killed processes have left of a [`Partial`]: it may be large, or a private key.
+/// Removes each [`Partial`] that a killed process left behind: it may be large, or a private key.
 fn remove_leftovers(folder: &Path, start: &str) {
     let is_partial = |name: &str| {
         let numbers = name.strip_prefix(start)?.strip_suffix(".partial")?.split_once('-')?;
@@ -83,14 +84,14 @@ pub(crate) fn parent(path: &Path) -> &Path {
     path.parent().filter(|it| *it != Path::new("")).unwrap_or(Path::new("."))
 }
 
-/// Makes the names in a folder durable, and those that lead to it. The user or an interrupted
-/// command may have made them just now.
+/// Syncs a folder and its ancestors, which the user or an interrupted command may just have
+/// changed.
 pub(crate) fn settle(folder: &Path) -> Result<()> {
     let synced = raftcore_log::sync_path(folder).and_then(|()| sync_folder(folder));
     synced.map_err(|error| Failure::at(folder, error))
 }
 
-/// Creates a file that does not exist, for writing and reading.
+/// Creates a new file for writing and reading. Fails if it exists.
 pub(crate) fn create(path: &Path, mode: u32) -> io::Result<File> {
     let mut options = OpenOptions::new();
     #[cfg(unix)]
@@ -100,7 +101,7 @@ pub(crate) fn create(path: &Path, mode: u32) -> io::Result<File> {
     options.read(true).write(true).create_new(true).open(path)
 }
 
-/// Writes or replaces a file in one step.
+/// Writes or replaces a file atomically.
 pub(crate) fn write(path: &Path, text: &str, mode: u32) -> Result<()> {
     let (partial, mut file) = Partial::file(path, mode)?;
     let written = file.write_all(text.as_bytes()).and_then(|()| file.sync_all());
@@ -108,7 +109,7 @@ pub(crate) fn write(path: &Path, text: &str, mode: u32) -> Result<()> {
     partial.publish()
 }
 
-/// Makes the names in a folder durable. Windows and some file systems have no such call.
+/// Syncs a folder's directory entries. Windows and some file systems do not support that.
 pub(crate) fn sync_folder(path: &Path) -> io::Result<()> {
     use io::ErrorKind::{InvalidInput, PermissionDenied, Unsupported};
     match File::open(path).and_then(|folder| folder.sync_all()) {

@@ -1,4 +1,4 @@
-//! The manual page and the shell completion, made from the definition of the command line.
+//! The manual page and the shell completion, generated from the definition of the command line.
 
 use clap::{Arg, Command};
 use clap_complete::Shell;
@@ -8,9 +8,9 @@ use crate::failure::MEANINGS;
 use crate::output::Output;
 
 const DESCRIPTION: &str = "\
-raftcore takes the folder of a host, whether that host runs or not. It reaches a running host
+raftcore takes the folder of a host, whether it is running or stopped. It reaches a running host
 through a local socket, for users who may write the folder. Before a command that can lose data it
-says what would be lost, and asks. Progress and questions go to standard error.
+prints what would be lost, and asks for confirmation. Progress and prompts go to standard error.
 ";
 
 pub(crate) fn completion(shell: Shell) -> Output {
@@ -19,7 +19,7 @@ pub(crate) fn completion(shell: Shell) -> Output {
     Output::raw(script)
 }
 
-/// One page with all commands, in the language of man(7).
+/// One page with all commands, in man(7) format.
 pub(crate) fn page() -> Output {
     let mut root = arguments::command();
     root.build();

@@ -1,4 +1,4 @@
-//! The result of a command, as text and as JSON. All text is escaped here, on its way out.
+//! The result of a command, as text and as JSON. All output is escaped here.
 
 use std::fmt::Display;
 use std::io::{self, Write};
@@ -10,12 +10,12 @@ use crate::terminal;
 
 #[derive(Default)]
 pub(crate) struct Output {
-    /// An object.
+    /// The JSON form, which is always an object.
     json: Value,
     text: String,
-    /// Bytes that are written as they are, in place of both forms.
+    /// Raw bytes that are written instead of the text or JSON.
     raw: Option<Vec<u8>>,
-    /// A command can fail and still have results, such as those of the other groups.
+    /// A command can fail and still have results, for example for the groups that succeeded.
     failure: Option<Failure>,
 }
 
@@ -50,7 +50,7 @@ impl Output {
         Self { failure, ..self }
     }
 
-    /// Writes the output, and its failure to standard error.
+    /// Writes the result to standard output, and any failure to standard error.
     pub(crate) fn write(&self, is_json: bool) -> io::Result<()> {
         let mut out = io::stdout().lock();
         let written = match &self.raw {
@@ -69,9 +69,9 @@ impl Output {
     pub(crate) fn finish(self, is_json: bool) -> u8 {
         let code = self.failure.as_ref().map_or(0, |failure| failure.code as u8);
         match self.write(is_json) {
-            // A reader such as `head` has seen all that it wants.
+            // A broken pipe is not an error: a reader such as `head` has closed it on purpose.
             Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
-                terminal::tell(&format!("raftcore: the output cannot be written: {error}"));
+                terminal::tell(&format!("raftcore: cannot write the output: {error}"));
                 code.max(Code::Failed as u8)
             }
             _ => code,
@@ -94,7 +94,7 @@ impl From<Failure> for Output {
     }
 }
 
-/// Text that cannot move the cursor, begin a line, or reorder what stands around it.
+/// Escapes the characters that could move the cursor, start a new line or reorder text.
 pub(crate) fn escaped(text: &str) -> String {
     replace_unsafe(text, |character| character.escape_default().to_string())
 }
@@ -131,7 +131,7 @@ pub(crate) fn table<const N: usize>(
     rows.iter().map(line).collect()
 }
 
-/// A JSON value as people read it. A dash stands for nothing.
+/// Formats a JSON value for a table cell. An absent value becomes a dash.
 pub(crate) fn cell(value: &Value) -> String {
     let text = match value {
         Value::Null => String::new(),
@@ -142,12 +142,12 @@ pub(crate) fn cell(value: &Value) -> String {
     if text.is_empty() { "-".to_owned() } else { text }
 }
 
-/// The elements of a JSON array. Any other value has none.
+/// The elements of a JSON array; empty for any other value.
 pub(crate) fn items(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
 
-/// Such as "group 1" or "groups 1, 2, 3, 4, 5 and 95 more".
+/// Formats a list of ids, such as "group 1" or "groups 1, 2, 3, 4, 5 and 95 more".
 pub(crate) fn named(noun: &str, ids: &[impl Display]) -> String {
     const SHOWN: usize = 5;
     let shown: Vec<String> = ids.iter().take(SHOWN).map(ToString::to_string).collect();
@@ -159,13 +159,13 @@ pub(crate) fn named(noun: &str, ids: &[impl Display]) -> String {
     }
 }
 
-/// As [`named`], where the user needs every one.
+/// Like [`named`], but lists every id.
 pub(crate) fn all_named(noun: &str, ids: &[impl Display]) -> String {
     let all: Vec<String> = ids.iter().map(ToString::to_string).collect();
     format!("{noun}{} {}", if all.len() == 1 { "" } else { "s" }, all.join(", "))
 }
 
-/// A moment in UTC, as RFC 3339 writes it.
+/// Formats a Unix time as RFC 3339, in UTC.
 pub(crate) fn date(unix_seconds: i64) -> String {
     let Ok(moment) = time::OffsetDateTime::from_unix_timestamp(unix_seconds) else {
         return format!("{unix_seconds} seconds after 1970");
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn json_has_no_control_characters_and_keeps_its_meaning() {
+    fn json_escapes_control_characters_and_round_trips() {
         let json = Output::new(json!({ "text": HOSTILE })).to_json();
         assert_eq!(escaped(json.trim_end()), json.trim_end());
         assert_eq!(serde_json::from_str::<Value>(&json).unwrap()["text"], HOSTILE);

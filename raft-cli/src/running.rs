@@ -1,4 +1,4 @@
-//! A host that runs: its status, and calls of its groups.
+//! The client for a running host: its status, and calls on its groups.
 
 use std::io::{self, Write};
 use std::path::PathBuf;
@@ -14,9 +14,9 @@ use crate::output::{Output, items, named};
 use crate::target::unreachable;
 use crate::terminal::Progress;
 
-/// How long after the timeout of a call the host's answer may come.
+/// How much longer than a call's timeout the tool waits for the host's response.
 const GRACE: Duration = Duration::from_secs(30);
-/// How many groups read or send their whole state at a time.
+/// The batch size for calls in which each group reads or sends its whole state.
 const HEAVY_BATCH: usize = 16;
 
 pub(crate) struct Running {
@@ -27,7 +27,7 @@ pub(crate) struct Running {
 }
 
 impl Running {
-    /// Asks for the status. The outer error is one of the connection.
+    /// Requests the host's status. The outer error is a connection error.
     pub(crate) fn new(mut stream: Stream, arguments: &Arguments<'_>) -> io::Result<Result<Self>> {
         let (wanted, timeout) = (arguments.groups(), arguments.timeout());
         let groups = if wanted.len() <= MAX_GROUPS { wanted.clone() } else { Vec::new() };
@@ -53,10 +53,10 @@ impl Running {
         items(&self.status["groups"])
     }
 
-    /// The chosen groups, at least one.
+    /// The ids of the chosen groups. Fails if there is none.
     pub(crate) fn ids(&self) -> Result<Vec<u64>> {
         if self.groups().is_empty() {
-            return Err(Failure::failed("the host has opened no group yet"));
+            return Err(Failure::failed("the host has not opened any group yet"));
         }
         Ok(self.ids_where(|_| true))
     }
@@ -65,7 +65,7 @@ impl Running {
         self.groups().iter().filter(|group| fits(group)).map(id_of).collect()
     }
 
-    /// Makes a call in each of these groups, a batch at a time, until one has failed.
+    /// Sends a call to these groups in batches, and stops after the first batch with a failure.
     pub(crate) fn call(&self, work: &'static str, call: &Call, groups: &[u64]) -> Results {
         let is_heavy = matches!(call, Call::Snapshot | Call::Verify | Call::ReplaceMember(..));
         let (progress, mut results) = (Progress::start(work, groups.len()), Results::default());
@@ -92,7 +92,7 @@ impl Running {
             .next(&mut io::sink())
     }
 
-    /// Returns the index that the backup contains. It waits for `save`, however long that takes.
+    /// Streams a backup to `out` and returns its index. It waits for `save` without a timeout.
     pub(crate) fn backup(&self, group: u64, is_local: bool, out: &mut dyn Write) -> Result<u64> {
         let index = self.begin(&Call::Backup { is_local }, &[group], None)?.next(out)?;
         Ok(parse(&index)?.as_u64().unwrap_or(0))
@@ -101,13 +101,16 @@ impl Running {
     fn begin(&self, call: &Call, groups: &[u64], patience: Option<Duration>) -> Result<Answers> {
         let lost = |error| match channel::is_timeout(&error) {
             true => unreachable(&self.folder, &channel::explain(&error)),
-            false => unreachable(&self.folder, &format!("the host is gone: {error}")),
+            false => {
+                unreachable(&self.folder, &format!("lost the connection to the host: {error}"))
+            }
         };
         let deadline = Instant::now() + self.timeout;
         let mut stream = channel::connect(&self.folder, deadline).map_err(lost)?;
         let request =
             Request { call: call.clone(), groups: groups.to_vec(), timeout: self.timeout };
-        // A host that is busy has answered and closed already. Reading tells.
+        // Ignore a write error: a busy host has already responded and closed, as the read will
+        // show.
         let _ = request.write(&mut stream);
         Ok(Answers { stream, patience, broken: None })
     }
@@ -119,7 +122,7 @@ fn send(stream: &mut Stream, request: &Request) -> io::Result<Reply> {
 }
 
 fn parse(bytes: &[u8]) -> Result<Value> {
-    let failed = |error| format!("the host's answer is not understood: {error}");
+    let failed = |error| format!("cannot decode the host's response: {error}");
     serde_json::from_slice(bytes).map_err(|error| Failure::new(Code::Unknown, failed(error)))
 }
 
@@ -127,17 +130,17 @@ pub(crate) fn id_of(group: &Value) -> u64 {
     group["group"].as_u64().unwrap_or(0)
 }
 
-/// The answers to one request.
+/// The responses to one request.
 struct Answers {
     stream: Stream,
-    /// How long each may take. The other side has proved that it is the host.
+    /// The timeout for each response. The peer has already authenticated as the host.
     patience: Option<Duration>,
-    /// It also stands for the later answers.
+    /// The connection's failure, which is also returned for all later responses.
     broken: Option<Failure>,
 }
 
 impl Answers {
-    /// The next result. The data before it goes to `out`.
+    /// Reads the next result, and copies any data that precedes it to `out`.
     fn next(&mut self, out: &mut dyn Write) -> Result<Vec<u8>> {
         self.stream.deadline = self.patience.map(|patience| Instant::now() + patience);
         loop {
@@ -148,14 +151,14 @@ impl Answers {
                 Ok(Reply::Done(bytes)) => return Ok(bytes),
                 Ok(Reply::Failed(error)) => return Err(Failure::of_call(&error)),
                 Ok(Reply::Data(bytes)) => out.write_all(&bytes).map_err(|error| {
-                    Failure::failed(format!("the backup cannot be written: {error}"))
+                    Failure::failed(format!("cannot write the backup: {error}"))
                 })?,
                 Err(error) => {
                     let cause = match channel::is_timeout(&error) {
-                        true => "the host has not answered in time",
+                        true => "the host has not responded in time",
                         false => "the host has closed the connection",
                     };
-                    let message = format!("the outcome is unknown: {cause}: look at its status");
+                    let message = format!("the outcome is unknown: {cause}: check its status");
                     self.broken = Some(Failure::new(Code::Unknown, message));
                 }
             }
@@ -163,7 +166,7 @@ impl Answers {
     }
 }
 
-/// What a call has done in many groups.
+/// The results of one call on many groups.
 #[derive(Default)]
 pub(crate) struct Results {
     pub(crate) done: Vec<(u64, Value)>,
@@ -172,7 +175,7 @@ pub(crate) struct Results {
 }
 
 impl Results {
-    /// The first failure, with the highest code of all.
+    /// The first failure, with the highest exit code of all failures.
     pub(crate) fn failure(&self) -> Option<Failure> {
         let (group, first) = self.failed.first()?;
         let mut message = format!("group {group}: {}", first.message);
@@ -187,7 +190,7 @@ impl Results {
         Some(Failure::new(code, message))
     }
 
-    /// The JSON form, in which a group's result has this name, and the failure.
+    /// Builds the JSON output, with each group's result under `field`, and attaches the failure.
     pub(crate) fn output(&self, field: Option<&str>) -> Output {
         let done = self.done.iter().map(|(group, result)| {
             let mut entry = field.map_or_else(|| result.clone(), |it| json!({ it: result }));
@@ -204,7 +207,7 @@ impl Results {
         Output::new(json!({ "groups": done, "failed": failed })).failing(self.failure())
     }
 
-    /// The same, with a sentence about the groups in which the call has succeeded.
+    /// Like `output`, with a sentence that lists the groups in which the call succeeded.
     pub(crate) fn report(&self, field: Option<&str>, what: &str) -> Output {
         let groups: Vec<u64> = self.done.iter().map(|(group, _)| *group).collect();
         let line = (!groups.is_empty()).then(|| format!("{what} {}.", named("group", &groups)));

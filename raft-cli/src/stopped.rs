@@ -1,6 +1,6 @@
-//! The folder of a host that does not run.
+//! The folder of a stopped host.
 //!
-//! Reading it takes no lock, so that its host can start meanwhile, and writes nothing.
+//! Reading the folder writes nothing and takes no lock, so its host can start meanwhile.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -28,7 +28,7 @@ impl Stopped {
         Self { path, wanted }
     }
 
-    /// Verifies the log, and lists the chosen groups. Group 0 has the records of the host.
+    /// Verifies the log, and lists the chosen groups. Group 0 holds the host's own records.
     pub(crate) fn report(&self, reads_snapshots: bool) -> Result<Report> {
         let _progress = Progress::start("reading the log", 0);
         let report = raftcore_log::inspect_disk(&ReadOnly(self.path.clone()), reads_snapshots);
@@ -38,7 +38,7 @@ impl Stopped {
         Ok(report)
     }
 
-    /// Opens the folder for reading. What the log repairs when it opens is not stored.
+    /// Opens the folder read-only. Repairs that the log makes while opening are discarded.
     pub(crate) fn read(&self) -> Result<Folder> {
         let _progress = Progress::start("reading the log", 0);
         let opened = Folder::open_on(Arc::new(ReadOnly(self.path.clone())), &Options::default());
@@ -47,7 +47,7 @@ impl Stopped {
         Ok(folder)
     }
 
-    /// The same for a recovery, which can do without a snapshot whose file is lost.
+    /// Like [`read`](Self::read), but tolerates lost snapshot files, as a recovery does.
     pub(crate) fn read_survivor(&self) -> Result<Folder> {
         let _progress = Progress::start("reading the log", 0);
         let mut options = Options::default();
@@ -69,7 +69,7 @@ impl Stopped {
         folder.groups().into_iter().filter(|group| *group != 0 && self.is_wanted(*group)).collect()
     }
 
-    /// The commands of the chosen groups in which the host's last runs have ended.
+    /// The commands of the chosen groups during which the host's last runs crashed.
     pub(crate) fn crashes(&self, folder: &Folder) -> Result<Vec<Crash>> {
         let mut crashes = Crash::find_all(folder, &self.path)?;
         crashes.retain(|crash| self.is_wanted(crash.group));
@@ -82,14 +82,14 @@ impl Stopped {
         for group in self.groups(folder) {
             all.extend(repair::failed_command(folder, group)?.map(|failed| (group, failed)));
         }
-        // A crash is the later news: a returned error makes the host forget it.
+        // A recorded crash overrides an error: the host clears it when a command returns an error.
         for crash in self.crashes(folder)?.iter().filter(|crash| crash.is_blamed) {
             all.insert(crash.group, crash.read(folder)?);
         }
         Ok(all)
     }
 
-    /// Prepares the process for changing the folder, and returns its path.
+    /// Switches the process to the folder's owner before a change, and returns the folder's path.
     pub(crate) fn for_writing(&self) -> Result<&Path> {
         check_unused(&self.path)?;
         system::become_owner(&self.path)?;
@@ -100,11 +100,12 @@ impl Stopped {
         let mut failure = Failure::at(&self.path, error);
         if matches!(error.kind, ErrorKind::Damaged | ErrorKind::MissingFile) {
             failure.message += ". Check the hardware, and keep a copy of the folder. If the other \
-                members have a leader, start this host on an empty folder, and run `raftcore \
-                members add` on one of them. If they are too few for a leader, use `raftcore \
-                recover` on them. If they are lost, too, use `raftcore restore`";
+                                members have a leader, start this host on an empty folder, and \
+                                run `raftcore members add` on one of them. If they have no \
+                                quorum, use `raftcore recover` on them. If they are lost, too, \
+                                use `raftcore restore`";
         }
-        // A host that has started meanwhile makes the files look damaged.
+        // If a host has started meanwhile, report that: its writes make the files look damaged.
         check_unused(&self.path).err().unwrap_or(failure)
     }
 
@@ -121,7 +122,7 @@ impl Stopped {
     }
 }
 
-/// A disk that discards changes to files, and has no room for new ones.
+/// A read-only disk: it discards writes, and reports a full disk when a file is created.
 struct ReadOnly(PathBuf);
 
 impl Disk for ReadOnly {
@@ -136,7 +137,7 @@ impl Disk for ReadOnly {
     }
 
     fn open(&self, name: &str) -> io::Result<Arc<dyn DiskFile>> {
-        // The log would report a refused permission as a folder that cannot be written.
+        // Convert a permission error, which the log would report as an unwritable folder.
         let file = File::open(self.0.join(name)).map_err(|error| match error.kind() {
             io::ErrorKind::PermissionDenied => io::Error::other(error),
             _ => error,
@@ -160,7 +161,7 @@ impl Disk for ReadOnly {
         Ok(())
     }
 
-    /// Only a new log needs one.
+    /// Only creating a log needs a random number, and this disk never creates one.
     fn random(&self) -> u64 {
         0
     }

@@ -1,4 +1,4 @@
-//! The user, the locks and the limits of this process, and connecting with a timeout.
+//! System calls: switching the user, file locks, resource limits, and connecting with a timeout.
 #![cfg_attr(unix, allow(unsafe_code, reason = "the standard library lacks these calls of libc"))]
 
 use std::fs::File;
@@ -8,29 +8,29 @@ use std::path::Path;
 
 use crate::failure::Result;
 
-/// Makes root the user that the host runs as, for the rest of the process. Files of root in its
-/// folder would keep the host from starting, and links in it could lead root anywhere.
+/// If the process is root, switches permanently to the host's user. Root-owned files in the folder
+/// would keep the host from starting, and symbolic links in it could redirect root's writes.
 #[cfg(unix)]
 pub(crate) fn become_owner(folder: &Path) -> Result<()> {
     use std::os::unix::fs::MetadataExt;
 
     use crate::failure::Failure;
 
-    // SAFETY: it has no arguments and cannot fail.
+    // SAFETY: `geteuid` has no arguments and cannot fail.
     if unsafe { libc::geteuid() } != 0 {
         return Ok(());
     }
     let failed = |error| Failure::at(folder, error);
     let path = std::path::absolute(folder).map_err(failed)?;
     let Some(nearest) = path.ancestors().find(|it| it.exists()) else { return Ok(()) };
-    // The folder itself may be root's and open to the host's group, as in a container.
+    // Prefer the log's owner: in a container, root may own the folder and share it with a group.
     let log = path.join(crate::target::IDENTITY_FILE).symlink_metadata();
     let owner = log.or_else(|_| nearest.metadata()).map_err(failed)?;
     let is_shared = owner.is_dir() && owner.mode() & 0o1000 != 0;
     if owner.uid() == 0 || is_shared {
         return Ok(());
     }
-    // SAFETY: an empty list needs no address, and the other calls take numbers.
+    // SAFETY: an empty group list needs no pointer, and the other calls take only integers.
     let has_changed = unsafe {
         libc::setgroups(0, std::ptr::null());
         libc::setgid(owner.gid()) == 0 && libc::setuid(owner.uid()) == 0
@@ -39,7 +39,7 @@ pub(crate) fn become_owner(folder: &Path) -> Result<()> {
     changed.and_then(|()| nearest.metadata()).map(drop).map_err(|error| {
         let (user, cure) =
             (owner.uid(), "run the tool as that user, where the host sees the folder");
-        Failure::at(folder, format!("the tool cannot use it as its owner, {user}: {error}: {cure}"))
+        Failure::at(folder, format!("cannot use the folder as its owner, {user}: {error}: {cure}"))
     })
 }
 
@@ -48,7 +48,7 @@ pub(crate) const fn become_owner(_: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Allows as many open files as the system does. If this fails, opening one too many says so.
+/// Raises the limit on open files to its maximum. Errors are ignored: a later `open` reports them.
 pub(crate) fn allow_many_files() {
     // SAFETY: both calls get a valid `rlimit`.
     #[cfg(unix)]
@@ -78,8 +78,8 @@ pub(crate) const fn lock(_: &Path) -> Option<File> {
     None
 }
 
-/// Connects to a local socket. Linux waits while the listener's queue is full, for as long as the
-/// timeout for sending, which the standard library can set only afterwards.
+/// Connects to a Unix socket with a timeout. While the listener's backlog is full, Linux blocks for
+/// the send timeout, which the standard library can set only after connecting.
 #[cfg(target_os = "linux")]
 pub(crate) fn connect(
     address: &SocketAddr,
@@ -99,7 +99,7 @@ pub(crate) fn connect(
     let mut target = libc::sockaddr_un { sun_family, sun_path: [0; 108] };
     target.sun_path.iter_mut().zip(&name).for_each(|(to, byte)| *to = *byte as libc::c_char);
     let len = (size_of_val(&sun_family) + name.len()).min(size_of_val(&target)) as libc::socklen_t;
-    // SAFETY: it takes numbers.
+    // SAFETY: `socket` takes only integers.
     let socket = unsafe { libc::socket(libc::AF_UNIX, libc::SOCK_STREAM | libc::SOCK_CLOEXEC, 0) };
     if socket < 0 {
         return Err(Error::last_os_error());
@@ -112,7 +112,7 @@ pub(crate) fn connect(
     if result == 0 { Ok(stream) } else { Err(Error::last_os_error()) }
 }
 
-/// Other systems refuse the connection when the listener's queue is full.
+/// Other systems refuse the connection when the listener's backlog is full, so need no timeout.
 #[cfg(all(unix, not(target_os = "linux")))]
 pub(crate) fn connect(address: &SocketAddr, _: std::time::Duration) -> std::io::Result<UnixStream> {
     UnixStream::connect_addr(address)

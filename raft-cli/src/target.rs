@@ -12,11 +12,12 @@ use crate::stopped::Stopped;
 
 /// The file that marks a folder as a log.
 pub(crate) const IDENTITY_FILE: &str = "raftcore-log";
-/// How long a host that has the folder gets to open its channel, or to release the folder.
+/// How long to wait for a host that holds the folder's lock to open its socket or release the lock.
 const SETTLE_TIME: Duration = Duration::from_secs(2);
-/// Limit for the wait for a status, which takes a host no time.
+/// The maximum wait for a status, which a healthy host returns immediately.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(60);
-/// The same if nobody has locked the folder. A host runs there only if its lock file was removed.
+/// The wait for a status if the folder is not locked. A host can be running there only if its lock
+/// file was removed.
 const UNLOCKED_TIMEOUT: Duration = Duration::from_millis(500);
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
@@ -26,7 +27,7 @@ pub(crate) enum Target {
 }
 
 impl Target {
-    /// The host of a command that has `--group` and `--timeout`.
+    /// Finds the running or stopped host for a command that has `--group` and `--timeout`.
     pub(crate) fn find(arguments: &Arguments<'_>) -> Result<Self> {
         Self::find_within(arguments, arguments.timeout())
     }
@@ -48,7 +49,8 @@ impl Target {
                 return Ok(Self::Stopped(Stopped::new(folder, arguments.groups())));
             }
             let is_final = error.kind() == io::ErrorKind::PermissionDenied;
-            // An attempt without time left would hide the cause behind a timeout.
+            // Stop retrying before the deadline: a last attempt would report a timeout instead of
+            // the cause.
             if is_final || began.elapsed() + 2 * RETRY_PAUSE >= SETTLE_TIME.min(timeout) {
                 return Err(unreachable(&folder, &channel::explain(&error)));
             }
@@ -65,13 +67,13 @@ impl Target {
             Self::Running(running) => Ok(running),
             Self::Stopped(stopped) => Err(unreachable(
                 &stopped.path,
-                "the host does not run, and this command needs it: start it, or use the folder \
-                 of a member that runs",
+                "the host is not running, and this command needs it: start it, or use the folder \
+                 of a running member",
             )),
         }
     }
 
-    /// With all its groups.
+    /// Returns the stopped host with all its groups. Fails if the host is running.
     pub(crate) fn stopped(folder: &Path) -> Result<Stopped> {
         check_folder(folder)?;
         check_unused(folder)?;
@@ -81,7 +83,7 @@ impl Target {
 
 pub(crate) fn check_unused(folder: &Path) -> Result<()> {
     if is_in_use(folder)? {
-        return Err(unreachable(folder, "the host runs: stop it for this command"));
+        return Err(unreachable(folder, "the host is running: stop it for this command"));
     }
     Ok(())
 }
@@ -94,7 +96,8 @@ fn is_in_use(folder: &Path) -> Result<bool> {
     raftcore_log::is_in_use(folder).map_err(|error| unreachable(folder, &error.to_string()))
 }
 
-/// A log that lacks its identity file passes, so that it is reported as damaged.
+/// Fails if the folder is not a log. A log without its identity file passes, so that it is later
+/// reported as damaged.
 fn check_folder(folder: &Path) -> Result<()> {
     let entries = folder.read_dir().map_err(|error| unreachable(folder, &error.to_string()))?;
     let is_of_log = |path: &Path| {
@@ -106,5 +109,5 @@ fn check_folder(folder: &Path) -> Result<()> {
     if entries.flatten().any(|entry| is_of_log(&entry.path())) {
         return Ok(());
     }
-    Err(unreachable(folder, "no host has used this folder: give the one that the program opens"))
+    Err(unreachable(folder, "no host has used this folder: pass the folder that the program opens"))
 }

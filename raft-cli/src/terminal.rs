@@ -1,4 +1,4 @@
-//! What goes to standard error: remarks, questions and progress.
+//! Output on standard error: notices, confirmation prompts and progress.
 
 use std::io::{self, IsTerminal, Write};
 use std::sync::Arc;
@@ -11,19 +11,20 @@ use crate::arguments::Arguments;
 use crate::failure::{Code, Failure, Result};
 use crate::output::escaped;
 
-/// Writes a line. Nothing can be done if that fails.
+/// Writes a line to standard error, ignoring errors.
 pub(crate) fn tell(line: &str) {
     let _ = writeln!(io::stderr(), "{}", escaped(line));
 }
 
-/// Says what is about to happen and what would be lost, and fails unless the answer is yes.
+/// Prints the action and what it would lose, and fails unless the user confirms.
 pub(crate) fn confirm(arguments: &Arguments<'_>, lines: &[String]) -> Result<()> {
     lines.iter().for_each(|line| tell(line));
     if arguments.flag("yes") {
         return Ok(());
     }
     if !io::stdin().is_terminal() {
-        let message = "nothing was changed: there is no terminal to ask on, so confirm with --yes";
+        let message =
+            "nothing was changed: there is no terminal for a prompt, so confirm with --yes";
         return Err(Failure::new(Code::Declined, message));
     }
     let _ = write!(io::stderr(), "Continue? [y/N] ");
@@ -35,8 +36,8 @@ pub(crate) fn confirm(arguments: &Arguments<'_>, lines: &[String]) -> Result<()>
     Err(Failure::new(Code::Declined, "nothing was changed"))
 }
 
-/// Shows that work goes on, until it is dropped. Quick work shows nothing. A terminal gets one line
-/// that changes, and a log a new line now and then.
+/// A progress indicator that runs until it is dropped. Quick work shows nothing. On a terminal it
+/// updates one line; otherwise it prints a new line at intervals.
 pub(crate) struct Progress {
     counts: Arc<Counts>,
     /// The thread ends when the sender is dropped.
@@ -50,7 +51,7 @@ struct Counts {
 }
 
 impl Progress {
-    /// For work on this number of groups.
+    /// Starts the indicator for work on this number of groups.
     pub(crate) fn start(work: &'static str, groups: usize) -> Self {
         let (counts, (sender, receiver)) = (Arc::<Counts>::default(), channel());
         let (shared, began) = (Arc::clone(&counts), Instant::now());

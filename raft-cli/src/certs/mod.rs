@@ -1,4 +1,4 @@
-//! `certs`: an authority and certificates for a small cluster.
+//! `certs`: a certificate authority and host certificates for a small cluster.
 
 mod store;
 mod x509;
@@ -34,7 +34,7 @@ pub(crate) fn init(arguments: &Arguments<'_>) -> Result<Output> {
                 && store.check_new(&hosts, days).is_ok()
         };
         if !Store::open(&path).is_ok_and(is_same) {
-            let cause = "an authority is here already: use `certs add`, `renew` or `authority`";
+            let cause = "an authority already exists: use `certs add`, `renew` or `authority`";
             return Err(Failure::at(&path, cause));
         }
         files::settle(&path)?;
@@ -76,7 +76,7 @@ pub(crate) fn begin(arguments: &Arguments<'_>) -> Result<Output> {
         }
         Stage::Begun => {}
         Stage::Switched => {
-            return Err(Failure::failed("a renewal is under way: `finish` it first"));
+            return Err(Failure::failed("a renewal is in progress: `finish` it first"));
         }
     }
     describe(&store.path)
@@ -87,15 +87,16 @@ pub(crate) fn switch(arguments: &Arguments<'_>) -> Result<Output> {
     let path = store.path.clone();
     match store.stage() {
         Stage::Settled => {
-            return Err(Failure::failed("no renewal is under way: `begin` one first"));
+            return Err(Failure::failed("no renewal is in progress: `begin` one first"));
         }
         Stage::Begun => {
             let (next, signing) = (path.join(NEXT_KEY), path.join(SIGNING_KEY));
             let key = read_key(&next)?;
             if !store.trusted.iter().any(|it| it.has_key(&key)) {
-                return Err(Failure::at(&next, format!("it does not belong to {TRUSTED}")));
+                return Err(Failure::at(&next, format!("this key does not match {TRUSTED}")));
             }
-            // The old key is gone afterwards, so the others must be known to be there.
+            // This step deletes the old authority's key, so first check that every host's key is
+            // present.
             store.hosts.keys().try_for_each(|id| store.host(*id).map(drop))?;
             let renamed = fs::rename(next, signing).and_then(|()| files::sync_folder(&path));
             renamed.map_err(|error| Failure::at(&path, error))?;
@@ -111,23 +112,25 @@ pub(crate) fn switch(arguments: &Arguments<'_>) -> Result<Output> {
 pub(crate) fn finish(arguments: &Arguments<'_>) -> Result<Output> {
     let store = open_for_writing(arguments)?;
     if store.stage() == Stage::Settled {
-        let line = "No renewal is under way, and nothing was changed. If you have just finished \
+        let line = "No renewal is in progress, and nothing was changed. If you have just finished \
                     one, copy authority.pem to all hosts.";
         return Ok(describe(&store.path)?.line(line));
     }
     if store.stage() == Stage::Begun || !store.outdated().is_empty() {
-        return Err(Failure::failed("the old authority has signed certificates: `switch` first"));
+        return Err(Failure::failed(
+            "some certificates still use the old authority: `switch` first",
+        ));
     }
     let risk = "A host that still has a certificate of the old authority will be refused.";
     confirm(arguments, &[risk.to_owned()])?;
     files::write(&store.path.join(TRUSTED), &store.signer.pem, PUBLIC)?;
-    Ok(describe(&store.path)?.line("Copy authority.pem to all hosts. That ends the renewal."))
+    Ok(describe(&store.path)?.line("Copy authority.pem to all hosts. This completes the renewal."))
 }
 
 fn open_for_writing(arguments: &Arguments<'_>) -> Result<Store> {
     system::become_owner(&arguments.folder())?;
     let store = Store::open(&arguments.folder())?;
-    // An interrupted command may have left a name unsynced on which this one builds.
+    // An interrupted command may have left an unsynced rename that this command depends on.
     files::settle(&store.path)?;
     Ok(store)
 }
@@ -169,12 +172,13 @@ fn hosts(arguments: &Arguments<'_>) -> Result<Hosts> {
     for text in arguments.values::<String>("HOSTS") {
         let wrong = |cause: &str| Failure::usage(format!("\"{text}\": {cause}"));
         let (id, names) = text.split_once('=').map_or((&*text, None), |(a, b)| (a, Some(b)));
-        let id = arguments::id(id).map_err(|_| wrong("write it as 1=db1.example,10.0.0.1"))?;
+        let id =
+            arguments::id(id).map_err(|_| wrong("expected a value like 1=db1.example,10.0.0.1"))?;
         let names = names.into_iter().flat_map(|names| names.split(',')).map(name);
         let names = names.collect::<Option<_>>();
-        let names = names.ok_or_else(|| wrong("a name is a DNS name or an IP address"))?;
+        let names = names.ok_or_else(|| wrong("expected a DNS name or an IP address"))?;
         if hosts.insert(id, names).is_some() {
-            return Err(wrong("this host is given twice: put commas between its names"));
+            return Err(wrong("this host is given twice: separate its names with commas"));
         }
     }
     Ok(hosts)
@@ -188,7 +192,7 @@ fn new_hosts(arguments: &Arguments<'_>) -> Result<Hosts> {
     }
 }
 
-/// The name in a text. It may be a host's address, with its port.
+/// Parses a DNS name or an IP address. A port is accepted and dropped.
 fn name(text: &str) -> Option<String> {
     let address = |text: &str| text.trim_matches(['[', ']']).parse::<IpAddr>().ok();
     let with_port = text.rsplit_once(':').filter(|(_, port)| port.parse::<u16>().is_ok());
@@ -199,7 +203,7 @@ fn name(text: &str) -> Option<String> {
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
     let is_label = |label: &str| (1..64).contains(&label.len()) && label.bytes().all(is_allowed);
     let mut labels = name.strip_prefix("*.").unwrap_or(name).split('.');
-    // A last label of digits is a mistyped IP address.
+    // A name whose last label is all digits is a mistyped IP address.
     let is_number = name.rsplit('.').next().is_some_and(|last| last.parse::<u64>().is_ok());
     (name.len() < 254 && labels.all(is_label) && !is_number).then(|| name.to_ascii_lowercase())
 }

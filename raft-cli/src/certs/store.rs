@@ -1,7 +1,7 @@
 //! The folder with an authority and the certificates that it has signed.
 //!
-//! The files alone say how far a renewal of the authority is. Each change replaces one file, and
-//! each command accepts what an earlier run of itself has written, so it can be repeated.
+//! The files alone determine the stage of a renewal of the authority. Each change replaces one
+//! file, and each command accepts the files that its own earlier run wrote, so it can be repeated.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -17,24 +17,24 @@ pub(super) const TRUSTED: &str = "authority.pem";
 pub(super) const SIGNING_KEY: &str = "authority.key";
 pub(super) const NEXT_KEY: &str = "authority-next.key";
 
-/// The names of each host. They are empty where the user has given only the id.
+/// The DNS names and IP addresses of each host; empty if the user gave only the host's id.
 pub(super) type Hosts = BTreeMap<u64, Vec<String>>;
 
-/// How far the renewal of the authority is.
+/// The stage of a renewal of the authority.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Stage {
     /// One authority is trusted.
     Settled,
-    /// A second one is trusted, and signs nothing yet.
+    /// A second authority is trusted, but signs nothing yet.
     Begun,
-    /// The second one signs.
+    /// The second authority signs the certificates.
     Switched,
 }
 
 pub(super) struct Store {
     pub(super) path: PathBuf,
     pub(super) trusted: Vec<Certificate>,
-    /// The one of them that signs, and its key.
+    /// The trusted authority that currently signs, and its key.
     pub(super) signer: Certificate,
     key: KeyPair,
     pub(super) hosts: BTreeMap<u64, Certificate>,
@@ -43,13 +43,14 @@ pub(super) struct Store {
 impl Store {
     pub(super) fn open(path: &Path) -> Result<Self> {
         if !path.join(TRUSTED).exists() {
-            return Err(Failure::at(path, "no authority is here: `raftcore certs init` makes one"));
+            return Err(Failure::at(path, "no authority found: run `raftcore certs init`"));
         }
         let trusted = read_certificates(&path.join(TRUSTED))?;
         Self::with(path, trusted, read_key(&path.join(SIGNING_KEY))?)
     }
 
-    /// Makes an authority with these hosts. Its certificate comes last: no host starts without it.
+    /// Creates an authority and these hosts' certificates. The authority's certificate is written
+    /// last, so that no host can start with an incomplete set.
     pub(super) fn create(path: &Path, hosts: &Hosts, (days, own_days): (u16, u16)) -> Result<()> {
         let mut certificates = hosts.keys().map(|id| path.join(format!("host-{id}.pem")));
         if !exists(&path.join(SIGNING_KEY))
@@ -69,7 +70,10 @@ impl Store {
 
     fn with(path: &Path, trusted: Vec<Certificate>, key: KeyPair) -> Result<Self> {
         let signer = trusted.iter().find(|it| it.has_key(&key)).cloned().ok_or_else(|| {
-            Failure::at(path, format!("{SIGNING_KEY} does not belong to {TRUSTED}: put it back"))
+            Failure::at(
+                path,
+                format!("{SIGNING_KEY} does not match {TRUSTED}: restore the right key"),
+            )
         })?;
         let mut hosts = BTreeMap::new();
         for entry in fs::read_dir(path).map_err(|error| Failure::at(path, error))? {
@@ -92,7 +96,7 @@ impl Store {
         }
     }
 
-    /// The hosts whose certificate another authority has signed than the one that signs now.
+    /// The hosts whose certificate was not signed by the current signer.
     pub(super) fn outdated(&self) -> Vec<u64> {
         let old = self.hosts.iter().filter(|(_, it)| it.issuer != self.signer.subject);
         old.map(|(id, _)| *id).collect()
@@ -102,14 +106,14 @@ impl Store {
         self.path.join(format!("host-{id}.{extension}"))
     }
 
-    /// The certificate of a host, and the key that belongs to it.
+    /// The certificate of a host, and its private key.
     pub(super) fn host(&self, id: u64) -> Result<(&Certificate, KeyPair)> {
         let unknown = || Failure::failed(format!("host {id} has no certificate: use `certs add`"));
         let (certificate, path) =
             (self.hosts.get(&id).ok_or_else(unknown)?, self.host_file(id, "key"));
         let key = read_key(&path)?;
         if !certificate.has_key(&key) {
-            return Err(Failure::at(&path, "it is not the key of the host's certificate"));
+            return Err(Failure::at(&path, "this key does not match the host's certificate"));
         }
         Ok((certificate, key))
     }
@@ -125,13 +129,14 @@ impl Store {
         if signed.iter().any(|it| it.issuer == self.signer.subject) {
             return Ok(text);
         }
-        let cause = "another program has made this authority: sign with that one, or renew it with \
-                     `raftcore certs authority begin`";
+        let cause = "another program created this authority: sign with that program, or renew the \
+                     authority with `raftcore certs authority begin`";
         Err(Failure::at(&self.path, cause))
     }
 
-    /// Refuses hosts that have a certificate, unless the same command has made it: one that is
-    /// unfinished, or that has ended just now and perhaps could not say so.
+    /// Rejects hosts that already have a certificate, unless an earlier run of the same command
+    /// created it: a run that was interrupted, or that finished recently and may not have reported
+    /// success.
     pub(super) fn check_new(&self, hosts: &Hosts, days: u16) -> Result<()> {
         self.check_made_for(hosts)?;
         let is_unfinished = hosts.keys().any(|id| !self.hosts.contains_key(id));
@@ -139,7 +144,7 @@ impl Store {
         hosts.keys().find(is_old).map_or(Ok(()), |id| Err(taken(&self.host_file(*id, "pem"))))
     }
 
-    /// Refuses certificates of these hosts that [`add`](Self::add) cannot have made for them.
+    /// Rejects existing certificates that [`add`](Self::add) cannot have created for these hosts.
     fn check_made_for(&self, hosts: &Hosts) -> Result<()> {
         let has_all_keys = hosts.keys().all(|id| exists(&self.host_file(*id, "key")));
         for (&id, names) in hosts.iter().filter(|(id, _)| self.hosts.contains_key(id)) {
@@ -151,7 +156,7 @@ impl Store {
         Ok(())
     }
 
-    /// Makes what these hosts lack: first all keys, then the certificates.
+    /// Creates the missing files of these hosts: first all keys, then the certificates.
     pub(super) fn add(&self, hosts: &Hosts, days: u16) -> Result<()> {
         let mut texts = Vec::new();
         for (&id, names) in hosts.iter().filter(|(id, _)| !self.hosts.contains_key(id)) {
@@ -161,7 +166,7 @@ impl Store {
         texts.iter().try_for_each(|(path, text)| files::write(path, text, PUBLIC))
     }
 
-    /// Replaces the certificates of these hosts. None is written unless all can be made.
+    /// Replaces the certificates of these hosts. None is written unless all can be signed.
     pub(super) fn renew(&self, hosts: &Hosts, days: u16) -> Result<()> {
         let mut texts = Vec::new();
         for (&id, names) in hosts {
@@ -178,10 +183,10 @@ pub(super) fn exists(path: &Path) -> bool {
 }
 
 fn taken(certificate: &Path) -> Failure {
-    Failure::at(certificate, "this exists: use `certs renew`, or delete it to make another")
+    Failure::at(certificate, "the file exists: use `certs renew`, or delete it to create a new one")
 }
 
-/// Reads the key that an interrupted command has left, or makes one.
+/// Reads the key that an interrupted command has left, or generates a new key.
 pub(super) fn read_or_make_key(path: &Path) -> Result<KeyPair> {
     if exists(path) {
         return read_key(path);
@@ -193,19 +198,19 @@ pub(super) fn read_or_make_key(path: &Path) -> Result<KeyPair> {
 
 pub(super) fn read_key(path: &Path) -> Result<KeyPair> {
     let text = fs::read_to_string(path).map_err(|error| Failure::at(path, error))?;
-    let cause = "this is no private key in PKCS #8 form: put the right file back";
+    let cause = "not a PKCS #8 private key: restore the right file";
     KeyPair::from_pem(&text).map_err(|_| Failure::at(path, cause))
 }
 
 fn read_certificates(path: &Path) -> Result<Vec<Certificate>> {
     let text = fs::read_to_string(path).map_err(|error| Failure::at(path, error))?;
-    let cause = "this is no certificate in PEM form: put the right file back";
+    let cause = "not a PEM certificate: restore the right file";
     Certificate::parse_all(&text).ok_or_else(|| Failure::at(path, cause))
 }
 
 impl From<rcgen::Error> for Failure {
     fn from(error: rcgen::Error) -> Self {
-        Self::failed(format!("the certificate cannot be made: {error}"))
+        Self::failed(format!("cannot create the certificate: {error}"))
     }
 }
 

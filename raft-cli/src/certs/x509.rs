@@ -1,4 +1,4 @@
-//! Making certificates, and reading those fields of them that a renewal needs (RFC 5280).
+//! Creating X.509 certificates, and parsing the fields that a renewal needs (RFC 5280).
 
 use std::net::IpAddr;
 
@@ -10,7 +10,7 @@ use time::{Duration, OffsetDateTime};
 use yasna::models::{GeneralizedTime, TaggedDerValue, UTCTime};
 use yasna::{ASN1Result, Tag};
 
-/// The object identifier of the extension `subjectAltName`, encoded.
+/// The DER-encoded object identifier of the extension `subjectAltName`.
 const ALTERNATIVE_NAMES: &[u8] = &[0x55, 0x1d, 0x11];
 const DNS_NAME: u64 = 2;
 const IP_ADDRESS: u64 = 7;
@@ -18,18 +18,18 @@ const IP_ADDRESS: u64 = 7;
 #[derive(Clone)]
 pub(super) struct Certificate {
     pub(super) pem: String,
-    /// The encoded names of who has signed it, and of itself.
+    /// The DER-encoded names of the issuer and the subject.
     pub(super) issuer: Vec<u8>,
     pub(super) subject: Vec<u8>,
-    /// In seconds since 1970.
+    /// The expiry time, in seconds since 1970.
     pub(super) expires: i64,
-    /// Its DNS names and IP addresses.
+    /// The certificate's DNS names and IP addresses.
     pub(super) names: Vec<String>,
     public_key: Vec<u8>,
 }
 
 impl Certificate {
-    /// The certificates in a text, at least one.
+    /// Parses all certificates in PEM text. `None` unless there is at least one.
     pub(super) fn parse_all(text: &str) -> Option<Vec<Self>> {
         let all = pem::parse_many(text).ok()?;
         all.iter().map(Self::parse).collect::<Option<Vec<_>>>().filter(|all| !all.is_empty())
@@ -59,7 +59,7 @@ impl Certificate {
         })
     }
 
-    /// Whether it expires within half a day of one that is made now for so many days.
+    /// Whether the certificate expires within 12 hours of one that is issued now for `days` days.
     pub(super) fn is_new(&self, days: u16) -> bool {
         let expected = OffsetDateTime::now_utc() + Duration::days(days.into());
         (expected.unix_timestamp() - self.expires).abs() < Duration::DAY.whole_seconds() / 2
@@ -75,7 +75,7 @@ fn parts(value: &TaggedDerValue) -> Option<Vec<TaggedDerValue>> {
     parts_of(value.value())
 }
 
-/// The values that follow each other in these bytes.
+/// Parses a sequence of DER values.
 fn parts_of(bytes: &[u8]) -> Option<Vec<TaggedDerValue>> {
     let sequence = TaggedDerValue::from_tag_and_bytes(yasna::tags::TAG_SEQUENCE, bytes.to_vec());
     let encoded = yasna::construct_der(|writer| writer.write_tagged_der(&sequence));
@@ -117,13 +117,14 @@ pub(super) fn host(
     fields.extended_key_usages =
         vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
     fields.use_authority_key_identifier_extension = true;
-    // The default follows from the key, which a renewal keeps.
+    // The default serial number is derived from the key, so it would repeat after a renewal.
     let now = OffsetDateTime::now_utc().unix_timestamp_nanos() as u64;
     fields.serial_number = Some([now.to_be_bytes(), id.to_be_bytes()].concat().into());
     Ok(fields.signed_by(key, &Issuer::new(authority_fields(authority, days), authority))?.pem())
 }
 
-/// The name follows from the key, so that two authorities differ and the key is enough to sign.
+/// The authority's name is derived from its key, so two authorities have different names and the
+/// key alone is enough to sign.
 fn authority_fields(key: &KeyPair, days: u16) -> CertificateParams {
     let mut fields = CertificateParams::default();
     let id = fields.key_identifier(key);
@@ -138,7 +139,7 @@ fn set_name_and_dates(fields: &mut CertificateParams, name: &str, days: u16) {
     fields.distinguished_name = DistinguishedName::new();
     fields.distinguished_name.push(DnType::CommonName, name);
     let now = OffsetDateTime::now_utc();
-    // The clocks of the hosts may be behind.
+    // Backdate the certificate, because the hosts' clocks may be behind.
     (fields.not_before, fields.not_after) =
         (now - Duration::DAY, now + Duration::days(days.into()));
 }

@@ -1,16 +1,16 @@
-//! The next step for a group that lacks members. Adding one needs a leader, so it depends on how
-//! many voters are left.
+//! Advice for a group that lacks members. Adding a member needs a leader, so the advice depends on
+//! how many voters are left.
 
 use raftcore_host::repair;
 use serde_json::Value;
 
 use crate::output::{cell, items, named};
 
-/// A host that was not heard for so many seconds counts as silent. Idle hosts ping each other.
+/// A host counts as silent after this many seconds without contact. Idle hosts ping each other.
 const SILENT_SECONDS: f64 = 5.0;
 const RECOVER: &str = "stop the survivors, and run `raftcore recover inspect` on each";
 
-/// The hosts of the voters that pass a test.
+/// The host ids of the voters that match a predicate.
 fn voters(group: &Value, fits: impl Fn(&Value) -> bool) -> Vec<&Value> {
     let members = items(&group["members"]).iter();
     members.filter(|it| it["is_voter"] == true && fits(it)).map(|it| &it["host"]).collect()
@@ -20,19 +20,19 @@ fn is_lost(member: &Value) -> bool {
     member["is_lost"] == true
 }
 
-/// Whether the voters that have their data are no majority.
+/// Whether the voters that still have their data are less than a majority.
 fn is_quorum_lost(group: &Value) -> bool {
     let lost = voters(group, is_lost).len();
     lost > 0 && 2 * lost >= voters(group, |_| true).len()
 }
 
-/// Whether this member knows the group, and that it cannot change its members at present.
+/// Whether this member is running but sees no quorum, so that membership changes cannot succeed.
 pub(super) fn lacks_quorum(group: &Value) -> bool {
     let is_running = group["stopped"].is_null() && !items(&group["members"]).is_empty();
     is_running && (group["leader"].is_null() || is_quorum_lost(group))
 }
 
-/// What to do about the members of a group that are lost or silent.
+/// Advice on a group's members that have lost their disk or are silent.
 pub(super) fn about_members(group: &Value, host: &Value) -> Vec<String> {
     let id = &group["group"];
     let lost = items(&group["members"]).iter().filter(|member| is_lost(member));
@@ -40,7 +40,7 @@ pub(super) fn about_members(group: &Value, host: &Value) -> Vec<String> {
     if lacks_quorum(group) {
         return lost.map(|it| has_lost(it) + ".").chain(without_quorum(group, host)).collect();
     }
-    // A member that has stopped takes no calls, and knows of no leader.
+    // A stopped member rejects calls and knows no leader, so the command must run elsewhere.
     let place = if group["stopped"].is_null() { "" } else { " on a member that has a leader" };
     let cure = |it: &Value| {
         let (host, address) = (&it["host"], cell(&it["address"]));
@@ -53,8 +53,8 @@ fn without_quorum(group: &Value, host: &Value) -> Option<String> {
     let id = &group["group"];
     if is_quorum_lost(group) {
         return Some(format!(
-            "Group {id} has lost its quorum. Start those hosts on their old folders. If these are \
-             gone for good, {RECOVER}."
+            "Group {id} has lost its quorum. Start those hosts on their old folders. If the \
+             folders are permanently lost, {RECOVER}."
         ));
     }
     let is_silent = |member: &Value| {
@@ -64,25 +64,27 @@ fn without_quorum(group: &Value, host: &Value) -> Option<String> {
         !is_lost(member) && member["host"] != group["host"] && (is_down || !is_heard)
     };
     let silent = voters(group, is_silent);
-    // With a majority in reach, an election is under way, or the warnings have the cause.
+    // If a majority is reachable, give no advice: an election is running, or a warning has the
+    // cause.
     let is_majority_missing =
         2 * (silent.len() + voters(group, is_lost).len()) >= voters(group, |_| true).len();
     (!silent.is_empty() && is_majority_missing && host["is_stalled"] != true).then(|| {
         format!(
             "Group {id} has no quorum: start {}, or repair the network. Only if too many folders \
-             are gone for good, {RECOVER}.",
+             are permanently lost, {RECOVER}.",
             named("host", &silent)
         )
     })
 }
 
-/// For a host that is told to have itself added, and cannot know how the others are.
+/// Extra advice if `reason` recommends `add_member`: this host cannot know whether a quorum exists.
 pub(super) fn about_being_added(reason: &str) -> Option<String> {
-    let advice = format!("That needs a leader among the others. If too few are left, {RECOVER}.");
+    let advice =
+        format!("Adding this host needs a leader. If too few members are left, {RECOVER}.");
     reason.contains("add_member").then_some(advice)
 }
 
-/// The cure if `reason` says that the program cannot decode the command at which it has stopped.
+/// Advice for a member that stopped because its program cannot decode a command.
 pub(super) fn about_undecodable(group: u64, index: u64, reason: &str) -> Option<String> {
     let cure = repair::cure_if_undecodable(index, reason)?;
     Some(format!("The program cannot decode command {index} of group {group}: {cure}."))
@@ -94,7 +96,7 @@ mod tests {
 
     use super::*;
 
-    /// The advice on host 1 of three.
+    /// The advice that host 1 of three gets.
     fn advice(leader: Option<u64>, lost: &[u64], silent: &[u64]) -> String {
         let member = |host| {
             let heard = (!silent.contains(&host)).then_some(0.1);
@@ -109,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn a_member_is_to_be_added_only_with_a_quorum() {
+    fn members_add_is_advised_only_with_a_quorum() {
         assert!(advice(Some(1), &[3], &[]).contains("`raftcore members add FOLDER 3 a:1`"));
         assert_eq!(advice(None, &[], &[3]), "");
         for (advice, first_step) in [

@@ -1,4 +1,4 @@
-//! `backup`.
+//! The command `backup`.
 
 use std::fs::File;
 use std::io::{self, BufReader, IsTerminal, Seek, Write};
@@ -20,7 +20,7 @@ use crate::stopped::Stopped;
 use crate::target::{Target, unreachable};
 use crate::terminal::{Progress, confirm, tell};
 
-/// How the names in a folder of backups end.
+/// The file extension of the backups in a folder of backups.
 pub(super) const EXTENSION: &str = "backup";
 
 enum Source {
@@ -40,7 +40,7 @@ pub(crate) fn backup(arguments: &Arguments<'_>) -> Result<Output> {
             source.check_complete(&groups, arguments)?;
             source.write_folder(&groups, folder)?
         }
-        (_, _, []) => return Err(Failure::failed("the host has opened no group yet")),
+        (_, _, []) => return Err(Failure::failed("the host has not opened any group yet")),
         (Some(path), _, &[group]) if path == Path::new("-") => {
             return source.write_stream(group, arguments);
         }
@@ -78,17 +78,17 @@ impl Source {
                 Ok((Self::LastSnapshot(folder), groups))
             }
             (Target::Running(_), true) => {
-                Err(unreachable(&arguments.folder(), "the host runs: leave out --last-snapshot"))
+                Err(unreachable(&arguments.folder(), "the host is running: omit --last-snapshot"))
             }
             (Target::Stopped(stopped), false) => Err(unreachable(
                 &stopped.path,
-                "the host does not run: start it, or take only its last snapshot with \
+                "the host is not running: start it, or take only its last snapshot with \
                  --last-snapshot",
             )),
         }
     }
 
-    /// The groups that the user asks for, that the folder stores, and that its host has not opened.
+    /// The requested groups that are stored in the folder but not opened by its host.
     fn unopened(&self, arguments: &Arguments<'_>) -> Result<Vec<u64>> {
         let Self::Host { running, .. } = self else { return Ok(Vec::new()) };
         if !arguments.groups().is_empty() {
@@ -97,11 +97,11 @@ impl Source {
         if let Some(groups) = running.status["unopened_groups"].as_array() {
             return Ok(groups.iter().filter_map(Value::as_u64).collect());
         }
-        // Reading a log while it is written can fail, but finds the groups if it does not.
+        // Fall back to reading the log, which can fail while the host writes to it.
         let stopped = Stopped::new(arguments.folder(), Vec::new());
         let folder = (0..5).find_map(|_| stopped.read().ok()).ok_or_else(|| {
             Failure::failed(
-                "this host's release does not say which groups it stores, and its log cannot be \
+                "this host's release does not report which groups it stores, and its log cannot be \
                  read now: repeat the command, or name all groups with --group",
             )
         })?;
@@ -110,12 +110,12 @@ impl Source {
         Ok(stored)
     }
 
-    /// Fails, and names them all, if groups of the set are known to have no backup to give.
+    /// Fails, and lists the groups, if some groups are known to be unavailable for a backup.
     fn check_complete(&self, groups: &[u64], arguments: &Arguments<'_>) -> Result<()> {
         let obstacles = match self {
             Self::Host { running, .. } => vec![
                 ("the program has not opened", self.unopened(arguments)?),
-                ("the host has stopped in", stopped(running, groups)),
+                ("an error has stopped", stopped(running, groups)),
             ],
             Self::LastSnapshot(folder) => {
                 let lacking = groups.iter().copied().filter(|it| !has_snapshot(folder, *it));
@@ -130,12 +130,13 @@ impl Source {
             return Err(incomplete(&causes.join(", and ")));
         }
         if groups.is_empty() {
-            return Err(Failure::failed("the host has opened no group yet"));
+            return Err(Failure::failed("the host has not opened any group yet"));
         }
         Ok(())
     }
 
-    /// Returns the backup's index, and its time unless that is now.
+    /// Writes one group's backup. Returns its index, and its timestamp unless that is the current
+    /// time.
     fn write(&self, group: u64, out: &mut dyn Write) -> Result<(u64, Option<Duration>)> {
         let written = match self {
             Self::Host { running, is_local } => {
@@ -145,13 +146,14 @@ impl Source {
                 .map(|(index, time)| (index, Some(time)))
                 .map_err(Failure::from),
         };
-        // A backup changes nothing, so it has no unknown outcome.
+        // A backup changes nothing, so report a plain failure instead of an unknown outcome.
         written.map_err(|it| Failure::failed(format!("no backup of group {group}: {}", it.message)))
     }
 
     fn write_stream(&self, group: u64, arguments: &Arguments<'_>) -> Result<Output> {
         if arguments.flag("json") || io::stdout().is_terminal() {
-            let message = "a backup on standard output needs a pipe or a file, and excludes --json";
+            let message = "a backup on standard output needs a pipe or a file, and cannot be used \
+                           with --json";
             return Err(Failure::usage(message));
         }
         let progress = Progress::start("writing the backup", 1);
@@ -161,7 +163,7 @@ impl Source {
         drop(out);
         drop(progress);
         let time = time.map(|it| format!(", of {}", date(it.as_secs() as i64))).unwrap_or_default();
-        tell(&format!("The backup has group {group} up to command {index}{time}."));
+        tell(&format!("The backup contains group {group} up to command {index}{time}."));
         Ok(Output::raw(Vec::new()))
     }
 
@@ -171,7 +173,7 @@ impl Source {
                 confirm(arguments, &[format!("{} exists, and will be replaced.", path.display())])?;
             }
             Ok(_) => {
-                return Err(Failure::at(path, "this is no plain file: name one, or use --to -"));
+                return Err(Failure::at(path, "not a regular file: name one, or use --to -"));
             }
             Err(_) => {}
         }
@@ -182,18 +184,21 @@ impl Source {
         Ok(info)
     }
 
-    /// The folder gets its name when it is complete, and never replaces another set.
+    /// Writes a temporary folder and renames it when it is complete. Never replaces an existing
+    /// folder.
     fn write_folder(&self, groups: &[u64], path: &Path) -> Result<Vec<BackupInfo>> {
-        // An earlier run may have ended between naming the folder and syncing that name.
+        // An earlier run may have been killed between renaming the folder and syncing its parent.
         files::settle(files::parent(path))?;
         if path.symlink_metadata().is_ok() {
             let is_set = matches!(Contents::read(path), Ok(Some(_)));
             let what = if is_set { ", with a backup that was finished earlier" } else { "" };
-            let cause = format!("this exists{what}: name a new folder, for example by date");
+            let cause =
+                format!("the path already exists{what}: name a new folder, for example by date");
             return Err(Failure::at(path, cause));
         }
         let (partial, failed) = (Partial::folder(path)?, |error| Failure::at(path, error));
-        // While the list is empty, what a crash leaves does not pass for a set without one.
+        // Create the list first, empty, so that a crash cannot leave what looks like a set without
+        // a list.
         let mut list =
             files::create(&partial.path.join(contents::FILE), PRIVATE).map_err(failed)?;
         files::sync_folder(&partial.path).map_err(failed)?;
@@ -229,7 +234,7 @@ impl Source {
     }
 }
 
-/// Takes out the groups that the host has left. Its program may open them all the same.
+/// Excludes the groups that the host has left, which its program may still open.
 fn skip_left(groups: &mut Vec<u64>, running: &Running) -> Result<()> {
     let left: Vec<u64> =
         items(&running.status["left_groups"]).iter().filter_map(Value::as_u64).collect();
@@ -237,15 +242,15 @@ fn skip_left(groups: &mut Vec<u64>, running: &Running) -> Result<()> {
         return Ok(());
     }
     groups.retain(|group| left.binary_search(group).is_err());
-    let cause = format!("this host is no member of {} any more", all_named("group", &left));
+    let cause = format!("this host is no longer a member of {}", all_named("group", &left));
     if groups.is_empty() {
         return Err(incomplete(&cause));
     }
-    tell(&format!("Warning: the backup is not of all open groups, because {cause}."));
+    tell(&format!("Warning: the backup omits some open groups, because {cause}."));
     Ok(())
 }
 
-/// Those of these sorted groups that the host has stopped in.
+/// Returns the subset of `groups` (sorted) that have stopped on this host.
 fn stopped(running: &Running, groups: &[u64]) -> Vec<u64> {
     let mut stopped = running.ids_where(|it| !it["stopped"].is_null());
     stopped.retain(|group| groups.binary_search(group).is_ok());
@@ -254,14 +259,15 @@ fn stopped(running: &Running, groups: &[u64]) -> Vec<u64> {
 
 fn incomplete(cause: &str) -> Failure {
     Failure::failed(format!(
-        "no backup was made, because {cause}. Take it on a member where all groups run, or name \
-         those that you want with --group"
+        "no backup was made, because {cause}. Run the backup on a member where all groups are \
+         running, or choose groups with --group"
     ))
 }
 
-/// Each further group might wait for its timeout, so the first failure ends the backup.
+/// Adds the untried groups to the error. The backup stops at the first failure, because each
+/// further group might wait for its timeout.
 fn with_untried(mut failure: Failure, untried: &[u64]) -> Failure {
-    failure.message += ". The folder was not made";
+    failure.message += ". The backup folder was not created";
     if !untried.is_empty() {
         failure.message += &format!("; not tried: {}", all_named("group", untried));
     }

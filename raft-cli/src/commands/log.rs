@@ -1,4 +1,4 @@
-//! `log`: what the log holds, and the command at which a member has stopped.
+//! The `log` commands: list and check the log, and show or skip a failed command.
 
 use raftcore_host::control::Call;
 use raftcore_host::repair::{self, Crash};
@@ -13,9 +13,9 @@ use crate::running::id_of;
 use crate::target::Target;
 use crate::terminal::confirm;
 
-/// How much of a command is shown as text.
+/// The maximum number of a command's bytes that are shown as text.
 const SHOWN_BYTES: usize = 2000;
-/// How the values begin that the Python package encodes.
+/// The prefix of values that the Python package has encoded.
 const PYTHON_MARK: &[u8] = b"\xc1py1";
 
 pub(crate) fn list(arguments: &Arguments<'_>) -> Result<Output> {
@@ -28,7 +28,7 @@ pub(crate) fn list(arguments: &Arguments<'_>) -> Result<Output> {
     let groups: Vec<Value> = running.groups().iter().map(entry).collect();
     Ok(Output::new(json!({ "is_running": true, "groups": groups }))
         .table(header, groups.iter().map(|group| header.map(|field| cell(&group[field]))))
-        .line("The host runs. Sizes and snapshots are listed only for a stopped one."))
+        .line("The host is running. Sizes and snapshots are listed only for a stopped host."))
 }
 
 pub(crate) fn check(arguments: &Arguments<'_>) -> Result<Output> {
@@ -54,7 +54,7 @@ fn of_report(report: &Report) -> Output {
     let header =
         ["group", "term", "commit", "first", "last", "bytes", "snapshot", "snapshot_bytes"];
     let unfinished = report.unfinished.as_ref().map(|(file, offset)| {
-        format!("A write never finished, and the next start cuts it off: {file}, offset {offset}.")
+        format!("The next start will discard an incomplete write: {file}, offset {offset}.")
     });
     Output::new(json!({ "is_running": false, "groups": groups, "unfinished": unfinished }))
         .table(header, groups.iter().map(|group| header.map(|field| cell(&group[field]))))
@@ -70,7 +70,7 @@ struct Failed {
 }
 
 impl Failed {
-    /// Finds the only one among the chosen groups, or the only one with this index.
+    /// Finds the one failed command among the chosen groups, or the one with this index.
     fn find(target: &Target, index: Option<u64>) -> Result<Option<Self>> {
         let mut all = Vec::new();
         match target {
@@ -102,7 +102,7 @@ impl Failed {
     fn lines(&self) -> Vec<String> {
         let Self { group, index, reason, command } = self;
         let shown = command[..command.len().min(SHOWN_BYTES)].escape_ascii();
-        let rest = if command.len() > SHOWN_BYTES { "... (`log show --raw` has all)" } else { "" };
+        let rest = if command.len() > SHOWN_BYTES { "... (see `log show --raw`)" } else { "" };
         let mut lines = vec![
             format!("Group {group} has stopped at command {index}."),
             format!("Reason: {reason}"),
@@ -111,26 +111,28 @@ impl Failed {
         if let Some(advice) = advice::about_undecodable(*group, *index, reason) {
             lines.push(advice);
         } else if command.starts_with(PYTHON_MARK) {
-            lines.push("Python has encoded it. The group's `failed_command()` decodes it.".into());
+            lines.push("This is a Python value: decode it with `failed_command()`.".into());
         }
         lines
     }
 }
 
-/// The next step when no failed command is known, or not the one that was named.
+/// Advice for the case that no failed command was found, or none with the given index.
 fn how_to_find(target: &Target) -> Result<String> {
     if let Target::Stopped(stopped) = target
         && let Some(crash) = stopped.crashes(&stopped.read()?)?.iter().find(|it| !it.is_blamed)
     {
         return Ok(format!(
-            "the process has ended once in command {} of group {}, as after any crash. Start the \
-             host: if it ends there again, that command can be shown and skipped",
+            "the process has crashed once during command {} of group {}, which may be a \
+             coincidence. Start the host: if it crashes there again, that command can be shown \
+             and skipped",
             crash.index(),
             crash.group
         ));
     }
-    Ok("`raftcore log show` names the command, on a member that has stopped. One that crashes the \
-        host or never returns is shown on the stopped host, after two more starts have ended in it"
+    Ok("run `raftcore log show` on a member that has stopped. A command that crashes the host or \
+        never returns is shown on the stopped host, after two more starts have failed at that \
+        command"
         .to_owned())
 }
 
@@ -170,8 +172,8 @@ pub(crate) fn skip(arguments: &Arguments<'_>) -> Result<Output> {
             results.failure().map_or(Ok(()), Err)?;
         }
         Target::Stopped(stopped) => {
-            let risk = "The host does not run, so the other members cannot be asked. One that has \
-                        applied the command will refuse to run with this one.";
+            let risk = "The host is not running, so the other members cannot be checked. A member \
+                        that has applied the command will refuse to run with this member.";
             lines.push(risk.to_owned());
             confirm(arguments, &lines)?;
             let folder = Folder::open(stopped.for_writing()?, &Options::default())?;
@@ -202,7 +204,7 @@ fn skipping_groups(target: &Target, index: u64) -> Result<Vec<u64>> {
     Ok(groups)
 }
 
-/// A skip can be repeated.
+/// Succeeds if the command was already skipped, so that `log skip` is idempotent.
 fn skipped_before(target: &Target, index: u64) -> Result<Output> {
     if let Some(group) = skipping_groups(target, index)?.first() {
         return Ok(skipped(target, *group, index));
@@ -214,7 +216,7 @@ fn skipped_before(target: &Target, index: u64) -> Result<Output> {
 fn skipped(target: &Target, group: u64, index: u64) -> Output {
     let next = match target {
         Target::Running(_) => "Restart the hosts that have stopped.",
-        Target::Stopped(_) => "Repeat this on each host that fails at it, and then start them.",
+        Target::Stopped(_) => "Repeat this on each host that fails at it, then start the hosts.",
     };
     Output::new(json!({ "group": group, "index": index }))
         .line(format!("Group {group} skips command {index}. {next}"))
@@ -225,7 +227,7 @@ mod tests {
     use super::Failed;
 
     #[test]
-    fn only_a_command_from_python_gets_the_hint_how_to_decode_it() {
+    fn decoding_hint_is_shown_only_for_python_commands() {
         for (command, has_hint) in [(&b"\xc1py1\xa1a"[..], true), (b"py1", false)] {
             let failed =
                 Failed { group: 1, index: 1, reason: String::new(), command: command.into() };

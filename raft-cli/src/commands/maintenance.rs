@@ -1,4 +1,4 @@
-//! `snapshot`, `upgrade` and `verify`.
+//! The commands `snapshot`, `upgrade` and `verify`.
 
 use std::collections::BTreeMap;
 
@@ -40,7 +40,7 @@ pub(crate) fn upgrade(arguments: &Arguments<'_>) -> Result<Output> {
     let lines = changes.iter().map(|((from, to), groups)| {
         let groups = named("group", groups);
         if from == to {
-            let cause = "this host's program supports no later one";
+            let cause = "this host's program supports no later version";
             format!("The version of {groups} stays at {to}: {cause}.")
         } else {
             format!("The version of {groups} was raised from {from} to {to}.")
@@ -61,11 +61,11 @@ pub(crate) fn verify(arguments: &Arguments<'_>) -> Result<Output> {
         without_majority(running.groups().iter().find(|it| id_of(it) == *group)?, found)
     });
     let differing = undecided.or_else(|| {
-        let cure = "correct the program, then replace that disk";
+        let cure = "fix the program, then replace that host's disk";
         find("differing").map(|hosts| format!("the state differs on {hosts}: {cure}"))
     });
     let silent = find("silent").map(|hosts| {
-        format!("no digest came from {hosts}: repeat this when it runs, or with a longer --timeout")
+        format!("no state digest from {hosts}: start the host, or use a longer --timeout")
     });
     let failure = differing.map(Failure::failed).or(results.failure());
     let failure = failure.or(silent.map(Failure::failed));
@@ -80,8 +80,8 @@ pub(crate) fn verify(arguments: &Arguments<'_>) -> Result<Output> {
     Ok(output.lines(verdict).failing(failure))
 }
 
-/// The message for states that differ while no majority of the voters agrees. To replace a disk
-/// then could destroy the quorum, or the only right state.
+/// The message for states that differ while no majority of the voters agrees. Replacing a disk then
+/// could destroy the quorum, or the only correct state.
 fn without_majority(group: &Value, found: &Value) -> Option<String> {
     let (differing, silent) = (items(&found["differing"]), items(&found["silent"]));
     let voters = items(&group["members"]).iter().filter(|member| member["is_voter"] == true);
@@ -92,8 +92,8 @@ fn without_majority(group: &Value, found: &Value) -> Option<String> {
         return None;
     }
     let cure = if silent.is_empty() {
-        "Correct the program, and restore a new cluster from a backup of the host whose state is \
-         right"
+        "Fix the program, and restore a new cluster from a backup of the host with the correct \
+         state"
             .to_owned()
     } else {
         format!("Start {}, and repeat this", named("silent host", silent))
@@ -110,7 +110,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_disk_is_to_be_replaced_only_if_a_majority_agrees() {
+    fn disk_replacement_is_advised_only_if_a_majority_agrees() {
         let message = |voters: u64, differing: &[u64], silent: &[u64]| {
             let member = |host| json!({ "host": host, "is_voter": host <= voters });
             let group = json!({ "group": 1, "members": (1..=7).map(member).collect::<Value>() });

@@ -1,4 +1,4 @@
-//! `members` and `leader`.
+//! The commands `members` and `leader`.
 
 use raftcore_host::control::Call;
 use serde_json::{Value, json};
@@ -57,8 +57,8 @@ fn has_member(group: &Value, host: u64) -> bool {
     items(&group["members"]).iter().any(|member| member["host"] == host)
 }
 
-/// The groups that the user has named, or else those that have one of these hosts. If none seems
-/// to, all are asked: the status may be a moment old.
+/// The groups given by `--group`, or else the groups that contain one of these hosts. If the status
+/// shows none, returns all groups, because the status may be slightly stale.
 fn groups_with(running: &Running, arguments: &Arguments<'_>, hosts: &[u64]) -> Result<Vec<u64>> {
     let found = running.ids_where(|group| hosts.iter().any(|host| has_member(group, *host)));
     if found.is_empty() || !arguments.groups().is_empty() { running.ids() } else { Ok(found) }
@@ -68,13 +68,13 @@ pub(crate) fn add(arguments: &Arguments<'_>) -> Result<Output> {
     let (host, address): (u64, String) = (arguments.value("HOST"), arguments.value("ADDRESS"));
     let running = Target::running(arguments)?;
     let (groups, new) = (running.ids()?, running.ids_where(|group| !has_member(group, host)));
-    // Groups may be spread over the hosts on purpose.
+    // Ask first: the operator may have kept the host out of some groups on purpose.
     if arguments.groups().is_empty() && !new.is_empty() && new.len() < groups.len() {
         let new = named("group", &new);
         let line = format!("Host {host} is in only some groups. This also adds it to {new}.");
         confirm(
             arguments,
-            &[line, "To keep it out of those, name its groups with --group.".into()],
+            &[line, "To avoid that, choose the host's groups with --group.".into()],
         )?;
     }
     let call = if arguments.flag("learner") { Call::AddLearner } else { Call::AddMember };
@@ -82,8 +82,9 @@ pub(crate) fn add(arguments: &Arguments<'_>) -> Result<Output> {
     if !arguments.flag("wait") || !added.failed.is_empty() {
         return Ok(added.report(None, &format!("Host {host} was added to")));
     }
-    added = running.call("waiting until it votes", &Call::WaitUntilVoter(host), &groups);
-    Ok(added.report(None, &format!("Host {host} votes in")))
+    added =
+        running.call("waiting for the promotion to voter", &Call::WaitUntilVoter(host), &groups);
+    Ok(added.report(None, &format!("Host {host} is a voter in")))
 }
 
 pub(crate) fn remove(arguments: &Arguments<'_>) -> Result<Output> {
@@ -106,7 +107,7 @@ pub(crate) fn replace(arguments: &Arguments<'_>) -> Result<Output> {
     if !has_any(&running, &[old, new]) {
         refuse_unless_confirmed(arguments, old)?;
     } else if old != new {
-        confirm(arguments, &[leaves(old, &groups), format!("Host {new} takes its place.")])?;
+        confirm(arguments, &[leaves(old, &groups), format!("Host {new} replaces it.")])?;
     }
     let call = Call::ReplaceMember(old, new, arguments.value("ADDRESS"));
     let results = running.call("replacing the host", &call, &groups);
@@ -117,17 +118,18 @@ fn has_any(running: &Running, hosts: &[u64]) -> bool {
     running.groups().iter().any(|group| hosts.iter().any(|host| has_member(group, *host)))
 }
 
-/// For a host that the status lacks. That may be a moment old, so with `--yes` the groups decide.
+/// Rejects a host that the status does not list. The status may be stale, so `--yes` skips this
+/// check.
 fn refuse_unless_confirmed(arguments: &Arguments<'_>, host: u64) -> Result<()> {
     if arguments.flag("yes") {
         return Ok(());
     }
-    Err(Failure::failed(format!("host {host} is no member: `raftcore members list` shows them")))
+    Err(Failure::failed(format!("host {host} is not a member: see `raftcore members list`")))
 }
 
 fn leaves(host: u64, groups: &[u64]) -> String {
     let groups = named("group", groups);
-    format!("Host {host} leaves {groups}. Its copy of the data is lost; the others keep theirs.")
+    format!("Host {host} leaves {groups}. Its copy of the data is lost; other members keep theirs.")
 }
 
 pub(crate) fn show_leader(arguments: &Arguments<'_>) -> Result<Output> {

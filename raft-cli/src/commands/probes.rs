@@ -1,4 +1,4 @@
-//! `ready`, `alive` and `wait-safe-to-stop`: questions whose answer is the exit code.
+//! The probes `ready`, `alive` and `wait-safe-to-stop`, whose result is the exit code.
 
 use std::time::{Duration, Instant};
 
@@ -20,7 +20,8 @@ pub(crate) fn ready(arguments: &Arguments<'_>) -> Result<Output> {
     let left = || arguments.timeout().saturating_sub(began.elapsed());
     let check = || check_ready(&Target::running_within(arguments, left())?);
     let mut checked = check();
-    // An attempt without time left would hide the cause behind a timeout.
+    // Stop retrying before the deadline: a last attempt would report a timeout instead of the
+    // cause.
     while checked.is_err() && arguments.flag("wait") && left() > 2 * POLL_INTERVAL {
         std::thread::sleep(POLL_INTERVAL);
         checked = check();
@@ -30,7 +31,7 @@ pub(crate) fn ready(arguments: &Arguments<'_>) -> Result<Output> {
     Ok(output.lines(checked.is_ok().then(|| "Ready.".to_owned())).failing(checked.err()))
 }
 
-/// Fails if the host has stopped, and has no open group that would say so.
+/// Fails if the whole host has stopped, even when it has no open group to report that.
 fn check_host(running: &Running) -> Result<()> {
     let reason = running.status["stopped"].as_str().filter(|_| running.groups().is_empty());
     reason.map_or(Ok(()), |reason| Err(Failure::failed(format!("stopped: {reason}"))))
@@ -63,7 +64,7 @@ pub(crate) fn alive(arguments: &Arguments<'_>) -> Result<Output> {
 pub(crate) fn wait_safe_to_stop(arguments: &Arguments<'_>) -> Result<Output> {
     let running = Target::running(arguments)?;
     let results =
-        running.call("waiting for the others", &Call::WaitUntilSafeToStop, &running.ids()?);
+        running.call("waiting for the other members", &Call::WaitUntilSafeToStop, &running.ids()?);
     let line = results.failed.is_empty().then(|| "The host can be stopped.".to_owned());
     Ok(results.output(None).lines(line))
 }

@@ -1,4 +1,4 @@
-//! `restore`.
+//! The command `restore`.
 
 use std::fs::{self, File};
 use std::io::{self, BufReader, IsTerminal, Read, Seek};
@@ -17,12 +17,12 @@ use crate::system;
 use crate::target::check_unused;
 use crate::terminal::{Progress, confirm, tell};
 
-/// A backup. It is opened while the process is still the user who may read it.
+/// A backup to read. It is opened before the process switches to the folder's owner.
 struct Input {
     path: PathBuf,
     /// `None` for standard input.
     file: Option<File>,
-    /// What the list of its folder says about it.
+    /// The backup's entry in its folder's `contents.txt`.
     listed: Option<Fingerprint>,
 }
 
@@ -30,7 +30,9 @@ pub(crate) fn restore(arguments: &Arguments<'_>) -> Result<Output> {
     let inputs = open(&arguments.value::<PathBuf>("from"))?;
     if arguments.flag("check") {
         let infos = check(inputs.iter())?;
-        return Ok(Output::new(to_json(&infos)).lines(to_table(&infos)).line("All is intact."));
+        return Ok(Output::new(to_json(&infos))
+            .lines(to_table(&infos))
+            .line("All backups are intact."));
     }
     let (host, members) = (arguments.value("id"), arguments.values("member"));
     check_restored_members(host, &members).map_err(|error| Failure::usage(error.reason))?;
@@ -39,18 +41,18 @@ pub(crate) fn restore(arguments: &Arguments<'_>) -> Result<Output> {
     // A stream can be read only once. The library checks all backups before it stores any group.
     let files = || inputs.iter().filter(|input| input.is_plain_file());
     files().try_for_each(Input::check_listed)?;
-    // Without a question, the folder is marked before the long read. If the tool is killed during
-    // that, no host founds the groups empty.
+    // With `--yes`, skip this slow check, so that the folder is marked as being restored before the
+    // long read. If the tool is then killed, no host creates the groups empty.
     let infos = if arguments.flag("yes") { Vec::new() } else { check(files())? };
     let mut lines = if infos.is_empty() { Vec::new() } else { to_table(&infos) };
     lines.push("The new cluster has each group up to the index of its backup.".to_owned());
-    lines.push("Later commands are lost, also acknowledged ones.".to_owned());
-    lines.push("Stop all old hosts first: those that run go on acknowledging writes.".to_owned());
+    lines.push("Later commands are lost, even acknowledged ones.".to_owned());
+    lines.push("Stop all old hosts first: running hosts keep acknowledging writes.".to_owned());
     if let Err(failure) = confirm(arguments, &lines) {
         return Ok(Output::new(to_json(&infos)).failing(Some(failure)));
     }
     system::become_owner(&folder)?;
-    // The library does not know which file has a flaw.
+    // The library's error does not name the faulty file, so look for it after a failure.
     let restored = write(&inputs, &folder, (host, &members))
         .map_err(|failure| check(files()).err().unwrap_or(failure))?;
     let groups = restored.iter().map(|it| json!({ "group": it.group, "index": it.index }));
@@ -90,7 +92,7 @@ fn open_folder(folder: &Path) -> Result<Vec<Input>> {
     let entries = fs::read_dir(folder).and_then(|all| all.map(|it| Ok(it?.path())).collect());
     let mut paths: Vec<PathBuf> = entries.map_err(|error| Failure::at(folder, error))?;
     paths.retain(|path| path.extension().is_some_and(|it| it == EXTENSION));
-    // macOS keeps the attributes of a copied file in such a file beside it.
+    // Skip the `._` files in which macOS stores the attributes of copied files.
     paths.retain(|path| {
         !path.file_name().is_some_and(|it| it.as_encoded_bytes().starts_with(b"._"))
     });
@@ -104,8 +106,8 @@ fn open_folder(folder: &Path) -> Result<Vec<Input>> {
     }
     if contents.is_none() {
         tell(&format!(
-            "Warning: the folder has no list, {}, so a missing or foreign backup is not noticed. \
-             Check that it has all groups.",
+            "Warning: the folder has no list, {}, so a missing or unrelated backup cannot be \
+             detected. Check that it has all groups.",
             contents::FILE
         ));
     }
@@ -117,7 +119,7 @@ fn open_folder(folder: &Path) -> Result<Vec<Input>> {
 impl Input {
     fn open(path: PathBuf, listed: Option<Fingerprint>) -> Result<Self> {
         if listed.is_some() && path.metadata().is_ok_and(|it| !it.is_file()) {
-            return Err(contents::refusal(&path, "this is no plain file"));
+            return Err(contents::refusal(&path, "not a regular file"));
         }
         let file = File::open(&path).map_err(|error| Failure::at(&path, error))?;
         Ok(Self { path, file: Some(file), listed })
@@ -127,7 +129,7 @@ impl Input {
         self.file.as_ref().is_some_and(|file| file.metadata().is_ok_and(|it| it.is_file()))
     }
 
-    /// Reads it from its start.
+    /// Returns a reader from the start of the backup.
     fn reader<'a>(&'a self, progress: &'a Progress) -> Result<Box<dyn Read + 'a>> {
         let Some(mut file) = self.file.as_ref() else {
             return Ok(Box::new(progress.counting(io::stdin().lock())));
@@ -138,13 +140,14 @@ impl Input {
         Ok(Box::new(BufReader::new(progress.counting(file))))
     }
 
-    /// Fails if the list of its folder describes another file. It reads only the file's end.
+    /// Fails if the file does not match its entry in `contents.txt`. Reads only the file's end.
     fn check_listed(&self) -> Result<()> {
         let Some((listed, file)) = self.listed.zip(self.file.as_ref()) else { return Ok(()) };
         if Fingerprint::of(file).is_ok_and(|found| found == listed) {
             return Ok(());
         }
-        let cause = format!("this is cut, or another backup than the one in {}", contents::FILE);
+        let cause =
+            format!("the file is truncated, or is not the backup listed in {}", contents::FILE);
         Err(contents::refusal(&self.path, &cause))
     }
 
@@ -157,14 +160,16 @@ impl Input {
     }
 }
 
-/// Returns what the backups have, sorted by group.
+/// Verifies the backups, and returns their metadata sorted by group.
 fn check<'a>(inputs: impl Iterator<Item = &'a Input> + Clone) -> Result<Vec<BackupInfo>> {
     let progress = Progress::start("checking", inputs.clone().count());
     let mut infos = inputs.map(|input| input.check(&progress)).collect::<Result<Vec<_>>>()?;
     infos.sort_by_key(|info| info.group);
     if let Some(pair) = infos.windows(2).find(|pair| pair[0].group == pair[1].group) {
         let group = pair[0].group;
-        return Err(Failure::failed(format!("two backups are of group {group}: keep only one")));
+        return Err(Failure::failed(format!(
+            "there are two backups of group {group}: keep only one"
+        )));
     }
     Ok(infos)
 }

@@ -1,4 +1,4 @@
-//! `status`: the groups of a host, from the host itself or from its folder.
+//! The command `status`: a host's groups, read from the running host or from its folder.
 
 use std::io::{self, IsTerminal, Write};
 use std::time::Duration;
@@ -16,7 +16,7 @@ use crate::stopped::Stopped;
 use crate::target::Target;
 
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
-/// The alert rules in examples/deploy begin to warn at the same time.
+/// The alert rules in examples/deploy use the same threshold.
 const RENEW_WITHIN_DAYS: i64 = 21;
 const CLEAR_SCREEN: &[u8] = b"\x1b[H\x1b[2J";
 
@@ -34,7 +34,7 @@ fn show(target: &Target) -> Result<Output> {
     }
 }
 
-/// It goes on through restarts of the host, until the output is closed.
+/// Prints the status repeatedly, across restarts of the host, until the output is closed.
 fn watch(arguments: &Arguments<'_>) -> Result<Output> {
     let is_json = arguments.flag("json");
     let (mut output, mut was_stopped) = (Output::default(), false);
@@ -55,7 +55,7 @@ fn watch(arguments: &Arguments<'_>) -> Result<Output> {
                 return Ok(Output::raw(Vec::new()));
             }
             Err(error) => {
-                return Err(Failure::failed(format!("the output cannot be written: {error}")));
+                return Err(Failure::failed(format!("cannot write the output: {error}")));
             }
         }
     }
@@ -95,9 +95,10 @@ fn of_running(running: &Running) -> Output {
         .lines(troubles)
 }
 
-/// Faults of the whole host, which the states of its groups do not explain.
+/// Problems of the whole host that the states of its groups do not show.
 fn host_remarks(status: &Value) -> impl Iterator<Item = String> {
-    let disk = (status["is_space_short"] == true).then(|| "The disk is full: free space.".into());
+    let disk =
+        (status["is_space_short"] == true).then(|| "The disk is full: free some space.".into());
     let expiry = |what: &str, cure: &str| match status[format!("{what}_days")].as_i64() {
         Some(..0) => Some(format!("The {what} has expired: {cure}.")),
         Some(days @ 0..RENEW_WITHIN_DAYS) => {
@@ -110,14 +111,14 @@ fn host_remarks(status: &Value) -> impl Iterator<Item = String> {
         items(&status["unopened_groups"]).iter().filter_map(Value::as_u64).collect();
     let unopened = (!unopened.is_empty())
         .then(|| format!("Stored, but not open: {}.", named("group", &unopened)));
-    // Open groups show this reason themselves.
+    // Show the host's stop reason only without open groups, because each group shows it too.
     let stopped = status["stopped"].as_str().filter(|_| items(&status["groups"]).is_empty());
     let stopped = stopped.map(|reason| format!("The host has stopped: {}", for_tool(reason)));
     let remarks = [stopped, disk, unopened].into_iter().flatten();
     remarks.chain(expiry("certificate", "renew it")).chain(authority)
 }
 
-/// The connections that are down, and the latest warnings. The cause of a warning may be gone.
+/// The connections that are down, and the latest warnings, whose cause may be fixed by now.
 fn troubles(status: &Value) -> Vec<String> {
     let line = |subject: String, trouble: &Value| {
         let age = match trouble["seconds_ago"].as_u64().unwrap_or(0) {
@@ -129,7 +130,7 @@ fn troubles(status: &Value) -> Vec<String> {
     };
     let connections = items(&status["connection_errors"]).iter();
     let connections = connections.map(|it| line(format!("Host {}", it["host"]), it));
-    // A warning from the time when the group had a quorum may advise what now cannot work.
+    // Hide an old warning that recommends `add_member` if the group has since lost its quorum.
     let is_outdated = |warning: &Value| {
         let mut groups = items(&status["groups"]).iter();
         cell(&warning["text"]).contains("add_member")
@@ -143,7 +144,7 @@ fn troubles(status: &Value) -> Vec<String> {
     connections.chain(warnings).collect()
 }
 
-/// A few words on what keeps a group from being ready.
+/// A short label for the group's state: "ready", or why it is not.
 pub(super) fn state(group: &Value, host: &Value) -> String {
     let waits_for = items(&group["waits_for"]);
     if !group["stopped"].is_null() {
@@ -209,7 +210,7 @@ fn of_stopped(stopped: &Stopped) -> Result<Output> {
     let json = json!({ "host": host, "is_running": false, "refused": refusal, "groups": groups });
     let refused = |reason| format!("The folder was refused as an old copy: {}", for_tool(reason));
     let output = Output::new(json)
-        .line(format!("{name} does not run. This is what its folder has."))
+        .line(format!("{name} is not running. This status was read from its folder."))
         .lines(refusal.as_deref().map(refused))
         .lines(refusal.as_deref().and_then(advice::about_being_added))
         .line("")
@@ -224,7 +225,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_certificate_or_an_authority_that_ends_soon_is_reported() {
+    fn certificate_or_authority_that_expires_soon_is_reported() {
         let remarks = |certificate: i64, authority: i64| {
             let status = json!({ "certificate_days": certificate, "authority_days": authority });
             host_remarks(&status).collect::<String>()
@@ -243,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn a_warning_has_its_age_and_names_the_command_of_the_tool() {
+    fn warning_shows_its_age_and_the_tools_command() {
         let warning = json!({ "group": 3, "seconds_ago": 200, "text": "call add_member" });
         let expected = "Warning about group 3, 3 min ago: run `raftcore members add`";
         assert_eq!(troubles(&json!({ "warnings": [warning] })), [expected]);

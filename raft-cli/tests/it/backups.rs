@@ -1,4 +1,4 @@
-//! `backup` and `restore`.
+//! Tests of `backup` and `restore`.
 
 use std::fs::{self, File};
 use std::io::Read;
@@ -38,14 +38,14 @@ fn a_folder_of_backups_becomes_a_new_cluster_unless_one_is_damaged() {
 }
 
 #[test]
-fn a_backup_goes_through_pipes_into_a_folder_that_stays_its_owners() {
+fn backup_and_restore_work_through_pipes_and_keep_the_folders_owner() {
     let mut site = Site::started(1);
     site.write(1, 1, "a");
     fs::write(site.folder.join("piped"), site.until("backup 1 --to -").bytes).unwrap();
     site.stop(1);
     let new = site.folder.join("new");
     fs::create_dir(&new).unwrap();
-    // This succeeds only for root, which must then not leave files of its own.
+    // `chown` succeeds only for root, and the tool must then leave no root-owned files.
     let _ = chown(&new, Some(4321), Some(4321));
     let mut restore = site.command(&format!("restore new --from - {NEW} --yes"));
     let restored = restore.stdin(File::open(site.folder.join("piped")).unwrap()).output().unwrap();
@@ -71,7 +71,7 @@ fn a_backup_that_fails_leaves_the_earlier_file_and_nothing_else() {
     site.until_it("backup 1 --to out/b --yes --timeout 0.3", |ran| {
         ran.errors.contains("no backup")
     });
-    site.expect(1, "backup 1 --to out").says("no plain file");
+    site.expect(1, "backup 1 --to out").says("not a regular file");
     assert!(site.files("out") == before);
 
     assert_eq!(site.until("backup 1 --to out/c --local --json").each("index"), [1]);
@@ -81,7 +81,7 @@ fn a_backup_that_fails_leaves_the_earlier_file_and_nothing_else() {
 }
 
 #[test]
-fn a_reader_that_stalls_keeps_neither_writes_nor_closing_waiting() {
+fn stalled_backup_reader_blocks_neither_writes_nor_closing() {
     let mut site = Site::started(1);
     (0..4).for_each(|part| site.write(1, 1, &part.to_string().repeat(1 << 19)));
     let mut backup = site.command("backup 1 --to - --timeout 120");

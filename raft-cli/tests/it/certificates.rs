@@ -1,4 +1,4 @@
-//! `certs`, with hosts that use what it makes.
+//! Tests of `certs`, with hosts that use the generated certificates.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
@@ -41,7 +41,7 @@ fn hosts_connect_at_each_step_of_a_renewal_of_the_authority() {
         site.expect(0, &format!("certs {step} ca"));
         for host in [1, 2] {
             deploy(&site, host);
-            // Host 1 never restarts. A write needs both, over a new connection.
+            // Host 1 never restarts. A write needs both hosts, so it tests a new connection.
             site.stop(2);
             start(&mut site, 2);
             site.write(1, 1, &format!("{step} {host}"));
@@ -72,9 +72,9 @@ fn nothing_is_overwritten_and_steps_keep_their_order() {
     };
     refuses(&[(1, "init ca"), (1, "add ca 2=db2 1=db1"), (1, "renew ca 1 2")]);
     refuses(&[(1, "authority switch ca")]);
-    site.expect(0, "certs authority finish ca").says("No renewal is under way");
+    site.expect(0, "certs authority finish ca").says("No renewal is in progress");
     site.expect(0, "certs authority begin ca").says("authority switch");
-    // The old authority's key must not be deleted if the certificates cannot be signed anew.
+    // The old authority's key must not be deleted if the certificates cannot be signed again.
     let (key, files) = (site.folder.join("ca/host-1.key"), site.files("ca"));
     fs::write(&key, &files["authority.key"]).unwrap();
     refuses(&[(1, "authority switch ca")]);
@@ -82,7 +82,7 @@ fn nothing_is_overwritten_and_steps_keep_their_order() {
     refuses(&[(0, "authority begin ca"), (1, "authority finish ca --yes")]);
     let old = fs::read(site.folder.join("ca/host-1.pem")).unwrap();
     site.expect(0, "certs authority switch ca");
-    // As if the step had been interrupted.
+    // Simulate an interrupted step by restoring the old certificate.
     fs::write(site.folder.join("ca/host-1.pem"), old).unwrap();
     refuses(&[(1, "authority begin ca"), (1, "authority finish ca --yes")]);
     site.expect(0, "certs authority switch ca").says("authority finish");

@@ -1,4 +1,4 @@
-//! Who reaches a running host, and what a client cannot do to it.
+//! The control socket: who may connect, and that a client cannot block the host.
 
 use std::fs::{self, Permissions};
 use std::io::{Read, Write};
@@ -12,7 +12,7 @@ use raftcore_host::control::{Call, Contact, FILE, Request, SECRET_BYTES};
 
 use crate::support::{Site, TIMEOUT, silent_port, wait_for};
 
-/// A client of host 1 that has sent nothing, and the secret that it should send.
+/// Connects to host 1 without sending anything. Returns the socket and the expected secret.
 fn connect(site: &Site) -> (UnixStream, String) {
     let contact = Contact::read(&site.folder.join("1")).unwrap().unwrap();
     let stream = UnixStream::connect_addr(&contact.address().unwrap()).unwrap();
@@ -28,7 +28,7 @@ fn session(site: &Site) -> UnixStream {
 }
 
 #[test]
-fn a_copy_of_the_folder_does_not_lead_to_the_original() {
+fn copy_of_a_folder_does_not_connect_to_the_original_host() {
     let site = Site::started(1);
     fs::create_dir(site.folder.join("copy")).unwrap();
     let files = site.files("1");
@@ -36,11 +36,11 @@ fn a_copy_of_the_folder_does_not_lead_to_the_original() {
     for (name, bytes) in files {
         fs::write(site.folder.join("copy").join(name), bytes).unwrap();
     }
-    site.expect(3, "snapshot copy").says("does not run");
+    site.expect(3, "snapshot copy").says("is not running");
 }
 
 #[test]
-fn only_those_who_may_write_the_folder_can_read_the_secret() {
+fn secret_is_readable_only_with_write_access_to_the_folder() {
     let mut site = Site::new(1);
     let folder = site.folder.join("1");
     fs::create_dir(&folder).unwrap();
@@ -62,14 +62,14 @@ fn a_client_with_a_wrong_secret_gets_no_byte() {
 }
 
 #[test]
-fn clients_that_are_silent_or_gone_keep_neither_the_tool_out_nor_the_host_open() {
+fn idle_or_dead_clients_block_neither_the_tool_nor_closing() {
     let mut site = Site::started(1);
     let strangers: Vec<_> = (0..20).map(|_| connect(&site).0).collect();
     assert_eq!((&strangers[0]).read(&mut [0]).unwrap(), 0);
     let (_port, address) = silent_port();
     site.until(&format!("members add 1 2 {address}"));
 
-    // Host 2 never votes, so each of these that is served waits until its client is gone.
+    // Host 2 never becomes a voter, so each accepted call waits until its client disconnects.
     let (call, timeout) = (Call::WaitUntilVoter(2), Duration::from_secs(3600));
     let request = Request { call, groups: vec![1], timeout };
     let mut waiting = Vec::new();
@@ -94,7 +94,7 @@ fn a_folder_with_a_long_path_is_reached() {
 }
 
 #[test]
-fn a_host_without_the_channel_runs_and_is_not_taken_for_stopped() {
+fn host_without_a_control_socket_is_not_reported_as_stopped() {
     let mut site = Site::new(1);
     let mut options = site.options(1);
     options.control = false;
@@ -113,7 +113,7 @@ fn a_host_without_the_channel_runs_and_is_not_taken_for_stopped() {
 }
 
 #[test]
-fn a_host_starts_while_its_folder_is_looked_at() {
+fn host_starts_while_the_tool_reads_its_folder() {
     let mut site = Site::started(1);
     site.stop(1);
     let (folder, (running, has_ended)) = (site.folder.join("1"), channel::<()>());
@@ -134,20 +134,20 @@ fn is_timeout(error: std::sync::mpsc::RecvTimeoutError) -> bool {
     error == std::sync::mpsc::RecvTimeoutError::Timeout
 }
 
-/// Listens where host 1 did, and puts its contact back, as after a kill.
+/// Listens on host 1's socket name and restores its control file, as after a kill of the host.
 fn listen_for_dead_host(site: &mut Site) -> (UnixListener, Contact) {
     let folder = site.folder.join("1");
     let (contact, file) = (Contact::read(&folder).unwrap().unwrap(), site.files("1"));
     site.stop(1);
     fs::write(folder.join(FILE), &file[FILE]).unwrap();
-    // A child of another test has the host's socket until it runs its program.
+    // Retry: a child process of another test may hold the host's socket until its `exec`.
     let listen = || UnixListener::bind_addr(&contact.address().unwrap()).ok();
     (wait_for("the name", listen), contact)
 }
 
-/// The owner can use the tool, and is told when another process has the folder.
+/// Checks that the tool does not hang: it works, or reports that another process has the folder.
 fn assert_tool_ends(site: &Site) {
-    site.expect(0, "status 1 --timeout 0.2").says("does not run");
+    site.expect(0, "status 1 --timeout 0.2").says("is not running");
     let _lock = raftcore_log::Folder::open(site.folder.join("1"), &site.options(1).log).unwrap();
     for line in ["status 1 --timeout 0.2", "ready 1 --wait --timeout 0.3"] {
         assert_eq!(site.run(line).code, 3);
@@ -159,7 +159,7 @@ fn assert_tool_ends(site: &Site) {
 fn the_tool_ends_if_the_name_of_a_dead_host_accepts_nobody() {
     let mut site = Site::started(1);
     let (_listener, contact) = listen_for_dead_host(&mut site);
-    // The queue keeps connections that are closed. This thread blocks when it is full.
+    // The backlog keeps closed connections, so this thread blocks when the backlog is full.
     let (sender, connected) = channel();
     std::thread::spawn(move || {
         while UnixStream::connect_addr(&contact.address().unwrap()).is_ok() {
@@ -171,12 +171,12 @@ fn the_tool_ends_if_the_name_of_a_dead_host_accepts_nobody() {
 }
 
 #[test]
-fn the_tool_ends_if_the_name_of_a_dead_host_is_silent_trickles_or_floods() {
+fn tool_exits_if_a_fake_host_is_silent_slow_or_floods_it() {
     for (pause, bytes) in [(TIMEOUT, 0), (Duration::from_millis(20), 1), (Duration::ZERO, 1 << 12)]
     {
         let mut site = Site::started(1);
         let (listener, contact) = listen_for_dead_host(&mut site);
-        // Not even the secret lets it hold the tool: it begins an answer of 1 GiB.
+        // Even a listener with the secret cannot hang the tool by starting a response of 1 GiB.
         let start = [contact.host_secret.as_bytes(), &[0, 0, 0, 0x40, 1]].concat();
         let answer = move |mut stream: UnixStream| -> std::io::Result<()> {
             stream.write_all(&start)?;

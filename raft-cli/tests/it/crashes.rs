@@ -1,4 +1,4 @@
-//! A command that ends the process. The host is a child process here.
+//! Commands that crash the host's process. The host runs in a child process here.
 
 use std::env;
 use std::io::{self, Read, Write};
@@ -10,7 +10,7 @@ use crate::support::Site;
 
 const CRASHED: i32 = 9;
 
-/// It has no state, and ends the process at one command.
+/// A stateless state machine that exits the process at one command.
 struct Fatal(String);
 
 impl StateMachine for Fatal {
@@ -30,7 +30,7 @@ impl StateMachine for Fatal {
     }
 }
 
-/// The child process of [`run`]. It ends without closing the host.
+/// The child process of [`run`]. It exits without closing the host.
 #[test]
 fn host_process() {
     let Ok(fatal) = env::var("RAFTCORE_TEST_FATAL") else { return };
@@ -42,7 +42,8 @@ fn host_process() {
     let groups = [1, 2].map(|id| host.group(id, Box::new(Fatal(fatal.clone()))).unwrap());
     groups.iter().for_each(|group| _ = group.barrier().unwrap());
     for batch in env::var("RAFTCORE_TEST_COMMANDS").unwrap().split_terminator(';') {
-        // A callback runs between two stages of the engine, so its commands share an entry.
+        // Propose from a callback, which runs between two engine stages, so the commands share an
+        // entry.
         let (group, batch, (sender, pending)) =
             (groups[1].clone(), batch.to_owned(), std::sync::mpsc::channel());
         groups[1].barrier_with(Box::new(move |_| {
@@ -65,7 +66,7 @@ fn run(site: &Site, fatal: &str, commands: &str) -> bool {
 }
 
 #[test]
-fn a_command_of_a_batch_that_ends_the_process_is_shown_and_skipped() {
+fn crashing_command_in_a_batch_is_shown_and_skipped() {
     let mut site = Site::new(2);
     assert!(run(&site, "poison", "a;b poison c"));
     site.expect(1, "log show 1").says("after two more starts");
@@ -89,7 +90,7 @@ fn crashes_with_another_cause_blame_no_command_and_lose_none() {
     assert!(!run(&site, "none", "a b c"));
     for innocent in ["b", "a", "b"] {
         assert!(run(&site, innocent, ""));
-        site.expect(1, "log show 1").says("has ended once");
+        site.expect(1, "log show 1").says("has crashed once");
         site.expect(1, "log skip 1 2 --yes");
     }
     assert!(run(&site, "b", "") && !run(&site, "none", ""));
@@ -99,12 +100,12 @@ fn crashes_with_another_cause_blame_no_command_and_lose_none() {
 }
 
 #[test]
-fn a_command_in_the_middle_of_a_long_log_takes_one_more_start() {
+fn crashing_command_in_a_long_log_needs_one_more_restart_to_be_found() {
     let site = Site::new(2);
     let commands = format!("{}a;poison;{}", "a ".repeat(10_000), "b;".repeat(20));
     assert!(!run(&site, "none", &commands));
     assert!(run(&site, "poison", "") && run(&site, "poison", ""));
-    site.expect(1, "log show 1").says("has ended once in command 10002");
+    site.expect(1, "log show 1").says("has crashed once during command 10002");
     assert!(run(&site, "poison", ""));
     assert_eq!(site.expect(0, "log show 1 --raw").bytes, b"poison");
 }

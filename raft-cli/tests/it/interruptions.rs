@@ -1,7 +1,8 @@
-//! Commands that strace interrupts at each change of a file, and that are then repeated.
+//! Uses strace to interrupt a command at each file operation, and then repeats the command.
 //!
-//! The page cache survives a kill. So the order of the calls must show that a power loss can only
-//! leave what a kill can: see `check_order`. The host's tests do this for a host's folder.
+//! The page cache survives a kill. So `check_order` also verifies, from the order of the system
+//! calls, that a power loss leaves only states that a kill can leave. The host's own tests do this
+//! for a host's folder.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -30,7 +31,7 @@ fn is_skipped(test: &str) -> bool {
     true
 }
 
-/// Runs a command line. Returns its calls, and whether it has succeeded.
+/// Runs a command line under strace. Returns its system calls, and whether it succeeded.
 fn traced(site: &Site, line: &str, fault: Option<String>) -> (String, bool) {
     let trace = site.folder.join("trace");
     let mut strace = Command::new("strace");
@@ -41,7 +42,7 @@ fn traced(site: &Site, line: &str, fault: Option<String>) -> (String, bool) {
     (fs::read_to_string(trace).unwrap(), output.status.success())
 }
 
-/// Checks that all is durable before each rename, and in the end.
+/// Checks that all data is synced before each rename, and at exit.
 fn check_order(site: &Site, calls: &str) {
     let top = site.folder.canonicalize().unwrap();
     let (mut unsynced, mut names) = (BTreeSet::<PathBuf>::new(), BTreeSet::<PathBuf>::new());
@@ -67,8 +68,9 @@ fn check_order(site: &Site, calls: &str) {
     assert!(names.is_empty(), "the names in {names:?} are not synced by\n{calls}");
 }
 
-/// Interrupts a command at each call, with `out` as it is now. `look` sees what that leaves, and
-/// says whether repeating must succeed. `check` sees the end, which also stays.
+/// Interrupts a command at each system call, starting from the current contents of `out`. `look`
+/// inspects the leftovers and returns whether a repeat must succeed. `check` verifies the final
+/// state, which is kept.
 fn interrupt(site: &Site, line: &str, look: impl Fn() -> bool, check: impl Fn()) {
     let out = site.folder.join("out");
     let before = out.exists().then(|| site.files("out"));
@@ -108,7 +110,7 @@ fn leftovers(folder: &Path) -> Vec<PathBuf> {
 }
 
 #[test]
-fn an_interrupted_backup_leaves_a_whole_set_or_none_that_passes() {
+fn interrupted_backup_never_leaves_a_partial_set_that_verifies() {
     if is_skipped("an_interrupted_backup") {
         return;
     }
@@ -127,7 +129,7 @@ fn an_interrupted_backup_leaves_a_whole_set_or_none_that_passes() {
 }
 
 #[test]
-fn a_restore_that_is_killed_while_it_reads_the_backups_keeps_a_host_from_founding_the_groups() {
+fn killed_restore_prevents_a_host_from_creating_empty_groups() {
     if is_skipped("a_restore_that_is_killed") {
         return;
     }
@@ -162,7 +164,7 @@ fn each_interrupted_command_for_certificates_is_completed_by_repeating_it() {
         let all = shown["certificates"].as_array().unwrap().iter();
         all.map(|it| it["authority"].as_str().unwrap()).collect::<Vec<_>>().join(" ")
     };
-    // Wherever the authority's certificate is, those of the hosts are there and trusted.
+    // Whenever the authority's certificate exists, the hosts' certificates exist and are trusted.
     let look = || {
         if site.folder.join("out/authority.pem").exists() {
             assert!(

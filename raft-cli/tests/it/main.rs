@@ -1,4 +1,4 @@
-//! The tool as a process, against hosts in the test's own process. Windows has no control channel.
+//! Runs the tool as a process, against hosts in the test process. Windows has no control channel.
 #![cfg(unix)]
 
 mod backups;

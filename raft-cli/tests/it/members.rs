@@ -1,4 +1,4 @@
-//! The commands for a cluster that runs.
+//! Tests of the commands for a running cluster.
 
 use serde_json::json;
 
@@ -46,7 +46,7 @@ fn a_host_that_is_in_some_groups_is_added_to_the_others_only_on_request() {
 }
 
 #[test]
-fn a_call_reaches_more_groups_than_one_request_holds() {
+fn call_on_many_groups_is_split_into_several_requests() {
     let site = Site::started(300);
     assert_eq!(site.until("upgrade 1 --yes --json").each("version"), [1; 300]);
     assert_eq!(site.until("status 1 --json -g 7,300").each("group"), [7, 300]);
@@ -75,7 +75,7 @@ fn upgrade_asks_and_raises_the_version() {
     site.until("ready 1 --wait");
     site.expect(5, "upgrade 1").says("No member can go back");
     assert_eq!(site.group(1, 1).status().machine_version, 1);
-    // An attempt with an unknown outcome may have raised it.
+    // An earlier attempt with an unknown outcome may already have raised the version.
     let first = site.run("upgrade 1 --yes");
     if first.code == 0 {
         first.says("raised from 1 to 2");
@@ -92,11 +92,11 @@ fn a_host_that_waits_to_be_added_is_alive_and_not_ready() {
     site.until_it("members list 2", |ran| ran.text().starts_with("Group 1 has no members here"));
     site.until_it("ready 2 --wait --timeout 0.2", |ran| ran.errors.contains("group 1: no member"));
     site.stop(2);
-    site.expect(3, "alive 2").says("does not run");
+    site.expect(3, "alive 2").says("is not running");
 }
 
 #[test]
-fn a_refused_copy_without_an_open_group_is_not_alive() {
+fn host_on_a_stale_copy_fails_alive_even_without_open_groups() {
     let mut site = Site::started(1);
     site.join(2);
     let mut options = site.options(2);
@@ -118,12 +118,12 @@ fn a_refused_copy_without_an_open_group_is_not_alive() {
 }
 
 #[test]
-fn a_host_that_is_no_member_is_refused_without_the_warning() {
+fn removing_a_non_member_fails_without_the_data_loss_warning() {
     let site = Site::started(1);
     for line in ["members remove 1 9", "members replace 1 9 8 127.0.0.1:1"] {
         for yes in ["", "--yes"] {
             let line = format!("{line} {yes}");
-            let ran = site.until_it(&line, |ran| ran.errors.contains("host 9 is no member"));
+            let ran = site.until_it(&line, |ran| ran.errors.contains("host 9 is not a member"));
             assert_eq!(ran.code, 1);
             assert!(!ran.errors.contains("is lost") && !ran.errors.contains("add_member"));
         }

@@ -1,4 +1,4 @@
-//! A failing command, a lost quorum, a damaged log.
+//! Tests of repairs: a failing command, a lost quorum, a damaged log.
 
 use std::fs;
 
@@ -35,7 +35,7 @@ fn assert_goes_on(mut site: Site) {
 }
 
 #[test]
-fn the_advice_for_a_command_that_cannot_be_decoded_is_the_right_program() {
+fn undecodable_command_advises_starting_a_program_that_decodes_it() {
     let mut site = Site::started(1);
     drop(site.group(1, 1).propose_async("unknown"));
     site.until_it("status 1 --json", |ran| ran.each("failed_command") == [1]);
@@ -70,7 +70,7 @@ fn a_failing_command_is_shown_and_skipped_on_a_stopped_host() {
 }
 
 #[test]
-fn a_survivor_continues_alone_after_the_question() {
+fn survivor_continues_alone_after_confirmation() {
     let mut site = Site::started(1);
     site.join(2);
     site.write(1, 1, "a");
@@ -90,7 +90,7 @@ fn a_survivor_continues_alone_after_the_question() {
     assert_eq!(asked.each("action"), ["continue"]);
     assert!(site.files("1") == before);
     site.expect(0, "recover continue 1 --yes").says("continues group 1 alone");
-    site.expect(0, "recover continue 1 own").says("was complete already");
+    site.expect(0, "recover continue 1 own").says("was already complete");
     site.start(1);
     site.write(1, 1, "b");
     assert_eq!(site.read(1, 1), "ab");
@@ -108,7 +108,7 @@ fn a_lost_snapshot_is_set_aside_and_the_printed_command_adds_its_host_again() {
     for name in site.files("2").keys().filter(|name| name.ends_with(".snapshot")) {
         fs::write(site.folder.join("2").join(name), "cut").unwrap();
     }
-    // One is saved by PowerShell, and one is copied from a chat.
+    // One report is encoded as PowerShell saves it, the other as if pasted from a chat.
     let one = format!("\u{feff}{}", site.expect(0, "recover inspect 1 --json").text());
     let one: Vec<u8> = one.encode_utf16().flat_map(u16::to_le_bytes).collect();
     fs::write(site.folder.join("one"), one).unwrap();
@@ -122,13 +122,13 @@ fn a_lost_snapshot_is_set_aside_and_the_printed_command_adds_its_host_again() {
     assert_eq!(site.expect(0, "recover inspect 2/set-aside-1").bytes, two.bytes);
     site.expect(0, "recover continue 1 one two --yes").says(&printed);
     [1, 2].into_iter().for_each(|host| site.start(host));
-    // A host gets another port at each start.
+    // A host gets a new port at each start.
     site.until(&add(&site));
     assert_eq!(site.read(2, 1), "a");
 }
 
 #[test]
-fn looking_at_a_stopped_host_changes_nothing_and_finds_damage() {
+fn inspecting_a_stopped_host_changes_nothing_and_finds_damage() {
     let mut site = Site::started(1);
     site.write(1, 1, "a");
     assert_eq!(site.until("snapshot 1 --json").each("index"), [1]);
@@ -138,10 +138,10 @@ fn looking_at_a_stopped_host_changes_nothing_and_finds_damage() {
     // A start would remove this file.
     fs::write(site.folder.join("1/0000009999.snapshot"), "unfinished").unwrap();
     let before = site.files("1");
-    site.expect(0, "status 1").says("Host 1 does not run");
+    site.expect(0, "status 1").says("Host 1 is not running");
     assert_eq!(site.expect(0, "log check 1 --json").each("group"), [1]);
     site.expect(0, "recover inspect 1");
-    site.expect(3, "members list 1").says("does not run");
+    site.expect(3, "members list 1").says("is not running");
     assert!(site.files("1") == before);
 
     for (name, mut bytes) in before.into_iter().filter(|(name, _)| name.ends_with(".snapshot")) {

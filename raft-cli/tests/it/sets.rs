@@ -1,4 +1,4 @@
-//! A host's groups are one set, in `backup --to-folder` and in `restore`.
+//! `backup --to-folder` and `restore` treat all groups of a host as one set.
 
 use std::fs;
 use std::time::UNIX_EPOCH;
@@ -8,7 +8,7 @@ use raftcore_host::check_backup;
 use crate::backups::NEW;
 use crate::support::Site;
 
-/// With a command in each of three groups, and their backups in `all`.
+/// A host with one command in each of three groups, and their backups in the folder `all`.
 pub(crate) fn backed_up() -> Site {
     let site = Site::started(3);
     (1..=3).for_each(|group| site.write(1, group, &format!("in {group}")));
@@ -28,13 +28,13 @@ fn a_backup_of_all_groups_names_those_that_are_unopened_closed_or_stopped() {
     let _ = site.group(1, 2).propose("fail");
     site.until_it("alive 1", |ran| ran.code == 1);
     let refused = site.expect(1, "backup 1 --to-folder all");
-    refused.says("has not opened groups 4, 5, and the host has stopped in group 2.");
+    refused.says("has not opened groups 4, 5, and an error has stopped group 2.");
     assert!(!site.folder.join("all").exists());
     assert_eq!(site.until("backup 1 --to-folder all -g 1 --json").each("group"), [1]);
 }
 
 #[test]
-fn a_group_that_the_host_has_left_is_no_part_of_the_set_although_the_program_opens_it() {
+fn backup_set_excludes_an_open_group_that_the_host_has_left() {
     let mut site = Site::started(2);
     site.join(2);
     site.until("members remove 1 2 -g 2 --yes");
@@ -42,14 +42,14 @@ fn a_group_that_the_host_has_left_is_no_part_of_the_set_although_the_program_ope
     for set in ["removed", "restarted"] {
         let made = site.until(&format!("backup 2 --to-folder {set} --local --json"));
         assert_eq!(made.each("group"), [1]);
-        made.says("no member of group 2 any more");
+        made.says("no longer a member of group 2");
         site.stop(2);
         site.start(2);
     }
 }
 
 #[test]
-fn a_stopped_hosts_backup_has_all_groups_but_deleted_ones_and_the_time_of_the_snapshot() {
+fn stopped_hosts_backup_omits_deleted_groups_and_has_the_snapshots_time() {
     let mut site = Site::started(4);
     site.write(1, 1, "a");
     site.group(1, 2).delete().unwrap();
@@ -67,7 +67,7 @@ fn a_stopped_hosts_backup_has_all_groups_but_deleted_ones_and_the_time_of_the_sn
 }
 
 #[test]
-fn a_host_that_waits_to_join_gives_no_set() {
+fn backup_fails_on_a_host_that_waits_to_join() {
     let mut site = Site::new(2);
     site.start(2);
     site.expect(1, "backup 2 --to-folder all --timeout 0.05").says("not tried: group 2");
@@ -81,7 +81,7 @@ fn a_host_that_waits_to_join_gives_no_set() {
 }
 
 #[test]
-fn a_missing_foreign_or_exchanged_file_is_noticed_unless_there_is_no_list() {
+fn contents_list_detects_a_missing_extra_or_replaced_backup() {
     let site = backed_up();
     site.write(1, 2, "later");
     site.until("backup 1 --to later -g 2");
@@ -89,10 +89,10 @@ fn a_missing_foreign_or_exchanged_file_is_noticed_unless_there_is_no_list() {
     let path = |name| site.folder.join("all").join(name);
     for (name, bytes, cause) in [
         ("group-2.backup", None, "lacks file group-2.backup"),
-        ("group-2.backup", Some(&later[..]), "another backup"),
-        ("group-2.backup", Some(&all["group-3.backup"]), "another backup"),
+        ("group-2.backup", Some(&later[..]), "is not the backup listed"),
+        ("group-2.backup", Some(&all["group-3.backup"]), "is not the backup listed"),
         ("group-4.backup", Some(&later), "does not list file group-4.backup"),
-        ("contents.txt", Some(&[]), "unfinished"),
+        ("contents.txt", Some(&[]), "incomplete"),
     ] {
         bytes.map_or_else(|| fs::remove_file(path(name)), |it| fs::write(path(name), it)).unwrap();
         site.expect(1, "restore --check --from all").says(cause);

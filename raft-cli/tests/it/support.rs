@@ -1,4 +1,4 @@
-//! Hosts on ports that the system chooses, and the tool in their common folder.
+//! Test support: hosts on ephemeral ports, and the tool run in their parent folder.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -16,7 +16,7 @@ use serde_json::Value;
 
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Appends commands. It fails at "fail", and takes "host" for the id of its host.
+/// A state machine that appends commands. It fails at "fail", and appends its host's id for "host".
 #[derive(Default)]
 pub(crate) struct Text {
     bytes: Vec<u8>,
@@ -55,7 +55,8 @@ impl StateMachine for Text {
     }
 }
 
-/// Host 1 founds the groups, and the others are added. A host's folder is named by its id.
+/// A test cluster. Host 1 founds the groups and other hosts are added. A folder is named by host
+/// id.
 pub(crate) struct Site {
     pub(crate) folder: PathBuf,
     pub(crate) hosts: BTreeMap<u64, (Host, Vec<Group>)>,
@@ -74,7 +75,7 @@ impl Site {
         Self { folder, hosts: BTreeMap::new(), groups, version: 1 }
     }
 
-    /// With host 1, which is ready.
+    /// Creates a cluster with only host 1, and waits until it is ready.
     pub(crate) fn started(groups: u64) -> Self {
         let mut site = Self::new(groups);
         site.start(1);
@@ -85,7 +86,7 @@ impl Site {
     pub(crate) fn options(&self, host: u64) -> Options {
         let mut options = Options::new(host, [(host, "127.0.0.1:0")]);
         options.first_start = if host == 1 { FirstStart::Found } else { FirstStart::Join };
-        // Another test may get the port of a host that has stopped.
+        // Use a unique cluster name, because another test may get the port of a stopped host.
         options.cluster = self.folder.file_name().map(|name| name.display().to_string());
         (options.election_timeout, options.timeout) = (Duration::from_millis(300), TIMEOUT);
         (options.log.segment_bytes, options.log.reserve_bytes) = (64 << 10, 64 << 10);
@@ -148,17 +149,17 @@ impl Site {
         ran
     }
 
-    /// Runs a command that must end with this code.
+    /// Runs a command that must exit with this code.
     #[track_caller]
     pub(crate) fn expect(&self, code: i32, line: &str) -> Ran {
-        // A busy machine can keep a host from accepting the tool in time. Nothing is done then.
+        // Retry if a busy machine kept the host from accepting the connection: nothing was done.
         let ran = self.until_it(line, |ran| !ran.errors.contains("paused or overloaded"));
         assert_eq!(ran.code, code, "raftcore {line}");
         ran
     }
 
-    /// Runs a command that must succeed. It is repeated only after a failure that the tool names
-    /// as temporary, which an election or a busy machine can cause.
+    /// Runs a command that must succeed. It retries only failures that the tool reports as
+    /// temporary, which an election or a busy machine can cause.
     #[track_caller]
     pub(crate) fn until(&self, line: &str) -> Ran {
         const OUTCOME_UNKNOWN: i32 = 4;
@@ -171,7 +172,7 @@ impl Site {
         ran
     }
 
-    /// Waits until a command shows something.
+    /// Repeats a command until its result satisfies `is_good`.
     pub(crate) fn until_it(&self, line: &str, is_good: impl Fn(&Ran) -> bool) -> Ran {
         wait_for(line, || Some(self.run(line)).filter(&is_good))
     }
@@ -191,7 +192,7 @@ impl Drop for Site {
     }
 }
 
-/// A run of the tool.
+/// The result of one run of the tool.
 pub(crate) struct Ran {
     pub(crate) code: i32,
     pub(crate) bytes: Vec<u8>,
@@ -219,7 +220,7 @@ impl Ran {
     }
 }
 
-/// A port at which nobody answers, and its address.
+/// A listener that never responds, and its address.
 pub(crate) fn silent_port() -> (TcpListener, String) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap().to_string();
@@ -232,12 +233,12 @@ pub(crate) fn wait_for<T>(what: &str, mut attempt: impl FnMut() -> Option<T>) ->
         if let Some(result) = attempt() {
             return result;
         }
-        assert!(began.elapsed() < TIMEOUT, "waited in vain for {what}");
+        assert!(began.elapsed() < TIMEOUT, "timed out waiting for {what}");
         std::thread::sleep(Duration::from_millis(50));
     }
 }
 
-/// Repeats a call that is safe to repeat, as a client does, and fails on any other error.
+/// Retries an idempotent call after temporary errors, as a client does. Other errors fail the test.
 fn retry<T>(what: &str, call: impl Fn() -> Answer<T>) -> T {
     wait_for(what, || match call() {
         Err(error) if matches!(error.kind, ErrorKind::NotAccepted | ErrorKind::OutcomeUnknown) => {

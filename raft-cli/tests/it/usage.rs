@@ -1,4 +1,4 @@
-//! Wrong arguments, closed pipes, and what describes the tool.
+//! Tests of invalid arguments, closed pipes, the manual page and the shell completion.
 
 use std::io::{self, BufRead, BufReader};
 use std::process::Stdio;
@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::support::Site;
 
 #[test]
-fn wrong_arguments_and_folders_have_their_codes_also_in_json() {
+fn invalid_arguments_and_folders_give_their_exit_codes_also_in_json() {
     let site = Site::new(0);
     for line in ["", "members", "status", "status . -g 0", "status . --timeout nan", "backup ."] {
         site.expect(2, line);
@@ -22,7 +22,7 @@ fn wrong_arguments_and_folders_have_their_codes_also_in_json() {
 }
 
 #[test]
-fn a_closed_output_ends_the_tool_quietly() {
+fn tool_exits_quietly_when_its_output_is_closed() {
     let site = Site::started(1);
     for line in ["--help", "manual", "completion bash", "status 1 --watch"] {
         let (reader, writer) = io::pipe().unwrap();

@@ -1,4 +1,4 @@
-//! `recover`: a lost quorum, with survivors on several machines.
+//! The `recover` commands, for a lost quorum with survivors on several machines.
 
 mod next;
 mod reports;
@@ -31,7 +31,7 @@ pub(crate) fn carry_out(arguments: &Arguments<'_>) -> Result<Output> {
     let progress = Progress::start("reading the snapshots", 0);
     let mut plan = RecoveryPlan::of(&folder, &given).map_err(|it| with_path(&it.reason, &paths))?;
     drop((folder, progress));
-    // With its own report, a folder that changes during the question is refused.
+    // Include this folder's report, so that a change during the confirmation prompt is detected.
     let own = plan.own_report.clone();
     let reports = [&given[..], &[&own]].concat();
     let hosts = reporting_hosts(&reports)?;
@@ -74,24 +74,23 @@ fn outcome(plan: &RecoveryPlan, folder: &Path, next: Vec<String>) -> Vec<String>
         return lines;
     }
     if plan.is_repetition {
-        lines.push("This recovery was complete already, and nothing was changed.".to_owned());
+        lines.push("This recovery was already complete, and nothing was changed.".to_owned());
     }
     let [continued, left] = [RecoveryAction::Continue, RecoveryAction::Leave]
         .map(|action| named("group", &groups_with(plan, action)));
     lines.push(format!("This host continues {continued} alone."));
     if !groups_with(plan, RecoveryAction::Leave).is_empty() {
-        lines.push(format!("It has given up {left}."));
+        lines.push(format!("It has deleted its copy of {left}."));
     }
     if let Some(copy) = &plan.set_aside {
-        lines
-            .push(format!("The folder as it was is set aside in {}.", folder.join(copy).display()));
+        lines.push(format!("A copy of the original folder is in {}.", folder.join(copy).display()));
     }
     lines.push("Next:".to_owned());
     lines.extend(next);
     lines
 }
 
-/// The library calls a report by its number.
+/// Replaces the report's number in a library error with the path of its file.
 fn with_path(reason: &str, paths: &[PathBuf]) -> Failure {
     let named = (1..).zip(paths).find_map(|(number, path)| {
         let flaw = reason.strip_prefix(&format!("report {number} "))?;
@@ -136,7 +135,7 @@ fn warning(plan: &RecoveryPlan, folder: &Path, hosts: &[Option<u64>]) -> Vec<Str
     lines.push(format!("The survivors are: {hosts}. Every other voter counts as lost."));
     let always = [
         "A group without a quorum continues on the newest host, with its log up to the entry LAST.",
-        "What only the lost members had is lost, even if it was acknowledged.",
+        "Any write that only the lost members had is lost, even if it was acknowledged.",
         "A lost host must never run on its old folder again. If one has survived, add its report.",
     ];
     lines.extend(always.map(str::to_owned));

@@ -1,4 +1,4 @@
-//! What the operator does after the recovery of one folder, as commands.
+//! The operator's next steps after the recovery of one folder, as shell commands.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -7,10 +7,10 @@ use raftcore_host::{RecoveryAction, RecoveryPlan, Rejoining};
 
 use crate::output::named;
 
-/// Above this number, a command for all groups of the folder does not list them.
+/// A command that applies to all groups of the folder lists them only up to this count.
 const MAX_LISTED_GROUPS: usize = 20;
 
-/// A word as a shell needs it.
+/// Quotes a word for the shell.
 fn quoted(word: &str) -> String {
     let is_plain = |it: char| it.is_ascii_alphanumeric() || "/._-:@+=,".contains(it);
     if word.chars().all(is_plain) {
@@ -23,7 +23,7 @@ fn quoted_path(path: &Path) -> String {
     quoted(&path.to_string_lossy())
 }
 
-/// The commands that add the other hosts on this one.
+/// The `members add` commands that the operator runs on this host to add the other hosts.
 pub(super) fn additions(plan: &RecoveryPlan, folder: &Path) -> Vec<String> {
     let mut hosts: BTreeMap<_, Vec<String>> = BTreeMap::new();
     for Rejoining { group, host, address, is_learner, .. } in &plan.rejoining {
@@ -41,8 +41,8 @@ pub(super) fn additions(plan: &RecoveryPlan, folder: &Path) -> Vec<String> {
     hosts.into_iter().map(command).collect()
 }
 
-/// The numbered steps. `others` are the other survivors, and `reports` is `None` unless these files
-/// will do for them, too.
+/// The numbered steps. `others` are the other survivors. `reports` are the report files, or `None`
+/// if these files are not enough for the other survivors.
 pub(super) fn steps(
     plan: &RecoveryPlan,
     folder: &Path,
@@ -54,8 +54,7 @@ pub(super) fn steps(
         let files = |paths: &[PathBuf]| paths.iter().map(|it| quoted_path(it)).collect::<Vec<_>>();
         let files =
             reports.map_or_else(|| "ALL_REPORTS".to_owned(), |paths| files(paths).join(" "));
-        let text =
-            format!("Unless that is done, run this on {}, with its folder:", others.join(", "));
+        let text = format!("If not done yet, run this on {}, with its folder:", others.join(", "));
         steps.push((text, vec![format!("raftcore recover continue FOLDER {files}")]));
     }
     let mut left: BTreeMap<Option<u64>, Vec<u64>> = BTreeMap::new();
@@ -70,7 +69,8 @@ pub(super) fn steps(
     steps.push((start.to_owned(), vec![]));
     let additions = additions(plan, folder);
     if !additions.is_empty() {
-        steps.push(("On this host, add each host that is to be a member again:".into(), additions));
+        steps
+            .push(("On this host, add each host that should be a member again:".into(), additions));
     }
     for (host, groups) in left {
         let (host, groups) = (super::host_name(host), named("group", &groups));

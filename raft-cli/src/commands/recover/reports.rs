@@ -1,4 +1,4 @@
-//! Files with reports, as shells, editors and chats save them.
+//! Reads report files, tolerating the encodings that shells, editors and chat programs produce.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -8,7 +8,7 @@ use serde_json::{Deserializer, Value};
 
 use crate::failure::{Failure, Result};
 
-/// Limit for a file with reports. One group takes about 100 bytes.
+/// The maximum size of a report file. One group takes about 100 bytes.
 const MAX_REPORT_BYTES: u64 = 256 << 20;
 
 pub(super) fn read(path: &Path) -> Result<String> {
@@ -23,16 +23,16 @@ pub(super) fn read(path: &Path) -> Result<String> {
     Ok(unwrapped(&text).unwrap_or(text))
 }
 
-/// Reports are ASCII. So UTF-16 and UTF-32 add only zeros and byte order marks, also where files of
-/// several encodings were joined. The reports' checksums find any other loss.
+/// Reports are ASCII, so UTF-16 and UTF-32 only add zeros and byte order marks, even if files with
+/// different encodings were concatenated. The reports' checksums detect any other corruption.
 fn decoded(bytes: &[u8]) -> String {
     let is_text = |byte: &u8| !matches!(byte, 0 | 0xfe | 0xff);
     let bytes: Vec<u8> = bytes.iter().copied().filter(is_text).collect();
-    // What is no UTF-8 is taken for a space that does not break, in an encoding of one byte.
+    // Treat invalid UTF-8 as a non-breaking space from a single-byte encoding.
     String::from_utf8_lossy(&bytes).replace(['\u{feff}', '\u{fffd}'], " ")
 }
 
-/// The reports in the output of `recover inspect --json`.
+/// Extracts the reports from the output of `recover inspect --json`.
 fn unwrapped(text: &str) -> Option<String> {
     let is_fence = |line: &str| ["```", "~~~"].iter().any(|it| line.trim_start().starts_with(it));
     let json: String = text.lines().filter(|line| !is_fence(line)).collect();
